@@ -449,7 +449,7 @@ async def _maintain(commander: Commander) -> None:
             await commander.intake.expire()
             await commander.company.tick()
             await commander.lifecycle.take_up()
-            await commander.follow_up.look()
+            await commander.follow_up.look(storm=commander.intake.in_storm)
         except Exception:
             log.exception("periodic maintenance failed, trying again")
         await asyncio.sleep(TIDY_SECONDS)

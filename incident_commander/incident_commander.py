@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import sys
 from collections.abc import AsyncIterator
 
 from .access import require_safe_bind
@@ -16,6 +17,9 @@ from .views.recording.folder import RecordingsFolder
 
 OBJECTS_BETWEEN_COLLECTIONS = 10_000
 """Python's default of 700 new objects would start the garbage collector constantly during an alert storm."""
+
+THREAD_SWITCH_SECONDS = 0.001
+"""After each SQLite call the event loop waits so long for a busy thread to give up the GIL; the default is 5 ms."""
 
 log_to_stderr()
 settings = Settings()
@@ -40,6 +44,7 @@ async def services() -> AsyncIterator[None]:
         gc.collect()
         gc.freeze()
         gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
+        sys.setswitchinterval(THREAD_SWITCH_SECONDS)
         yield
 
 

@@ -7,6 +7,7 @@ from typing import Literal
 from fastapi import APIRouter, Request, Response
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
+from starlette.routing import Route
 
 from ..ingest import BadAlert, Parsed, TooManyAlerts
 from ..ingest.sources import ENDPOINTS, Endpoint, Post, prometheus
@@ -67,6 +68,11 @@ def alerts_router(services: ApiServices) -> APIRouter:
         return Response(V1Answer(data=taken).model_dump_json(), media_type="application/json")
 
     return router
+
+
+def direct_routes(services: ApiServices) -> list[Route]:
+    """The routes of the alert sources without FastAPI's layers that take a tenth of an alert's time."""
+    return [Route(endpoint.path, _route(endpoint, services), methods=["POST"]) for endpoint in ENDPOINTS]
 
 
 def _route(endpoint: Endpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:

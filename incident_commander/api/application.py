@@ -3,7 +3,7 @@
 from fastapi import FastAPI
 from fastapi_offline import FastAPIOffline
 
-from .alerts import alerts_router
+from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
@@ -38,6 +38,7 @@ def build_api(services: ApiServices) -> FastAPI:
     )
     map_errors(app)
     app.add_middleware(NearMisses)
+    app.router.routes[:0] = direct_routes(services)  # `alerts_router` documents them
     for router in (
         alerts_router(services),
         pagerduty_router(services),

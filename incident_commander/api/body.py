@@ -117,7 +117,7 @@ class _Memory:
 
 async def _read_bytes(request: Request, most: int, memory: _Memory) -> bytes:
     declared = request.headers.get("content-length", "")
-    if request.headers.get("expect") and declared.isdecimal() and int(declared) > most:
+    if declared.isdecimal() and int(declared) > most and request.headers.get("expect"):
         raise TooLarge(most)  # the sender waits for a response before it sends the body
     chunks: list[bytes] = []
     size = 0
@@ -147,7 +147,7 @@ def _decode(raw: bytes, request: Request) -> JsonValue:
         raise Refused(415, "Content-Encoding", compressed, "compressed bodies are not supported", remedy)
     text = _text(raw, request)
     try:
-        return loads_in_steps(text)
+        return json.loads(text) if len(raw) < LARGE_BYTES else loads_in_steps(text)
     except json.JSONDecodeError as error:
         where = f"line {error.lineno}, column {error.colno}"
         raise Refused(400, "body", text[:80], f"this is not JSON: {error.msg} at {where}", "send JSON") from error

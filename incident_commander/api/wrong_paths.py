@@ -28,7 +28,7 @@ class NearMisses:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or refuse it and name the right endpoint."""
-        if scope["type"] == "http":
+        if scope["type"] == "http" and not (scope["path"] in ENDPOINTS and scope["method"] == "POST"):
             path = "/" + "/".join(part for part in scope["path"].split("/") if part)
             # Prometheus puts the `path_prefix` of its Alertmanager before the path.
             path = next((endpoint for endpoint in ENDPOINTS if path.endswith(endpoint)), path)

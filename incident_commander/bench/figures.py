@@ -61,7 +61,7 @@ def figures_table(figures: Sequence[Figure]) -> str:
             (
                 item.name,
                 item.aggregate,
-                "not measured" if item.measured is None else f"{item.measured:,.3g} {item.unit}",
+                "not measured" if item.measured is None else f"{float(f'{item.measured:.3g}'):,g} {item.unit}",
                 "" if item.limit is None else f"{item.limit:,g} {item.unit}",
                 verdicts[item.within],
                 str(item.samples),

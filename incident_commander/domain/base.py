@@ -1,13 +1,13 @@
 """The base class of domain values: immutable, strict fields, canonical JSON and its digest."""
 
 import hashlib
-import json
-from contextlib import suppress
+from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Annotated, NewType
+from typing import Annotated, NewType, Self
 
 import rfc8785
 from pydantic import AfterValidator, BaseModel, ConfigDict, JsonValue
+from pydantic_core import PydanticSerializationError, to_json
 
 IncidentId = NewType("IncidentId", str)
 RunId = NewType("RunId", str)
@@ -18,7 +18,6 @@ Fingerprint = NewType("Fingerprint", str)
 JsonObject = dict[str, JsonValue]
 
 _MAX_EXACT_INTEGER = 2**53 - 1
-_sorted_json = json.JSONEncoder(sort_keys=True, ensure_ascii=False, separators=(",", ":")).encode
 
 
 def _as_utc(value: datetime) -> datetime:
@@ -46,6 +45,10 @@ class Value(BaseModel):
         """
         return canonical_json(self.model_dump(mode="json", exclude_defaults=True))
 
+    def updated(self, fields: Mapping[str, object]) -> Self:
+        """A copy with these fields, which are not validated; this very value if it has them already."""
+        return self if fields.items() <= self.__dict__.items() else self.model_copy(update=fields)
+
     def content_digest(self) -> Digest:
         """SHA-256 of the canonical JSON, in hex."""
         return Digest(hashlib.sha256(self.canonical()).hexdigest())
@@ -57,22 +60,25 @@ def canonical_json(value: JsonValue) -> bytes:
     Raises:
         rfc8785.CanonicalizationError: the value holds NaN, infinity, an integer beyond 2**53 or a lone surrogate.
     """
-    if _is_plain(value):
-        with suppress(UnicodeEncodeError):  # a lone surrogate: rfc8785 raises the right error
-            return _sorted_json(value).encode()
-    return rfc8785.dumps(value)
+    try:
+        return to_json(_sorted(value))
+    except (_NotPlain, PydanticSerializationError):
+        return rfc8785.dumps(value)
 
 
-def _is_plain(value: JsonValue) -> bool:
-    """Whether json writes this value exactly as rfc8785 does, six times as fast: no floats, ASCII keys only."""
+class _NotPlain(Exception):
+    """A value has a float, a huge integer or a key beyond ASCII, for which RFC 8785 has rules of its own."""
+
+
+def _sorted(value: JsonValue) -> JsonValue:
+    """A plain value with its keys in order: pydantic then writes it as rfc8785 does, ten times as fast."""
     if isinstance(value, dict):
-        for key, each in value.items():
-            # Most values are strings: checking them here saves a call for each.
-            if not key.isascii() or not (isinstance(each, str) or _is_plain(each)):
-                return False
-        return True
+        if not "".join(value).isascii():
+            raise _NotPlain
+        # Most values are strings: checking them here saves a call for each.
+        return {key: each if type(each := value[key]) is str else _sorted(each) for key in sorted(value)}
     if isinstance(value, list):
-        return all(map(_is_plain, value))
-    if isinstance(value, int):
-        return -_MAX_EXACT_INTEGER <= value <= _MAX_EXACT_INTEGER
-    return value is None or isinstance(value, str)
+        return [_sorted(each) for each in value]
+    if value is None or isinstance(value, str) or (isinstance(value, int) and abs(value) <= _MAX_EXACT_INTEGER):
+        return value
+    raise _NotPlain

@@ -1,8 +1,9 @@
 """Writes the events of alerts and of incident grouping to the ledger."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
+from functools import cached_property
 
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, JsonObject, RunId
@@ -15,13 +16,12 @@ from .correlation import CallPaths
 from .merging import deliveries
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Context:
     """The environment of an alert (a practice run's, or the live one) at the time the alert is received.
 
     Attributes:
         note: What a person should know about grouping in it; empty if nothing.
-        paths: The call paths of its topology.
     """
 
     run: RunId | None
@@ -29,10 +29,11 @@ class Context:
     now: datetime
     topology: Topology
     note: str
-    paths: CallPaths = field(init=False)
 
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "paths", CallPaths(self.topology))
+    @cached_property
+    def paths(self) -> CallPaths:
+        """The call paths of its topology."""
+        return CallPaths(self.topology)
 
 
 class AlertEvents:
@@ -101,14 +102,14 @@ class AlertEvents:
         self, key: str, kind: EventKind, incident_id: IncidentId, payload: JsonObject, actor: str = "ingest"
     ) -> None:
         """Append any event, with the time of the incident's clock."""
-        self._unit.ledger.queue(
-            NewEvent(
-                key=key,
-                incident_id=incident_id,
-                kind=kind,
-                actor=actor,
-                clock=self._context.clock.kind,
-                occurred_at=self._context.now,
-                payload=payload,
-            )
+        event = NewEvent(
+            key=key,
+            incident_id=incident_id,
+            kind=kind,
+            actor=actor,
+            clock=self._context.clock.kind,
+            occurred_at=self._context.now,
+            payload={},
         )
+        # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
+        self._unit.ledger.queue(event.model_copy(update={"payload": payload}))

@@ -10,7 +10,7 @@ import structlog
 
 from ..domain.alert import Alert
 from ..domain.base import RunId
-from ..store import Database, is_unavailable
+from ..store import Database, Unit, is_unavailable
 from .events import Context
 from .placement import Outcome, Placement
 from .relations import Subject
@@ -18,12 +18,17 @@ from .relations import Subject
 ALERTS_PER_TRANSACTION = 200
 """More would delay a single alert that arrives meanwhile; fewer would cost more commits."""
 
-GATHERING_SECONDS = (0.01, 0.05)
-"""While several senders wait, the next transaction starts after as long as the last one took, within these bounds, so
-that alerts share it; otherwise a slow machine would only commit."""
+GATHERING_SECONDS = 0.016
+"""While several senders wait, transactions begin at least so far apart; otherwise the server would only commit."""
 
-ALERTS_AT_A_STRETCH = 20
+ALERTS_AT_A_STRETCH = 50
 """How many alerts are placed before other tasks may use the event loop."""
+
+TRANSACTIONS_IN_A_ROW = 50
+"""How many consecutive transactions share what they have read, which bounds its memory."""
+
+STORM_ALERTS, STORM_SECONDS = 200, 5.0
+"""So many alerts within this time are an alert storm."""
 
 _log = structlog.get_logger(__name__)
 
@@ -54,6 +59,14 @@ class GroupCommit:
         self._database = database
         self._requests: deque[_Request] = deque()
         self._writer: asyncio.Task[None] | None = None
+        self._previous: Unit | None = None
+        self._transactions = 0
+        self._written: deque[float] = deque(maxlen=STORM_ALERTS)
+
+    @property
+    def in_storm(self) -> bool:
+        """Whether alerts arrive so fast that their senders compete with other work."""
+        return len(self._written) == STORM_ALERTS and time.monotonic() - self._written[0] < STORM_SECONDS
 
     async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
         """Place alerts, each in the context of its practice run, and return their outcomes once they are durable.
@@ -78,13 +91,13 @@ class GroupCommit:
                 parts = self._next()
                 begun = time.monotonic()
                 await self._write(parts)
+                self._written.extend(begun for part in parts for _ in part.alerts)
                 took = time.monotonic() - begun
                 waiting = sum(len(request.alerts) - request.taken for request in self._requests)
-                if len(parts) > 1 and waiting < ALERTS_PER_TRANSACTION:
-                    shortest, longest = GATHERING_SECONDS
-                    await asyncio.sleep(min(max(shortest, took), longest))
+                if (len(parts) > 1 or waiting) and waiting < ALERTS_PER_TRANSACTION:
+                    await asyncio.sleep(max(0.0, GATHERING_SECONDS - took))
         finally:
-            self._writer = None
+            self._writer = self._previous = None
             for request in self._requests:  # none, unless this task was cancelled
                 request.done.cancel()
             self._requests.clear()
@@ -126,14 +139,19 @@ class GroupCommit:
             self._settle(parts, outcomes)
 
     async def _place(self, parts: Sequence[_Part]) -> list[list[Outcome]]:
-        async with self._database.write() as unit:
+        self._transactions += 1
+        after = self._previous if self._transactions % TRANSACTIONS_IN_A_ROW else None
+        async with self._database.write(after) as unit:
+            self._previous = unit
             placements: dict[RunId | None, Placement] = {}
             read: list[tuple[int, Placement, Subject]] = []
             for number, part in enumerate(parts):
                 for alert in part.alerts:
                     run = alert.practice_run
                     if run not in placements:
-                        placements[run] = Placement(unit, part.request.contexts[run])
+                        # By an earlier request's time, the end of a resolved alert might still be in the future.
+                        contexts = (each.request.contexts[run] for each in parts if run in each.request.contexts)
+                        placements[run] = Placement(unit, max(contexts, key=lambda context: context.now))
                     read.append((number, placements[run], placements[run].read(alert)))
                     await _yield_to_others(len(read))
             for placement in placements.values():

@@ -22,9 +22,8 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
         # Its sender or the settings use another name for the service than the labels.
         names = tuple(dict.fromkeys((str(sent.service), *about.names)))
         about = Identity(names, about.namespace, about.node, about.environment, about.scope)
-    alert = sent.model_copy(
-        update={"service": about.service, "namespace": about.namespace, "environment": about.environment}
-    )
+    named = {"service": about.service, "namespace": about.namespace, "environment": about.environment}
+    alert = sent.updated(named)
     neighbours = list(paths.within_reach(about.service))[:_MOST_NEIGHBOURS]
     return Subject(alert, about, keys_of(alert, about, neighbours))
 
@@ -42,9 +41,14 @@ class Grouping:
 
     async def prefetch(self, subjects: Sequence[Subject]) -> None:
         """Read the data for matching these alerts in a few queries."""
-        keys = (key for new in subjects for key in (*new.keys.own, *new.keys.asked))
-        first = min(subjects, key=lambda new: new.alert.starts_at, default=None)
-        await self._unit.ties.prefetch(keys, self._ended_after(first) if first else None)
+        if not subjects:
+            return
+        ties, distinct = self._unit.ties, {new.keys for new in subjects}
+        ended_after = self._ended_after(min(subjects, key=lambda new: new.alert.starts_at))
+        decisive = {key for keys in distinct for key in keys.decisive}
+        await ties.prefetch_with(decisive, {key for keys in distinct for key in keys.own}, ended_after)
+        unknown = [keys for keys in distinct if not await ties.tied(keys.decisive, ended_after)]
+        await ties.prefetch((key for keys in unknown for key in (*keys.own, *keys.asked)), ended_after)
 
     def forget(self) -> None:
         """Clear the cached matches, because an incident changed."""
@@ -56,22 +60,29 @@ class Grouping:
         In an alert storm most alerts have the same keys, so the results are cached.
         """
         decisions = await self._unit.grouping_decisions.about(new.alert.name) if self._run is None else ()
+        same = await self._match_by(new, new.keys.decisive, decisions)
+        if same is not None and same.after_end is None:
+            return same
         # Alerts that people grouped although they share only the time are found by their rules.
         joined = tuple(key("name", each.other_than(new.alert.name)) for each in decisions if each.together)
+        return await self._match_by(new, (*new.keys.own, *new.keys.asked, *joined), decisions)
+
+    async def _match_by(
+        self, new: Subject, keys: Collection[str], decisions: Sequence[GroupingDecision]
+    ) -> Match | None:
         ties, ended_after = self._unit.ties, self._ended_after(new)
-        own = await ties.tied(new.keys.own, ended_after)
-        asked = await ties.tied((*new.keys.asked, *joined), ended_after)
-        if not own and not asked:
+        tied = await ties.tied(keys, ended_after)
+        if not tied:
             return None
         if self._version != ties.version:
             self.forget()
             self._version = ties.version
         question = (
             new.alert.name, new.alert.severity, _moment(new.alert), sender_of(new.alert),
-            new.about.names, tuple(new.about.scope.items()), own, asked,
+            new.about.names, tuple(new.about.scope.items()), tied, frozenset(tied).difference(new.keys.own),
         )  # fmt: skip
         if question not in self._matches:
-            self._matches[question] = await self._weigh(new, dict.fromkeys((*own, *asked)), decisions, ended_after)
+            self._matches[question] = await self._weigh(new, dict.fromkeys(tied), decisions, ended_after)
         return self._matches[question]
 
     async def _weigh(
@@ -79,7 +90,7 @@ class Grouping:
     ) -> Match | None:
         ties = await self._unit.ties.of_keys(keys, self._run, ended_after)
         counts = Counts(0, {})
-        if self._run is None:
+        if self._run is None and counted(keys):
             counts = await self._unit.senders.counts(sender_of(new.alert), counted(new.keys.own))
         return best_match(new, ties, self._paths, counts, decisions)
 

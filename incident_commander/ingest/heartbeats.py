@@ -134,6 +134,7 @@ def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:
 
 
 @lru_cache(maxsize=4096)
+@lru_cache(maxsize=256)
 def _any(patterns: tuple[str, ...], text: str, *, whole: bool = False) -> bool:
     match = re.fullmatch if whole else re.search
     return any(match(pattern, text, re.IGNORECASE) for pattern in patterns)

@@ -198,6 +198,7 @@ def _spellings() -> Mapping[str, str]:
     return {name.replace("_", ""): name for names in reversed(lists) for name in reversed(names)}
 
 
+@lru_cache(maxsize=1024)
 def is_read(label: str) -> bool:
     """Whether a label names what is broken or where, or a part of it."""
     return label.startswith(_EXPORTED) or label.replace("_", "") in _spellings()
@@ -241,6 +242,7 @@ def _workload(read: Mapping[str, str], *, reported: bool) -> tuple[str, str]:
     return ("" if reported and _is(pod, "tools") else pod), pod
 
 
+@lru_cache(maxsize=1024)
 def workload_of_pod(pod: str, container: str = "") -> str:
     """The workload of a pod, from the pod's name without its random or numbered suffix."""
     for pattern in _POD:
@@ -340,6 +342,7 @@ def _server(read: Mapping[str, str]) -> str:
     return re.sub(r"-\d$", "", host) if is_of_set else host
 
 
+@lru_cache(maxsize=1024)
 def _plain(name: str) -> str:
     """A service's own name, without what AWS and proxies add to it."""
     if arn := _ARN.fullmatch(name):
@@ -405,6 +408,7 @@ def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | 
     return None, places
 
 
+@lru_cache(maxsize=1024)
 def _stage_in(name: str) -> str | None:
     """The stage in a name. An ambiguous word counts only at the end of a name with several words."""
     *others, last = re.split(r"[-_./ ]", name.lower())
@@ -413,6 +417,7 @@ def _stage_in(name: str) -> str | None:
     return next((stage for word in (*sure, *([last] if others else [])) if (stage := _stage(word))), None)
 
 
+@lru_cache(maxsize=1024)
 def _stage(word: str) -> str | None:
     words = identity_reading().environment.words
     return next((stage for stage, spellings in words.items() if word.lower() in spellings), None)

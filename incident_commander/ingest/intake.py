@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from datetime import datetime
 
 import structlog
+from cachetools import TTLCache
 
 from ..domain.alert import Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, Value
@@ -35,6 +36,10 @@ SHARE_OF_TIME = 0.05
 TOPOLOGY_WAIT_SECONDS = 1.0
 """How long an alert waits for a live topology; without one it is grouped by service and labels alone."""
 
+TOPOLOGY_SHARED_SECONDS = 1.0
+"""How long the requests of an alert storm use the same topology."""
+
+_NO_TOPOLOGY = Topology()
 _log = structlog.get_logger(__name__)
 
 
@@ -84,6 +89,12 @@ class Intake:
         self._waiting = 0
         self._commits = GroupCommit(database)
         self._expire_again_at = 0.0
+        self._topologies: TTLCache[RunId | None, tuple[Topology, str]] = TTLCache(16, TOPOLOGY_SHARED_SECONDS)
+
+    @property
+    def in_storm(self) -> bool:
+        """Whether alerts arrive so fast that their senders compete with other work."""
+        return self._commits.in_storm
 
     async def accept(self, alerts: Sequence[Alert]) -> Acceptance:
         """Take alerts in: each opens an incident, joins or updates one, or is resolved.
@@ -107,7 +118,7 @@ class Intake:
 
     async def live_context(self) -> Context:
         """The current context of live alerts, for changes to their grouping by hand."""
-        return await self._world(None)
+        return await self._context(None)
 
     async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource) -> IncidentId | None:
         """Record on the incident's timeline that somebody acknowledged a firing alert; nothing else changes.
@@ -124,33 +135,33 @@ class Intake:
                 run = await _run_of(unit, firing.incident_id) if firing is not None else None
             if firing is None:
                 return None
-            world = await self._world(run, with_topology=False)
+            context = await self._context(run, with_topology=False)
             async with self._database.write() as unit:
-                return await Placement(unit, world).acknowledge(fingerprint, source)
+                return await Placement(unit, context).acknowledge(fingerprint, source)
 
     async def expire(self) -> None:
         """Mark firing alerts as expired if they were not sent again by their `ends_at`, by their own clock."""
         if time.monotonic() < self._expire_again_at:
             return
         began = time.monotonic()
-        live = await self._world(None, with_topology=False)
+        live = await self._context(None, with_topology=False)
         for incident_id in await tidy_grouping(self._database, live):
             await self._tell(incident_id)
         async with self._database.read() as unit:
             ending = await unit.alerts.past_end(live.now)
             runs = {incident: await _run_of(unit, incident) for incident in {stored.incident_id for stored in ending}}
-        worlds = {run: await self._world(run, with_topology=False) for run in set(runs.values())}
-        due = [stored for stored in ending if _is_past_end(stored, worlds[runs[stored.incident_id]].now)]
+        contexts = {run: await self._context(run, with_topology=False) for run in set(runs.values())}
+        due = [stored for stored in ending if _is_past_end(stored, contexts[runs[stored.incident_id]].now)]
         for start in range(0, len(due), EXPIRED_PER_TRANSACTION):
             batch = due[start : start + EXPIRED_PER_TRANSACTION]
             async with self._database.write() as unit:
                 await unit.alerts.prefetch(seen.alert.fingerprint for seen in batch)
                 for seen in batch:
-                    world = worlds[runs[seen.incident_id]]
+                    context = contexts[runs[seen.incident_id]]
                     for stored in await unit.alerts.by_fingerprint(seen.alert.fingerprint):
                         # It may have been sent again between the two transactions.
-                        if stored.incident_id == seen.incident_id and _is_past_end(stored, world.now):
-                            await Placement(unit, world).expire(stored)
+                        if stored.incident_id == seen.incident_id and _is_past_end(stored, context.now):
+                            await Placement(unit, context).expire(stored)
         if len(due) > EXPIRED_PER_TRANSACTION:
             # Thousands of alerts may stay due while their sender is silent; checking them must not delay new alerts.
             self._expire_again_at = time.monotonic() + (time.monotonic() - began) / SHARE_OF_TIME
@@ -167,8 +178,8 @@ class Intake:
 
     async def _accept(self, sent: Sequence[Alert]) -> Acceptance:
         alerts = [self._named(alert) for alert in sent]
-        worlds = {run: await self._world(run) for run in {alert.practice_run for alert in alerts}}
-        acceptance = Acceptance(outcomes=await self._commits.take(alerts, worlds))
+        contexts = {run: await self._context(run) for run in {alert.practice_run for alert in alerts}}
+        acceptance = Acceptance(outcomes=await self._commits.take(alerts, contexts))
         for incident_id in acceptance.opened:
             await self._tell(incident_id)
         return acceptance
@@ -184,16 +195,19 @@ class Intake:
         except Exception:  # noqa: BLE001 - the alert is durable, so its sender must not get an error and repeat it
             _log.exception("incident=<%s> | the response to a new incident could not be started", incident_id)
 
-    async def _world(self, run: RunId | None, *, with_topology: bool = True) -> "Context":
+    async def _context(self, run: RunId | None, *, with_topology: bool = True) -> "Context":
         note = ""
         try:
             environment = await self._environments.environment(run)
         except UnknownPracticeRun:
             note = f"it names the practice run {run!r}, which is not known here, so it is treated as a live alert"
             run, environment = None, await self._environments.environment(None)
-        topology = Topology()
+        topology = _NO_TOPOLOGY
         if with_topology:
-            topology, missing = await _topology(environment)
+            read = self._topologies.get(run) if self.in_storm else None
+            if read is None:
+                read = self._topologies[run] = await _topology(environment)
+            topology, missing = read
             note = "; ".join(part for part in (note, missing) if part)
         return Context(run, environment.clock, await environment.clock.now(), topology, note)
 

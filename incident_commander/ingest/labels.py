@@ -38,6 +38,7 @@ def _digest(labels: frozenset[tuple[str, str]]) -> Fingerprint:
     return Fingerprint(hashlib.sha256(canonical_json(dict(labels))).hexdigest()[:_FINGERPRINT_DIGITS])
 
 
+@lru_cache(maxsize=2048)
 def _tells_copies_apart(label: str, text: str, rule: str) -> bool:
     """Whether a label names the replica of a highly available sender, and not the replica of a database."""
     if _SENDERS_NAME.fullmatch(usual_label(label)):

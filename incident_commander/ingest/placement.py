@@ -155,8 +155,8 @@ class Placement:
         over = sent.source == "prometheus" and ends_at is not None and ends_at <= self._context.now
         # A firing alert from Alertmanager has a past end only if clocks disagree: its status counts, not the time.
         stale = sent.source != "prometheus" and sent.status == "firing" and ends_at and ends_at <= self._context.now
-        return sent.model_copy(
-            update={
+        return sent.updated(
+            {
                 "starts_at": translate(sent.starts_at),
                 "ends_at": None if stale else ends_at,
                 "status": "resolved" if over else sent.status,
@@ -366,8 +366,8 @@ class Placement:
             update["environment"] = incident.environment or new.about.environment
             if "severity" in update and self._context.run is None:
                 update["title"] = await self._title(new, incident)
-        changed = incident.model_copy(update=update)
-        if changed != incident:
+        changed = incident.updated(update)
+        if changed is not incident:
             await self._unit.incidents.update(changed)
             self._grouping.forget()
         return tuple(changes)

@@ -19,6 +19,7 @@ Kind = Literal[
 RELATIONS: tuple[Relation, ...] = get_args(Relation)
 
 _SEPARATOR = "\x1f"
+_DECISIVE = tuple(kind + _SEPARATOR for kind in ("rule", "alarm", "part"))
 _ANYWHERE = "*"
 """Stands for any namespace of a service."""
 _MOST_WORDS = 4
@@ -40,6 +41,11 @@ class Keys:
 
     own: tuple[str, ...]
     asked: tuple[str, ...]
+
+    @property
+    def decisive(self) -> tuple[str, ...]:
+        """Those of its own rule and alarm. If an open incident has one, no other key needs to be looked up."""
+        return tuple([each for each in (*self.own, *self.asked) if each.startswith(_DECISIVE)])
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,9 +153,10 @@ def subject_of(about: Identity) -> str:
 
 def _telling(labels: Mapping[str, str]) -> list[tuple[str, str]]:
     """Labels that may give more detail than the service, such as a database, a queue or a rack."""
-    said = ((name, text) for name, text in sorted(labels.items()) if says_something(text))
-    found = [(usual_label(name), text) for name, text in said if not _RANDOM.fullmatch(text)]
-    return [(name, text) for name, text in found if not is_read(name)][:_MOST_LABELS]
+    others = [(usual, text) for name, text in sorted(labels.items()) if not is_read(usual := usual_label(name))]
+    return [(name, text) for name, text in others if says_something(text) and not _RANDOM.fullmatch(text)][
+        :_MOST_LABELS
+    ]
 
 
 def _alarms(alert: Alert) -> Iterator[Keys]:

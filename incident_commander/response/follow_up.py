@@ -28,6 +28,9 @@ APART = timedelta(seconds=30)
 LOOK_AT_ALL_EVERY = timedelta(minutes=1)
 """How often every unfinished incident is checked, since other processes may have changed it."""
 
+APART_IN_STORM = timedelta(seconds=4)
+"""In an alert storm, repeated investigations start so far apart, since senders wait for the same core."""
+
 RETRY_AFTER = timedelta(seconds=5)
 """Pause after an incident could not be checked."""
 
@@ -92,7 +95,7 @@ class FollowUp:
         self._changed: set[IncidentId] = set()
         self._due: dict[IncidentId, datetime] = {}
         self._started: dict[IncidentId, int] = {}
-        self._all_due = datetime.min.replace(tzinfo=UTC)
+        self._all_due = self._renewed_at = datetime.min.replace(tzinfo=UTC)
         self._unsubscribe: Callable[[], None] = lambda: None
 
     def open(self) -> None:
@@ -103,8 +106,8 @@ class FollowUp:
         """Unsubscribe."""
         self._unsubscribe()
 
-    async def look(self) -> None:
-        """Start every investigation that is due."""
+    async def look(self, *, storm: bool = False) -> None:
+        """Start the investigations that are due; in an alert storm only first ones, and the longest overdue."""
         now = datetime.now(UTC)
         due = self._changed | {incident_id for incident_id, at in self._due.items() if at <= now}
         self._changed = set()
@@ -113,10 +116,15 @@ class FollowUp:
             self._started.clear()
             async with self._database.read() as unit:
                 due |= {incident.id for incident in await unit.incidents.unfinished(practice=False)}
-        for incident_id in due:
+        for incident_id in sorted(due, key=lambda each: self._due.get(each, now)):
+            held = storm and now < self._renewed_at + APART_IN_STORM
+            if held and incident_id in self._due:
+                self._due[incident_id] = min(self._due[incident_id], now)
+                continue
+            await asyncio.sleep(0)  # SQLite is read in the event loop
             self._due.pop(incident_id, None)
             try:
-                await self._follow(incident_id, now)
+                await self._follow(incident_id, now, held)
             except Exception:  # noqa: BLE001 - one unreadable incident must not hold up the others
                 self._due[incident_id] = now + RETRY_AFTER
                 _log.exception("incident=<%s> | could not be checked, trying again", incident_id)
@@ -150,7 +158,7 @@ class FollowUp:
                 )
             )
 
-    async def _follow(self, incident_id: IncidentId, now: datetime) -> None:
+    async def _follow(self, incident_id: IncidentId, now: datetime, held: bool) -> None:
         async with self._database.read() as unit:
             incident = await unit.incidents.find(incident_id)
             if incident is None or incident.practice_run is not None:
@@ -162,9 +170,10 @@ class FollowUp:
             await self._ensure(incident_id, newest.round)
         elif at is None:
             self._started.pop(incident_id, None)
-        elif at > now:
+        elif at > now or held:
             self._due[incident_id] = at
         else:
+            self._renewed_at = now
             await self._begin(incident_id, newest, reason)
 
     async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str) -> None:

@@ -20,6 +20,7 @@ from ..store import Database, Unit
 Next = Literal["go_on", "ask", "again", "stop"]
 """What follows a stage: the next stage, a person's answer, another round of voting, or the end of the response."""
 
+_OBJECTS = TypeAdapter(dict[str, object])
 _JSON = TypeAdapter(JsonObject)
 
 
@@ -192,7 +193,7 @@ class StageContext:
         updated = incident.model_copy(update=changes)
         if updated != incident:
             await unit.incidents.update(updated)
-        written = [await unit.ledger.append(event) for event in self._drafted if event.key not in self.record.keys]
+        written = await unit.ledger.append_all([event for event in self._drafted if event.key not in self.record.keys])
         if self._certified is not None:
             await unit.certificates.save(*self._certified)
         self._drafted.clear()
@@ -244,4 +245,4 @@ async def load_record(database: Database, incident_id: IncidentId) -> IncidentRe
 
 def _as_json(payload: dict[str, object]) -> JsonObject:
     """Convert a payload with domain values, times and enums to plain JSON."""
-    return _JSON.validate_json(TypeAdapter(dict[str, object]).dump_json(payload))
+    return _JSON.validate_json(_OBJECTS.dump_json(payload))

@@ -3,15 +3,28 @@
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
+from functools import lru_cache
 
 from pydantic import TypeAdapter
-from sqlalchemy import ColumnElement, Result, and_, bindparam, delete, func, insert, or_, select, update
+from sqlalchemy import (
+    Select,
+    and_,
+    bindparam,
+    delete,
+    func,
+    insert,
+    or_,
+    select,
+    union_all,
+    update,
+)
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import aliased
 from sqlmodel import col
 
 from ..domain.alert import Alert, AlertSource, AlertStatus
 from ..domain.base import Fingerprint, IncidentId, UtcDatetime, Value
+from .sqlite import SCANS
 from .tables import AlertRow, IncidentRow
 
 _BATCH = 500
@@ -24,10 +37,27 @@ _FIRING = col(AlertRow.status) == "firing"
 
 _Key = tuple[Fingerprint, IncidentId | None]
 
-_STORED = select(col(AlertRow.document), col(AlertRow.incident_id), col(AlertRow.doors))
-_WITH_FINGERPRINTS = _STORED.where(col(AlertRow.fingerprint).in_(bindparam("fingerprints", expanding=True))).order_by(
-    col(AlertRow.id)
+_TABLE = AlertRow.metadata.tables["alerts"]
+"""Used instead of the ORM, which would create an object for each row."""
+
+_INSERT = insert(_TABLE)
+_STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
+_WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(
+    _TABLE.c.id
 )
+_BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
+_OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
+_ONE_TOO_MANY = _OF_INCIDENT.with_only_columns(_TABLE.c.id).offset(MOST_OF_INCIDENT).limit(1)
+_PLACE = func.row_number().over(partition_by=(_TABLE.c.name, _TABLE.c.service, _TABLE.c.status), order_by=_BEGAN)
+_SAMPLE = _OF_INCIDENT.with_only_columns(_TABLE.c.id).order_by(_PLACE, *_BEGAN).limit(MOST_OF_INCIDENT)
+_SAMPLED = _STORED.where(_TABLE.c.id.in_(_SAMPLE)).order_by(*_BEGAN).execution_options(**{SCANS: True})
+_PRACTICE = select(col(IncidentRow.id)).where(col(IncidentRow.practice_run) >= "")
+_ENDING = union_all(
+    # As one condition with OR, no index would serve, and all firing alerts would be read.
+    select(_TABLE.c.id).where(_FIRING, _TABLE.c.ends_at <= bindparam("now")),
+    select(_TABLE.c.id).where(_FIRING, _TABLE.c.incident_id.in_(_PRACTICE)),
+)
+_PAST_END = _STORED.where(_TABLE.c.id.in_(_ENDING), _TABLE.c.ends_at.is_not(None)).order_by(*_BEGAN)
 
 
 class EndpointReport(Value):
@@ -56,9 +86,6 @@ class EndpointReport(Value):
             last_received_at=alert.received_at,
         )
 
-
-_TABLE = AlertRow.metadata.tables["alerts"]
-"""Used instead of the ORM, which would create an object for each row."""
 
 _REPORTS = TypeAdapter(tuple[EndpointReport, ...])
 _UPDATE = (
@@ -119,7 +146,8 @@ class Alerts:
             incident_id: None if it belongs to no incident.
             doors: The last report at each endpoint; empty: one report made from the alert itself.
         """
-        await self.prefetch([alert.fingerprint])
+        if alert.fingerprint not in self._known:
+            await self.prefetch([alert.fingerprint])
         stored = StoredAlert(alert, incident_id, doors or (EndpointReport.of(alert),))
         self._known[alert.fingerprint][incident_id] = self._unsaved[alert.fingerprint, incident_id] = stored
         if incident_id is not None:
@@ -140,7 +168,7 @@ class Alerts:
         new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await self._session.execute(insert(_TABLE), new)
+            await self._session.execute(_INSERT, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
             await self._session.execute(_UPDATE, rows)
@@ -151,15 +179,15 @@ class Alerts:
         missing = [fingerprint for fingerprint in dict.fromkeys(fingerprints) if fingerprint not in self._known]
         for start in range(0, len(missing), _BATCH):
             batch = missing[start : start + _BATCH]
-            await self._flush_all()
             self._known |= {fingerprint: {} for fingerprint in batch}
-            for stored in _read(await self._session.execute(_WITH_FINGERPRINTS, {"fingerprints": batch})):
+            for stored in await self._read(_WITH_FINGERPRINTS, fingerprints=batch):
                 self._known[stored.alert.fingerprint][stored.incident_id] = stored
                 self._stored.add((stored.alert.fingerprint, stored.incident_id))
 
     async def by_fingerprint(self, fingerprint: Fingerprint) -> tuple[StoredAlert, ...]:
         """All stored alerts with a fingerprint, one for each incident, the newest first."""
-        await self.prefetch([fingerprint])
+        if fingerprint not in self._known:
+            await self.prefetch([fingerprint])
         return tuple(reversed(self._known[fingerprint].values()))
 
     async def of_incident(self, incident_id: IncidentId) -> tuple[Alert, ...]:
@@ -175,15 +203,9 @@ class Alerts:
 
         At most 200: the first of each rule, service and status, then the second of each, and so on.
         """
-        of_incident = col(AlertRow.incident_id) == incident_id
-        if (await self.counts([incident_id]))[incident_id].total <= MOST_OF_INCIDENT:
-            return await self._read(of_incident)
-        kinds = (col(AlertRow.name), col(AlertRow.service), col(AlertRow.status))
-        began = (col(AlertRow.starts_at), col(AlertRow.id))
-        place = func.row_number().over(partition_by=kinds, order_by=began)
-        ranked = select(col(AlertRow.id), place.label("place"), began[0]).where(of_incident).subquery()
-        telling = select(ranked.c.id).order_by(ranked.c.place, ranked.c.starts_at, ranked.c.id).limit(MOST_OF_INCIDENT)
-        return await self._read(col(AlertRow.id).in_(telling))
+        await self._flush_all()
+        many = (await self._session.execute(_ONE_TOO_MANY, {"incident": incident_id})).first()
+        return await self._read(_SAMPLED if many else _OF_INCIDENT.order_by(*_BEGAN), incident=incident_id)
 
     async def counts(self, incidents: Collection[IncidentId]) -> dict[IncidentId, AlertCounts]:
         """How many alerts each incident has, in total and firing."""
@@ -209,38 +231,22 @@ class Alerts:
 
         Practice runs have their own clocks, so the caller must compare their end times.
         """
-        practice = select(col(IncidentRow.id)).where(col(IncidentRow.practice_run).is_not(None))
-        ends_at = col(AlertRow.ends_at)
-        return await self._read(
-            _FIRING, or_(ends_at <= now, and_(ends_at.is_not(None), col(AlertRow.incident_id).in_(practice)))
-        )
+        return await self._read(_PAST_END, now=now)
 
     async def recent(self, limit: int) -> tuple[StoredAlert, ...]:
         """At most `limit` alerts, the last stored first."""
-        return await self._read(newest_first=True, limit=limit)
+        return await self._read(_STORED.order_by(_TABLE.c.id.desc()).limit(limit))
 
-    async def _read(
-        self,
-        *conditions: ColumnElement[bool],
-        newest_first: bool = False,
-        limit: int | None = None,
-    ) -> tuple[StoredAlert, ...]:
-        """The alerts that meet the conditions, ordered by start time or, with `newest_first`, the last stored first."""
+    async def _read(self, query: "Select[str, str | None, str]", **parameters: object) -> tuple[StoredAlert, ...]:
         await self._flush_all()
-        began = (col(AlertRow.starts_at), col(AlertRow.id))
-        order = (col(AlertRow.id).desc(),) if newest_first else began
-        return _read(await self._session.execute(_STORED.where(*conditions).order_by(*order).limit(limit)))
+        return tuple(_stored(*row) for row in (await self._session.execute(query, parameters)).all())
 
 
-def _read(rows: "Result[str, str | None, str]") -> tuple[StoredAlert, ...]:
-    return tuple(
-        StoredAlert(
-            Alert.model_validate_json(document),
-            None if incident_id is None else IncidentId(incident_id),
-            _REPORTS.validate_json(doors),
-        )
-        for document, incident_id, doors in rows
-    )
+@lru_cache(maxsize=2 * MOST_OF_INCIDENT)
+def _stored(document: str, incident_id: str | None, doors: str) -> StoredAlert:
+    """The alert with these columns. An investigation reads the same alerts at each of its stages."""
+    incident = None if incident_id is None else IncidentId(incident_id)
+    return StoredAlert(Alert.model_validate_json(document), incident, _REPORTS.validate_json(doors))
 
 
 def _row(stored: StoredAlert) -> dict[str, object]:

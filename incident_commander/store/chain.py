@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime
 
 from pydantic import ValidationError
+from pydantic_core import to_json, to_jsonable_python
 from rfc8785 import CanonicalizationError
 
 from ..domain.base import Digest, canonical_json
@@ -24,17 +25,34 @@ def chained(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: 
     Raises:
         rfc8785.CanonicalizationError: the payload holds NaN, an integer beyond 2**53 or a lone surrogate.
     """
-    # `new` is validated already. Validating again and serialising the payload twice would double the cost.
-    event = Event.model_construct(
-        **dict(new), sequence=sequence, recorded_at=recorded_at, previous_hash=previous_hash, hash=GENESIS
-    )
-    fields: StoredFields = event.model_dump(mode="json", exclude={"payload", "hash"})
+    fields = chained_fields(new, sequence, recorded_at, previous_hash)
+    return appended(new, fields), fields
+
+
+def chained_fields(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> StoredFields:
+    """The columns of `chained` alone, at a third of its cost."""
+    # The keys are in canonical order around the payload, which is so serialised only once.
+    before: StoredFields = {
+        "actor": new.actor,
+        "clock": new.clock,
+        "incident_id": new.incident_id,
+        "key": new.key,
+        "kind": new.kind,
+        "occurred_at": to_jsonable_python(new.occurred_at),
+    }
+    after: StoredFields = {
+        "previous_hash": previous_hash,
+        "recorded_at": to_jsonable_python(recorded_at),
+        "sequence": sequence,
+    }
     payload = canonical_json(new.payload)
-    before = canonical_json({name: value for name, value in fields.items() if name < "payload"})
-    after = canonical_json({name: value for name, value in fields.items() if name > "payload"})
-    digest = hashlib.sha256(before[:-1] + b',"payload":' + payload + b"," + after[1:]).hexdigest()
-    fields |= {"payload": payload.decode(), "hash": digest}
-    return event.model_copy(update={"hash": Digest(digest)}), fields
+    digest = hashlib.sha256(to_json(before)[:-1] + b',"payload":' + payload + b"," + to_json(after)[1:]).hexdigest()
+    return {**before, **after, "payload": payload.decode(), "hash": digest}
+
+
+def appended(new: NewEvent, fields: StoredFields) -> Event:
+    """The event that `new` became with these columns. Its payload is not parsed and validated again."""
+    return Event.model_validate({**fields, "payload": {}}).model_copy(update={"payload": new.payload})
 
 
 def event_hash(event: Event) -> Digest:

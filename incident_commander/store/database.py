@@ -56,6 +56,7 @@ class Unit:
     """One transaction, with all repositories."""
 
     def __init__(self, session: AsyncSession, key: LedgerKey) -> None:
+        self._session, self._key = session, key
         self._touched: set[IncidentId] = set()
         self.ledger = Ledger(session, key, self._touched.add)
         self.incidents = Incidents(session, self._touched.add, self.flush)
@@ -73,6 +74,17 @@ class Unit:
         self.senders = Senders(session)
         self.heartbeats = Heartbeats(session)
         self.grouping_decisions = GroupingDecisions(session)
+
+    async def resumed(self) -> "Unit":
+        """The unit for the next transaction of this session: this one, unless another process has appended events."""
+        ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add)
+        if not await self.ledger.continues(ledger):
+            self._session.expunge_all()
+            return Unit(self._session, self._key)
+        self._touched.clear()
+        # An alert that is sent again changes without an event.
+        self.alerts = Alerts(self._session, self._touched.add, self.flush)
+        return self
 
     async def flush(self) -> None:
         """Write the pending incidents and alerts."""
@@ -99,6 +111,7 @@ class Database:
         self._engine: AsyncEngine | None = None
         self._key: LedgerKey | None = None
         self._writing = asyncio.Lock()
+        self._last: tuple[Unit, AsyncSession] | None = None
         self._listeners: list[Listener] = []
 
     async def open(self) -> None:
@@ -125,24 +138,35 @@ class Database:
 
     async def close(self) -> None:
         """Close all connections. Can be called twice."""
-        engine, self._engine = self._engine, None
+        engine, self._engine, self._last = self._engine, None, None
         if engine is not None:
             await engine.dispose()
 
     @asynccontextmanager
-    async def write(self) -> AsyncIterator[Unit]:
+    async def write(self, after: Unit | None = None) -> AsyncIterator[Unit]:
         """A serialised transaction: committed at the end of the block, rolled back if it raises.
 
         Do not wait for anything slow inside: all other writers wait meanwhile.
+
+        Args:
+            after: The caller's previous transaction. If nobody has written since, the incidents, ties and senders that
+                it read are not read again.
         """
         engine, key = self._opened()
-        async with self._writing, AsyncSession(engine, expire_on_commit=False) as session:
-            await session.connection(execution_options={WRITES: True})
-            unit = Unit(session, key)
-            yield unit
-            await unit.flush()
-            await unit.ledger.sign_head()
-            await session.commit()
+        async with self._writing:
+            last, self._last = self._last if self._last and self._last[0] is after else None, None
+            session = last[1] if last else AsyncSession(engine, expire_on_commit=False)
+            try:
+                await session.connection(execution_options={WRITES: True})
+                unit = await last[0].resumed() if last else Unit(session, key)
+                yield unit
+                await unit.flush()
+                await unit.ledger.sign_head()
+                await session.commit()  # also returns the connection
+            except BaseException:
+                await asyncio.shield(session.close())
+                raise
+            self._last = unit, session
         self._tell(unit.touched)
 
     @asynccontextmanager

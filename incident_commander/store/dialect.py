@@ -3,6 +3,7 @@
 SQLite is the default. No other file of this package has SQL that works on only one of them.
 """
 
+from operator import methodcaller
 from pathlib import Path
 from typing import Protocol
 
@@ -11,7 +12,7 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 from sqlalchemy.pool import NullPool
 
-from .sqlite import begin_immediate, close_threads
+from .sqlite import DriverConnection, begin_immediate, close_threads
 from .url import application_url, blocking_url, shown_url
 
 WRITES = "incident_commander_writes"
@@ -56,7 +57,13 @@ def async_engine(url: str) -> AsyncEngine:
     """
     parsed = application_url(url)
     if parsed.get_backend_name() == "sqlite":
-        engine = create_async_engine(parsed, pool_size=8, max_overflow=8, pool_timeout=BUSY_TIMEOUT_MS / 1000)
+        engine = create_async_engine(
+            parsed,
+            pool_size=8,
+            max_overflow=8,
+            pool_timeout=BUSY_TIMEOUT_MS / 1000,
+            connect_args={"factory": DriverConnection},
+        )
         event.listen(engine.sync_engine, "connect", _prepare_sqlite)
         event.listen(engine.sync_engine, "begin", _begin_sqlite)
         event.listen(engine.sync_engine, "engine_disposed", close_threads)
@@ -145,7 +152,7 @@ def _prepare_sqlite(connection: _SqliteConnection, _record: object) -> None:
     # The driver must not begin transactions implicitly; the `begin` listener does it.
     connection.isolation_level = None
     # Invalid UTF-8 must not abort the query: the ledger's verification reports such a row.
-    connection.text_factory = _decode
+    connection.text_factory = methodcaller("decode", "utf-8", "replace")
     cursor = connection.cursor()
     for pragma in (
         f"busy_timeout={BUSY_TIMEOUT_MS}",
@@ -155,10 +162,6 @@ def _prepare_sqlite(connection: _SqliteConnection, _record: object) -> None:
     ):
         cursor.execute(f"PRAGMA {pragma}")
     cursor.close()
-
-
-def _decode(raw: bytes) -> str:
-    return raw.decode("utf-8", errors="replace")
 
 
 def _prepare_sqlite_migration(connection: _SqliteConnection, _record: object) -> None:

@@ -9,55 +9,53 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import lru_cache
+from typing import get_args
 
 import structlog
 from pydantic import BaseModel, ConfigDict
-from sqlalchemy import RowMapping, Select, bindparam, func, insert, or_, select
+from sqlalchemy import RowMapping, Select, bindparam, func, insert, select, union_all, update
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
 from ..domain.base import Digest, IncidentId
 from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
-from .chain import GENESIS, BrokenEvent, chained, event_hash, from_fields, head_text, read_fields, sealed_text
+from .chain import (
+    GENESIS,
+    BrokenEvent,
+    StoredFields,
+    appended,
+    chained_fields,
+    event_hash,
+    from_fields,
+    head_text,
+    read_fields,
+    sealed_text,
+)
 from .dialect import integrity_problem
 from .ledger_key import LedgerKey
-from .tables import EventRow, IncidentRow, LedgerHeadRow
+from .tables import EventRow, IncidentRow
 
 _HEAD = 1
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
-_COLUMNS = tuple(getattr(EventRow, name) for name in (*_FIELDS, "seal"))
-_WITH_KEYS = select(*_COLUMNS).where(col(EventRow.key).in_(bindparam("keys", expanding=True)))
-_LAST = select(col(EventRow.sequence), col(EventRow.hash)).order_by(col(EventRow.sequence).desc()).limit(1)
-_OF_ALERTS = select(col(EventRow.sequence)).where(
-    col(EventRow.incident_id) == bindparam("incident"), col(EventRow.kind).in_(ALERT_EVENTS)
-)
+_COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
+_WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
+_INSERT = insert(_TABLE)
+_HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
+_SIGNED = select(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
+_SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
+_LAST = select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1)
+_NUMBERS = select(_TABLE.c.sequence).where(_TABLE.c.incident_id == bindparam("incident"))
 _ALERT_EVENTS_KEPT = 100
-_FIRST_KEPT = _OF_ALERTS.order_by(col(EventRow.sequence)).limit(1).offset(_ALERT_EVENTS_KEPT - 1)
-_LAST_KEPT = _OF_ALERTS.order_by(col(EventRow.sequence).desc()).limit(1).offset(_ALERT_EVENTS_KEPT - 1)
-_OF_INCIDENT = (
-    select(*_COLUMNS)
-    .where(
-        col(EventRow.incident_id) == bindparam("incident"),
-        or_(
-            col(EventRow.kind).not_in(ALERT_EVENTS),
-            # With fewer than a hundred alert events both subqueries are null, and all events are returned.
-            col(EventRow.sequence) <= func.coalesce(_FIRST_KEPT.scalar_subquery(), 2**62),
-            col(EventRow.sequence) >= _LAST_KEPT.scalar_subquery(),
-        ),
-    )
-    .order_by(col(EventRow.sequence))
+_OF_ALERTS = _NUMBERS.where(_TABLE.c.kind.in_(ALERT_EVENTS)).limit(_ALERT_EVENTS_KEPT)
+_KEPT = union_all(
+    # Naming the other kinds lets the index skip the thousands of alert events of a storm.
+    _NUMBERS.where(_TABLE.c.kind.in_([kind for kind in get_args(EventKind) if kind not in ALERT_EVENTS])),
+    _OF_ALERTS.order_by(_TABLE.c.sequence).subquery().select(),
+    _OF_ALERTS.order_by(_TABLE.c.sequence.desc()).subquery().select(),
 )
-_NEWEST = (
-    select(*_COLUMNS)
-    .where(
-        col(EventRow.incident_id) == bindparam("incident"),
-        col(EventRow.kind).in_(bindparam("kinds", expanding=True)),
-    )
-    .order_by(col(EventRow.sequence).desc())
-    .limit(bindparam("most"))
-)
+_OF_INCIDENT = select(*_COLUMNS).where(_TABLE.c.sequence.in_(_KEPT)).order_by(_TABLE.c.sequence)
 _SAME = ("incident_id", "kind", "actor", "clock", "payload")
 """The fields in which an event must equal a stored one with the same key."""
 _log = structlog.get_logger(__name__)
@@ -99,8 +97,8 @@ class Ledger:
         self._key = key
         self._touch = touch
         self._head: tuple[int, Digest] | None = None
-        self._signed: LedgerHeadRow | None = None
-        self._grown = False
+        self._began_at: tuple[int, Digest] | None = None
+        self._was_empty = False
         self._queued: list[NewEvent] = []
 
     async def append(self, event: NewEvent) -> Event:
@@ -113,8 +111,11 @@ class Ledger:
             LedgerBroken: the ledger's end was tampered with.
             rfc8785.CanonicalizationError: the payload cannot be written as canonical JSON.
         """
-        await self.flush()
-        return (await self._append([event], _SAME))[0]
+        return (await self.append_all([event]))[0]
+
+    async def append_all(self, events: Sequence[NewEvent]) -> list[Event]:
+        """Append events like `append`, in one statement."""
+        return await self._append_now(events, _SAME)
 
     async def append_once(self, event: NewEvent) -> Event:
         """Append an event, or return the stored one with the same key, whatever its payload.
@@ -125,8 +126,7 @@ class Ledger:
             KeyReused: the stored event with this key has another incident or kind.
             LedgerBroken: the ledger's end was tampered with.
         """
-        await self.flush()
-        return (await self._append([event], ("incident_id", "kind")))[0]
+        return (await self._append_now([event], ("incident_id", "kind")))[0]
 
     def queue(self, event: NewEvent) -> None:
         """Append an event later, together with others: before the next read or append, or at the commit.
@@ -160,7 +160,7 @@ class Ledger:
     async def newest_of(self, incident_id: IncidentId, kinds: Sequence[EventKind], limit: int) -> tuple[Event, ...]:
         """At most `limit` events of an incident and of these kinds, newest first."""
         await self.flush()
-        return await self._read(_NEWEST, {"incident": incident_id, "kinds": list(kinds), "most": limit})
+        return await self._read(_newest(tuple(kinds), limit), {"incident": incident_id})
 
     async def after(self, sequence: int, limit: int) -> tuple[Event, ...]:
         """At most `limit` events after a sequence number, oldest first."""
@@ -224,47 +224,54 @@ class Ledger:
                 reason=f"the database cannot read on after event {verified}: {error.orig}",
             )
 
+    async def continues(self, earlier: "Ledger") -> bool:
+        """Whether the ledger is known to end where an earlier transaction left it."""
+        return await self._end() == (earlier._head or earlier._began_at)
+
     async def sign_head(self) -> None:
         """Write the queued events and sign the new head. `Database.write` calls this before the commit."""
         await self.flush()
-        if not self._grown or self._head is None:
+        if self._head is None:
             return
         events, last_hash = self._head
         signature = self._key.sign(head_text(events, last_hash))
-        if self._signed is None:
-            self._signed = LedgerHeadRow(id=_HEAD, events=events, last_hash=last_hash, signature=signature)
-            self._session.add(self._signed)
-        else:
-            self._signed.events, self._signed.last_hash, self._signed.signature = events, last_hash, signature
-        await self._session.flush()
+        head = {"events": events, "last_hash": last_hash, "signature": signature}
+        await self._session.execute(insert(_HEAD_TABLE).values(id=_HEAD) if self._was_empty else _SIGN, head)
+        self._was_empty = False
 
-    async def _append(self, new: Sequence[NewEvent], compared: Sequence[str]) -> list[Event]:
-        """Append events in one statement. For those whose key exists already, the stored event is returned.
+    async def _append_now(self, events: Sequence[NewEvent], compared: Sequence[str]) -> list[Event]:
+        await self.flush()
+        stored, rows = await self._append(events, compared)
+        return [stored.get(event.key) or appended(event, rows[event.key]) for event in events]
+
+    async def _append(
+        self, new: Sequence[NewEvent], compared: Sequence[str]
+    ) -> tuple[dict[str, Event], dict[str, StoredFields]]:
+        """Append events in one statement; returns those that were stored already and the new rows, by key.
 
         Args:
             compared: The fields in which an event must equal a stored one with the same key.
         """
         known = await self._with_keys([event.key for event in new])
-        head, result, rows = self._head, [], []
+        head = self._head
+        rows: dict[str, StoredFields] = {}
         for event in new:
-            stored = known.get(event.key)
+            stored = read_fields(rows[event.key]) if event.key in rows else known.get(event.key)
             if stored is None:
                 events, last_hash = head or await self._signed_head()
-                stored, fields = chained(event, events + 1, datetime.now(UTC), last_hash)
-                known[event.key] = stored
-                head = stored.sequence, stored.hash
-                rows.append({**fields, "seal": self._key.seal(sealed_text(stored.hash))})
-                self._touch(stored.incident_id)
+                fields = rows[event.key] = chained_fields(event, events + 1, datetime.now(UTC), last_hash)
+                head = events + 1, Digest(str(fields["hash"]))
+                self._touch(event.incident_id)
             elif differing := [name for name in compared if getattr(stored, name) != getattr(event, name)]:
                 raise KeyReused(
                     f"the key {event.key!r} is already used by event {stored.sequence}, a {stored.kind} of "
                     f"{stored.incident_id}, which differs in {', '.join(differing)}; use another key"
                 )
-            result.append(stored)
         if rows:
-            await self._session.execute(insert(_TABLE), rows)
-            self._head, self._grown = head, True
-        return result
+            sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
+            await self._session.execute(_INSERT, sealed)
+            self._head = head
+        return known, rows
 
     async def _with_keys(self, keys: Sequence[str]) -> dict[str, Event]:
         found: dict[str, Event] = {}
@@ -282,11 +289,15 @@ class Ledger:
         return events, last_hash
 
     async def _end(self) -> tuple[int, Digest]:
-        last = (await self._session.execute(_LAST)).first()
-        return (0, GENESIS) if last is None else (last[0], Digest(last[1]))
+        """The number and hash of the last event before this transaction appended any."""
+        if self._began_at is None:
+            last = (await self._session.execute(_LAST)).first()
+            self._began_at = (0, GENESIS) if last is None else (last[0], Digest(last[1]))
+        return self._began_at
 
     async def _check_head(self, events: int, last_hash: Digest) -> LedgerReport:
-        head = self._signed = await self._session.get(LedgerHeadRow, _HEAD, populate_existing=True)
+        head = (await self._session.execute(_SIGNED)).first()
+        self._was_empty = head is None
         if head is None:
             reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
             return LedgerReport(valid=events == 0, events=events, reason=reason)
@@ -327,12 +338,20 @@ class Ledger:
     ) -> tuple[Event, ...]:
         """The valid events. Invalid ones are logged and left out; `verify` reports them."""
         events: list[Event] = []
-        for row in (await self._session.execute(query, parameters)).mappings():
+        for row in (await self._session.execute(query, parameters)).all():
             try:
-                events.append(_event(*(row[name] for name in _FIELDS)))
+                events.append(_event(*row[: len(_FIELDS)]))
             except BrokenEvent as error:
-                _log.error(f"sequence=<{row['sequence']}> | a ledger event cannot be read: {error}")
+                _log.error(f"sequence=<{row.sequence}> | a ledger event cannot be read: {error}")
         return tuple(events)
+
+
+@lru_cache(maxsize=64)
+def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, ...]]":
+    """The query for an incident's newest events of some kinds. Each kind is read from the end of its index."""
+    newest = _TABLE.c.sequence.desc()
+    each = (_NUMBERS.where(_TABLE.c.kind == kind).order_by(newest).limit(limit).subquery().select() for kind in kinds)
+    return select(*_COLUMNS).where(_TABLE.c.sequence.in_(union_all(*each))).order_by(newest).limit(limit)
 
 
 @lru_cache(maxsize=2048)

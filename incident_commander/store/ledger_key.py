@@ -24,6 +24,7 @@ class LedgerKey:
     def __init__(self, private_key: Ed25519PrivateKey) -> None:
         self._private = private_key
         self._public = private_key.public_key()
+        self._last_signed: tuple[bytes, str] | None = None
         # A derived key, so that seals reveal nothing about the signing key.
         self._sealing = hmac.digest(private_key.private_bytes_raw(), b"incident-commander ledger seal", "sha256")
 
@@ -66,7 +67,9 @@ class LedgerKey:
 
     def sign(self, message: bytes) -> str:
         """The signature in base64."""
-        return b64encode(self._private.sign(message)).decode("ascii")
+        signature = b64encode(self._private.sign(message)).decode("ascii")
+        self._last_signed = message, signature
+        return signature
 
     def seal(self, message: bytes) -> str:
         """An HMAC-SHA256 of the message in hex. Making and checking it needs this key.
@@ -81,6 +84,8 @@ class LedgerKey:
 
     def signed(self, message: bytes, signature: str) -> bool:
         """Whether this is exactly the signature, in canonical base64, that this key made of the message."""
+        if (message, signature) == self._last_signed:  # each transaction checks what the one before it signed
+            return True
         try:
             raw = b64decode(signature, validate=True)
             self._public.verify(raw, message)

@@ -7,7 +7,7 @@ engine's threads.
 
 import asyncio
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property
 
@@ -15,14 +15,30 @@ from sqlalchemy import AsyncAdaptedQueuePool, Connection, Engine, Pool
 from sqlalchemy.dialects import registry
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import URL
-from sqlalchemy.engine.interfaces import DBAPIConnection
+from sqlalchemy.engine.interfaces import DBAPIConnection, DBAPICursor, ExecutionContext
 from sqlalchemy.util import await_only
 
 DRIVER = "sqlite+inline"
 """The name of this dialect in SQLAlchemy URLs, after this module was imported."""
 
+SCANS = "incident_commander_scans"
+"""The execution option of a query that may examine thousands of rows before it returns the first."""
+
 _THREADS = 2
 """One for the commit of a writer, one for the start of the next."""
+
+
+class _Cursor(sqlite3.Cursor):
+    async def _async_soft_close(self) -> None:
+        """SQLAlchemy asks this of asyncio drivers after a query. Rows are fetched inline, so nothing is to be done."""
+
+
+class DriverConnection(sqlite3.Connection):
+    """The `factory` for the connections of this dialect."""
+
+    def cursor(self) -> sqlite3.Cursor:  # type: ignore[override]
+        """A cursor that SQLAlchemy's asyncio extension accepts."""
+        return super().cursor(_Cursor)
 
 
 class InlineSqlite(SQLiteDialect_pysqlite):
@@ -36,10 +52,27 @@ class InlineSqlite(SQLiteDialect_pysqlite):
     def _threads(self) -> ThreadPoolExecutor:
         return ThreadPoolExecutor(_THREADS, "store")
 
+    @cached_property
+    def _scanner(self) -> ThreadPoolExecutor:
+        return ThreadPoolExecutor(1, "store-scan")
+
     @classmethod
     def get_pool_class(cls, url: URL) -> type[Pool]:
         """A pool that waits in the event loop."""
         return AsyncAdaptedQueuePool
+
+    def do_execute(
+        self,
+        cursor: DBAPICursor,
+        statement: str,
+        parameters: Sequence[object] | Mapping[str, object] | None,
+        context: ExecutionContext | None = None,
+    ) -> None:
+        """Execute a statement: in a thread if it has the option SCANS, but never in one that writers need."""
+        if context is not None and context.execution_options.get(SCANS):
+            await_only(_to_its_end(self._scanner, lambda: cursor.execute(statement, parameters)))
+        else:
+            cursor.execute(statement, parameters)
 
     def do_commit(self, dbapi_connection: DBAPIConnection) -> None:
         """Commit in a thread."""
@@ -55,6 +88,7 @@ class InlineSqlite(SQLiteDialect_pysqlite):
     def close(self) -> None:
         """Stop the threads."""
         self._threads.shutdown(wait=False)
+        self._scanner.shutdown(wait=False)
 
 
 def begin_immediate(connection: Connection) -> None:

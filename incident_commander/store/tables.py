@@ -142,6 +142,7 @@ class EventRow(SQLModel, table=True):
     __tablename__ = "ledger_events"
     __table_args__ = (
         Index("ix_ledger_events_incident", "incident_id", "sequence"),
+        Index("ix_ledger_events_incident_kind", "incident_id", "kind", "sequence"),
         Index("ix_ledger_events_kind", "kind", "sequence"),
     )
 

@@ -12,6 +12,7 @@ from functools import lru_cache
 
 from sqlalchemy import bindparam, delete, or_, select
 from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import aliased
 from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
@@ -39,6 +40,12 @@ _OF_KEYS = (
     )
     .order_by(col(IncidentTieRow.last_at).desc(), col(IncidentTieRow.incident_id))
     .limit(MOST_TIES)
+)
+_OTHER = aliased(IncidentTieRow)
+_OF_KEYS_WITH = _OF_KEYS.where(
+    col(IncidentTieRow.incident_id).in_(
+        select(col(_OTHER.incident_id)).where(col(_OTHER.key).in_(bindparam("having", expanding=True)))
+    )
 )
 
 
@@ -78,10 +85,20 @@ class Ties:
         for start in range(0, len(wanted), _KEYS_READ):
             await self._read(wanted[start : start + _KEYS_READ], ended_after, only_whole=True)
 
+    async def prefetch_with(self, having: Collection[str], keys: Collection[str], ended_after: datetime | None) -> None:
+        """Load all ties of the keys in `having`, and those of `keys` for the incidents that these lead to."""
+        missing = self._unread(having, ended_after)
+        if missing and len(keys) <= _KEYS_READ:
+            asked = {"having": missing, "keys": [*missing, *keys], "ended_after": ended_after}
+            found = (await self._session.execute(_OF_KEYS_WITH, asked)).all()
+            if len(found) < MOST_TIES:
+                self._hold(found, missing, ended_after)
+        await self.prefetch(missing, ended_after)
+
     async def tied(self, keys: Collection[str], ended_after: datetime | None) -> tuple[str, ...]:
         """The keys among these that any incident has."""
         await self._read(keys, ended_after)
-        return tuple(key for key in keys if self._rows[key])
+        return tuple(filter(self._rows.__getitem__, keys))
 
     async def of_keys(self, keys: Collection[str], run: RunId | None, ended_after: datetime | None) -> tuple[Tie, ...]:
         """The ties with these keys of the incidents of a practice run, or real ones for None.
@@ -109,7 +126,7 @@ class Ties:
             at: When the alert began.
         """
         keys = tuple(dict.fromkeys(keys))
-        await self._read(keys, None)
+        await self._read([key for key in keys if incident_id not in self._rows.get(key, ())], None)
         new = []
         for key in keys:
             row = self._rows[key].get(incident_id)
@@ -158,17 +175,29 @@ class Ties:
         Args:
             only_whole: Discard the result if there are more ties than one query returns.
         """
-        missing = [key for key in keys if key not in self._rows or _is_before(ended_after, self._read_back_to[key])]
+        missing = self._unread(keys, ended_after)
         if not missing:
             return
         found = (await self._session.execute(_OF_KEYS, {"keys": missing, "ended_after": ended_after})).all()
-        if only_whole and len(found) == MOST_TIES:
-            return
-        for key in missing:
+        if not only_whole or len(found) < MOST_TIES:
+            self._hold(found, missing, ended_after)
+
+    def _unread(self, keys: Collection[str], ended_after: datetime | None) -> list[str]:
+        read = self._read_back_to
+        return [key for key in keys if key not in read or _is_before(ended_after, read[key])]
+
+    def _hold(
+        self,
+        found: Iterable[tuple[IncidentTieRow, IncidentRow, bool]],
+        whole: Iterable[str],
+        ended_after: datetime | None,
+    ) -> None:
+        """Keep rows that were read; for the keys in `whole` these are all."""
+        for key in whole:
             self._rows.setdefault(key, {})
             self._read_back_to[key] = ended_after
         for row, incident, open in found:
-            self._rows[row.key][row.incident_id] = row
+            self._rows.setdefault(row.key, {})[row.incident_id] = row
             self._incidents.hold(incident)
             if open and incident.ended_at is not None:
                 self._left_firing.add(row.incident_id)

@@ -134,6 +134,7 @@ class Watcher:
 
     async def _look_at(self, incidents: Iterable[IncidentId]) -> None:
         for incident_id in incidents:
+            await asyncio.sleep(0)  # SQLite is read in the event loop
             self._due.pop(incident_id, None)
             try:
                 decision = await self.look(incident_id, datetime.now(UTC))
