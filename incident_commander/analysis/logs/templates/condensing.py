@@ -1,6 +1,7 @@
 """Normalises token sequences that differ only in the number of items they list."""
 
 from .scanning import JOINTS, VARIABLE, Form, is_mark
+from .words import MESSAGE_KEYS
 
 _LONGEST_GROUP = 8
 _SEPARATES = frozenset((",", '"', "'"))
@@ -43,10 +44,16 @@ def _quotes_as_words(tokens: Form) -> Form:
                 opened[token] = len(out) + 1
             elif out[start:] == ["-"]:
                 out[start:] = [VARIABLE]
-            elif token == '"' or not any(is_mark(t) for t in out[start:]):
+            elif _is_value(out[: start - 1]) and (token == '"' or not any(is_mark(t) for t in out[start:])):
                 out[start:] = [" ".join(out[start:])] if start < len(out) else []
         out.append(token)
     return tuple(out)
+
+
+def _is_value(before: list[str]) -> bool:
+    """Whether the quoted text after these tokens is a value rather than the message of a structured line."""
+    key = [token for token in before[-3:] if token != '"']
+    return bool(before) and not (len(key) > 1 and key[-1] in ("=", ":") and key[-2] in MESSAGE_KEYS)
 
 
 def _joined(tokens: Form) -> Form:

@@ -18,16 +18,16 @@ Form = tuple[str, ...]
 """Tokens of a line."""
 _MOST_REMEMBERED = 100_000
 
-_DELIMITERS = r"\s\"'<>\[\](){},;:=|@\#!"
+_DELIMITERS = r"\s“”\"'<>\[\](){},;:=|@\#!"
 _WORD_OR_MARK = rf"""
     (?P<word> (?: [^{_DELIMITERS}.] | (?<=\w)'(?=\w) | \.(?!\.|$) )+ )
     |(?P<mark> \.+ | [{_DELIMITERS}] )
     """
-_REST = r"[^\s\"'<>\[\](){},;|]"
+_REST = r"[^\s“”\"'<>\[\](){},;|]"
 _SHAPE = rf"""
     (?P<variable>
         <\*>
-      | [A-Za-z][\w+.-]*://{_REST}+                                        # address of a resource
+      | [A-Za-z][\w+.-]*://{_REST}+(?<![:.])                               # address of a resource
       | (?<!.)[<>~]=?\d[\w.]*%?(?=[,;.)]*$)                               # less than so much
       | (?<![\w.:])(?:[0-9A-Fa-f]{{1,4}}:){{3,7}}[0-9A-Fa-f]{{1,4}}(?![\w:])  # hardware address, IPv6
       | (?<![\w.:])(?=[0-9A-Fa-f:]*\d)[0-9A-Fa-f:]*::[0-9A-Fa-f:.]*(?:%\w+)?(?![\w:])
@@ -37,7 +37,7 @@ _SHAPE = rf"""
       | (?:[a-z0-9-]+\.)+(?:com|net|org|edu|gov|io|local|localdomain|internal|lan)(?![\w.-])
       | (?<![\w.])[A-Za-z]:\\{_REST}*                                    # paths
       | (?<![\w.])\\{_REST}+
-      | (?<![^{_DELIMITERS}])/(?:{_REST}+|(?![^\s\"']))
+      | (?<![^{_DELIMITERS}])/(?:{_REST}+(?<![:.])|(?![^\s\"']))
     )
     |"""
 _TOKEN = re.compile(_SHAPE + _WORD_OR_MARK, re.VERBOSE)
@@ -47,7 +47,10 @@ _SHAPED = re.compile(r"[/\\@:<>~.]")
 _DIGIT = re.compile(r"\d")
 _NAME_AND_NUMBER = re.compile(r"([A-Za-z]{2,}[-_.]?)-?\d+")
 _HEXADECIMAL = re.compile(r"[0-9a-fA-F]{6,}")
-_VALUES = word_set("null nil none None NULL true false True False TRUE FALSE NaN nan")
+_LITERAL = re.compile(r"true|false|[a-f]{8,}", re.IGNORECASE)
+"""Values without a digit: booleans, and hexadecimal numbers longer than any English word of the same letters."""
+_BYTES = frozenset(a + b for letters in ("abcdef", "ABCDEF") for a in letters for b in letters) - {"be"}
+_VALUES = word_set("null nil none None NULL NaN nan")
 _BEFORE_VALUES = frozenset("=:(")
 _NUMBERS = re.compile(r"/?-?\d(?:[\d.:-]*\d)?")
 _DATE_WORDS = word_set(
@@ -58,10 +61,11 @@ _DATE_WORDS = word_set(
 _UNITS = word_set(
     "B KB MB GB TB PB kB kb mb gb KiB MiB GiB TiB byte bytes Bytes ns us µs ms msec msecs s sec secs second "
     "seconds m min mins minute minutes h hr hrs hour hours d day days nanoseconds microseconds millis "
-    "millisecond milliseconds % AM PM am pm UTC GMT"
+    "millisecond milliseconds % AM PM am pm UTC GMT CET CEST EET EEST BST MSK IST JST KST AEST AEDT EST EDT CST CDT "
+    "MST MDT PST PDT"
 )
-"""Units, which vary with the number before them: 900 ms, 1.2 s."""
-_SPECIAL = frozenset((VARIABLE, ")")) | _VALUES | _DATE_WORDS | _UNITS
+"""Units and time zones, which vary with the number before them: 900 ms, 1.2 s."""
+_SPECIAL = frozenset((VARIABLE, ")")) | _VALUES | _DATE_WORDS | _UNITS | _BYTES
 """Tokens whose treatment depends on the tokens before them."""
 
 
@@ -107,7 +111,7 @@ class Scanner:
                 elif token in _UNITS:
                     amounts.append(len(tokens))
                     continue
-                elif token == VARIABLE or token in _DATE_WORDS:
+                elif token == VARIABLE or token in _DATE_WORDS or token in _BYTES:
                     continue
                 elif token == ")" and last == VARIABLE and amounts[-2:] == [len(tokens) - 2, len(tokens)]:
                     del tokens[-2:]  # 1293 bytes (1.26 KB): the same amount again
@@ -147,7 +151,7 @@ class Scanner:
         if _DIGIT.search(word):
             numbered = _NAME_AND_NUMBER.fullmatch(word)
             return numbered[1] + VARIABLE if numbered and not _HEXADECIMAL.fullmatch(word) else VARIABLE
-        if word.count("/") >= 2 or word.count("\\") >= 2:
+        if word.count("/") >= 2 or word.count("\\") >= 2 or _LITERAL.fullmatch(word):
             return VARIABLE
         return word
 

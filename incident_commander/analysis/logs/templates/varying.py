@@ -9,22 +9,18 @@ different messages.
 import re
 from collections.abc import Iterable
 
-from ...vocabulary import word_set
 from .condensing import condensed
 from .covering import Cover
 from .scanning import VARIABLE, Form, is_mark
+from .spans import merge_spans
+from .words import MANY, expects_value, is_resource_name, meaningful_words
 
-_MANY = 4
-"""Number of values from which a word is a variable; fewer are alternatives, as in ok, warning, critical."""
-_VERY_MANY = 10
+_MANY_IN_PROSE = 6
 _LITTLE_CONTEXT = 8
+_VERY_MANY = 10
 _MOST_ROUNDS = 6
-_CAPITALS = re.compile(r"[A-Z][A-Z_]+(?: .*)?")
-_INFLECTED = re.compile(r"[A-Za-z]+(?:ed|ing)")
-_EMPTY_WORDS = word_set(
-    "a an the of to for from in on at by as is are was were be been has have had with and or not no it its "
-    "this that set"
-)
+_STATE = re.compile(r"[A-Z][A-Z_]+(?: .*)?|[A-Za-z]+(?:ed|ing)")
+_FUNCTION_NAME = re.compile(r"[A-Za-z][a-z]+(?:[A-Z][a-z]*)+")
 
 
 def unify(forms: Iterable[Form], constants: frozenset[str] = frozenset()) -> dict[Form, Form]:
@@ -38,7 +34,7 @@ def unify(forms: Iterable[Form], constants: frozenset[str] = frozenset()) -> dic
         found: dict[Form, Form] = {}
         for alike in _alike(set(general.values()), constants):
             found |= _unified(alike)
-        found |= _joined_elsewhere({found.get(now, now) for now in general.values()}, constants)
+        found = found or merge_spans(set(general.values()), constants)
         if not found:
             break
         general = {form: condensed(_last(now, found)) if now in found else now for form, now in general.items()}
@@ -65,7 +61,7 @@ def _unified(forms: list[Form]) -> dict[Form, Form]:
     now = {form: form for form in forms}
     for _ in range(_MOST_ROUNDS):
         left = sorted(set(now.values()))
-        found = _by_one_word(left) or _by_anchors(left)
+        found = _by_one_word(left) or _by_anchors(left) or _by_names(left)
         if not found:
             break
         made = Cover(found.values())
@@ -75,18 +71,6 @@ def _unified(forms: list[Form]) -> dict[Form, Form]:
                 found[form] = general
         now = {form: found.get(current, current) for form, current in now.items()}
     return {form: general for form, general in now.items() if form != general}
-
-
-def _joined_elsewhere(forms: set[Form], constants: frozenset[str]) -> dict[Form, Form]:
-    """Forms with a word joined to a variable, as in `localhost:<*>`, where others have only a variable."""
-    found: dict[Form, Form] = {}
-    for form in sorted(forms):
-        for i in range(1, len(form) - 1):
-            if form[i] in (":", "@") and (form[i - 1] == VARIABLE) != (form[i + 1] == VARIABLE):
-                whole = (*form[: i - 1], VARIABLE, *form[i + 2 :])
-                if whole in forms and _told(whole) > 0 and constants.isdisjoint(form[i - 1 : i + 2]):
-                    found[form] = whole
-    return found
 
 
 def _columns(forms: list[Form]) -> list[int]:
@@ -112,7 +96,7 @@ def _by_one_word(forms: list[Form]) -> dict[Form, Form]:
 
 def _by_anchors(forms: list[Form]) -> dict[Form, Form]:
     """Merge forms that share the words common in their group and differ in several rare ones."""
-    if len(forms) < _MANY:
+    if len(forms) < MANY:
         return {}
     columns = _columns(forms)
     support: dict[tuple[int, str], int] = {}
@@ -123,7 +107,7 @@ def _by_anchors(forms: list[Form]) -> dict[Form, Form]:
     for form in forms:
         kept = list(form)
         for i in columns:
-            if support[i, form[i]] < _MANY:
+            if support[i, form[i]] < MANY:
                 kept[i] = VARIABLE
         anchored.setdefault(tuple(kept), []).append(form)
     found: dict[Form, Form] = {}
@@ -131,30 +115,47 @@ def _by_anchors(forms: list[Form]) -> dict[Form, Form]:
         holes = [i for i in columns if kept_form[i] == VARIABLE and any(form[i] != VARIABLE for form in group)]
         rest = tuple(token for i, token in enumerate(kept_form) if i not in holes)
         values = {i: sorted({form[i] for form in group}) for i in holes}
-        varying = all(len(values[i]) >= _MANY and _varies(values[i], i, kept_form) for i in holes)
-        if holes and varying and _told(rest) > len(holes):
+        varying = all(len(values[i]) >= MANY and _varies(values[i], i, kept_form) for i in holes)
+        if holes and varying and meaningful_words(rest) > len(holes):
             found |= dict.fromkeys(group, kept_form)
+    return found
+
+
+def _by_names(forms: list[Form]) -> dict[Form, Form]:
+    """Merge forms that differ only in names of resources. A name that starts the line is its source or subject."""
+    groups: dict[Form, list[Form]] = {}
+    for form in forms:
+        masked = (form[0], *(VARIABLE if is_resource_name(token) else token for token in form[1:]))
+        groups.setdefault(masked, []).append(form)
+    found: dict[Form, Form] = {}
+    for masked, group in groups.items():
+        if len(group) > 1 and meaningful_words(masked) > 0:
+            holes = _columns(group)
+            found |= dict.fromkeys(group, tuple(VARIABLE if i in holes else t for i, t in enumerate(group[0])))
     return found
 
 
 def _varies(values: list[str], i: int, rest: Form) -> bool:
     """Whether the word at position i, with these distinct values and the rest of its form, is a variable."""
-    told = _told(rest)
-    if told == 0:
+    context = meaningful_words(rest)
+    if context == 0:
         return False
-    if VARIABLE in values and (told > 1 or i > 0):
+    if VARIABLE in values and (context > 1 or i > 0):
         return True
-    if sum(bool(_CAPITALS.fullmatch(v) or _INFLECTED.fullmatch(v)) for v in values) * 2 >= len(values):
+    expected = expects_value(rest[:i])
+    if not expected and _mostly(values, _FUNCTION_NAME) and (i == 0 or rest[i - 1] == ":" or min(values)[0].islower()):
+        return False
+    if _mostly(values, _STATE):
         return len(values) >= _VERY_MANY
     if i > 0 and rest[i - 1].lower() in ("user", "username"):
         return True
-    return len(values) >= (_MANY if told > 1 and i > 0 else _LITTLE_CONTEXT)
+    names = sum(value.endswith(VARIABLE) or is_resource_name(value) for value in values)
+    if expected and context > 1 and 0 < names < len(values):
+        return True  # The alternatives of one message look alike; `web<*>` and `search` are two hosts.
+    if context == 1 or i == 0:
+        return len(values) >= _LITTLE_CONTEXT
+    return len(values) >= (MANY if expected or not all(map(str.isalpha, values)) else _MANY_IN_PROSE)
 
 
-def _told(tokens: Form) -> int:
-    """The number of meaningful words."""
-    return sum(
-        word != VARIABLE and not is_mark(word) and word.lower() not in _EMPTY_WORDS
-        for token in tokens
-        for word in token.split(" ")
-    )
+def _mostly(values: list[str], pattern: re.Pattern[str]) -> bool:
+    return sum(pattern.fullmatch(value) is not None for value in values) * 2 >= len(values)

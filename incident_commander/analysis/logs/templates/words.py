@@ -1,0 +1,36 @@
+"""Classifies the tokens of a form: which ones state the event, and which ones look like values."""
+
+import re
+
+from ...vocabulary import word_set
+from .scanning import VARIABLE, Form, is_mark
+
+MANY = 4
+"""Number of values from which a position is a variable; fewer are alternatives, as in ok, warning, critical."""
+MESSAGE_KEYS = word_set("msg message event error err")
+"""Fields of structured logs whose value states the event."""
+_PREPOSITIONS = word_set("of to for from in on at by as with via")
+_FUNCTION_WORDS = _PREPOSITIONS | word_set(
+    "a an the is are was were be been has have had and or not no it its this that set"
+)
+_BEFORE_VALUES = _PREPOSITIONS | frozenset("=:([{<\"'“@,")
+_RESOURCE = re.compile(r"[a-z][a-z_-]+(?:[./][a-z_-]{2,})+")
+
+
+def meaningful_words(tokens: Form) -> int:
+    """Return the number of words that are not variables, articles, prepositions or the like."""
+    return sum(
+        word != VARIABLE and not is_mark(word) and word.lower() not in _FUNCTION_WORDS
+        for token in tokens
+        for word in token.split(" ")
+    )
+
+
+def expects_value(before: Form) -> bool:
+    """Whether a value usually follows these tokens: they end with a key, a preposition, a bracket or a quote."""
+    return bool(before) and before[-1] in _BEFORE_VALUES and before[-2:] != (":", ":")
+
+
+def is_resource_name(token: str) -> bool:
+    """Whether a token looks like the name of a host, file or package: `shop.example.de`, `src/main.py`."""
+    return not token.isalpha() and _RESOURCE.fullmatch(token) is not None
