@@ -14,6 +14,7 @@ from typer.testing import CliRunner, Result
 from incident_commander.bench.commands import app
 from incident_commander.bench.public_data.nab_corpus import CostMatrix, LabelledSeries, read_corpus, read_series
 from incident_commander.bench.public_data.nab_scoring import NEVER, best_threshold, judge_rows, nab_score
+from incident_commander.bench.public_data.nab_validation import cross_validate
 from incident_commander.domain.telemetry import FloatArray
 
 from ..running import REPOSITORY
@@ -139,6 +140,26 @@ def test_fitted_thresholds_are_written_and_give_the_same_scores_when_used(folder
     assert json.loads(frozen.stdout)["profiles"] == json.loads(fitted.stdout)["profiles"]
     assert json.loads(frozen.stdout)["thresholds"] == json.loads((tmp_path / "thresholds.json").read_text())
     assert json.loads(frozen.stdout)["thresholds_fitted_on_this_data"] is False
+
+
+def test_a_group_is_scored_with_the_threshold_of_the_others() -> None:
+    judged = [judge_rows(series(400, (100, 139)), peak * (np.arange(400) == 100)) for peak in (0.9, 0.6)]
+    found = cross_validate(judged, ["loud", "faint"], {"standard": COSTS})
+    assert found is not None
+    assert found.groups == {"loud": {"standard": pytest.approx(100.0)}, "faint": {"standard": 0.0}}
+    assert found.profiles == {"standard": pytest.approx(50.0)}
+
+
+def test_cross_validation_is_printed_once_two_folders_have_labels(folder: Path) -> None:
+    assert json.loads(bench("--data", folder, "--json").stdout)["cross_validated"] == {}
+    (folder / "data/other").mkdir()
+    (folder / "data/other/spiky.csv").write_text((folder / "data/metrics/spiky.csv").read_text())
+    labels = json.loads((folder / LABELS).read_text())
+    (folder / LABELS).write_text(json.dumps(labels | {"other/spiky.csv": labels["metrics/spiky.csv"]}))
+    found = json.loads(bench("--data", folder, "--json").stdout)["cross_validated"]
+    assert list(found) == ["folder"]
+    assert set(found["folder"]["groups"]) == {"metrics", "other"}
+    assert "all, cross-validated" in bench("--data", folder).output
 
 
 def test_the_table_prints_the_published_detectors_beside(folder: Path) -> None:

@@ -13,6 +13,7 @@ from ..figures import table
 from ..reading import BadData, read_json
 from .nab_corpus import LabelledSeries, read_corpus
 from .nab_scoring import best_threshold, judge_rows, nab_score
+from .nab_validation import CrossValidation, cross_validate, folder_of, sampling_of
 
 _STREAMED_ROWS = 20_000
 """Number of rows that are also run through the streaming detector, to measure its rate."""
@@ -32,6 +33,8 @@ class NabResult(Value):
     Attributes:
         profiles: Score of each profile, 100 at most.
         thresholds: Of each profile.
+        cross_validated: By `folder` and by `sampling` interval, where the data has two labelled groups. Empty if the
+            thresholds were given.
         seconds: Time to read and score all series in this process, on one core.
         streaming_rows_per_second: Rate of `StreamingDetector.update`.
     """
@@ -39,6 +42,7 @@ class NabResult(Value):
     profiles: Mapping[str, float]
     thresholds: Mapping[str, float]
     thresholds_fitted_on_this_data: bool
+    cross_validated: Mapping[str, CrossValidation] = {}
     files: int
     rows: int
     seconds: float
@@ -71,11 +75,17 @@ def run_nab(data: Path, thresholds: Mapping[str, float] | None = None) -> NabRes
             chosen[profile] = thresholds[profile]
         else:
             raise BadData(f"no threshold for the profile {profile!r}; write the file with --fit on this data")
+    validated: dict[str, CrossValidation] = {}
+    if thresholds is None:
+        for name, group_of in (("folder", folder_of), ("sampling", sampling_of)):
+            if found := cross_validate(scored, [group_of(series) for series in corpus.series], corpus.profiles):
+                validated[name] = found
     rows = sum(series.values.size for series in corpus.series)
     return NabResult(
         profiles={profile: nab_score(scored, costs, chosen[profile]) for profile, costs in corpus.profiles.items()},
         thresholds=chosen,
         thresholds_fitted_on_this_data=thresholds is None,
+        cross_validated=validated,
         files=len(corpus.series),
         rows=rows,
         seconds=seconds,
@@ -88,6 +98,7 @@ def nab_table(result: NabResult) -> str:
     """Format the result as text, with the published results."""
     how = "fitted on this very data" if result.thresholds_fitted_on_this_data else "frozen"
     lines = [
+        *(_validation_table(name, found) for name, found in result.cross_validated.items()),
         table(
             ("profile", "score", f"threshold ({how})"),
             [(name, f"{score:.1f}", f"{result.thresholds[name]:.6g}") for name, score in result.profiles.items()],
@@ -138,6 +149,14 @@ def _streaming_rate(corpus: tuple[LabelledSeries, ...]) -> float:
             detector.update(timestamp, value)
             rows += 1
     return rows / (time.perf_counter() - begun)
+
+
+def _validation_table(name: str, found: CrossValidation) -> str:
+    rows = [
+        (group, *(f"{score:.1f}" for score in scores.values()))
+        for group, scores in (*found.groups.items(), ("all, cross-validated", found.profiles))
+    ]
+    return table((f"{name} left out of the fit", *found.profiles), rows) + "\n"
 
 
 def _peers(scores: tuple[tuple[str, float], ...]) -> str:

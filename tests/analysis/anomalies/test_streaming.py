@@ -12,6 +12,8 @@ from hypothesis.extra import numpy as arrays
 
 from incident_commander.analysis.anomalies import streaming
 from incident_commander.analysis.anomalies.streaming import StreamingDetector
+from incident_commander.analysis.anomalies.streaming.alarms import Alarms
+from incident_commander.analysis.anomalies.streaming.tail import Tail
 from incident_commander.domain.telemetry import FloatArray
 
 STEP_SECONDS = 300.0
@@ -179,6 +181,33 @@ def test_a_day_without_its_usual_rise_is_found_though_no_value_is_new() -> None:
     scores = score_series(1.4e9 // 86_400 * 86_400 + STEP_SECONDS * np.arange(values.size), values)
     assert scores[quiet].max() > 0.5
     assert scores[quiet].max() > scores[2 * DAY_ROWS : 10 * DAY_ROWS].max()
+
+
+def test_a_rare_value_that_keeps_coming_back_stops_raising_alarms() -> None:
+    values = np.zeros(8_000)
+    values[300::601] = 1.0
+    assert score_series(STEP_SECONDS * np.arange(values.size), values)[4_000:].max() < 0.5
+
+
+def test_a_small_level_shift_is_found_between_the_spikes_of_a_periodic_job() -> None:
+    rng = np.random.default_rng(3)
+    values = 10.0 + 0.5 * rng.standard_normal(2_000)
+    values[::12] += rng.normal(200.0, 40.0, values[::12].size)
+    values[1500:] += 4.0
+    assert score_series(STEP_SECONDS * np.arange(values.size), values)[1500:1520].max() > 0.5
+
+
+def test_forgetting_a_loud_past_does_not_make_usual_values_rare() -> None:
+    values = np.random.default_rng(3).standard_normal(20_000)
+    values[:10_000] *= 10.0
+    tail = Tail(warm_up=60)
+    tail.surprises(values, np.full(values.size, 1e-9))
+    assert tail.update(1.0, 1e-9) == 0.0
+
+
+def test_a_slow_rise_raises_one_alarm() -> None:
+    alarms = Alarms()
+    assert sum(alarms.score(row, (0.1 * row) ** 2) > 0.5 for row in range(400)) == 1
 
 
 def test_a_counter_is_judged_by_its_rate() -> None:

@@ -9,9 +9,7 @@ _EVENT_SHARE = 0.1
 _SHORTEST_EVENT_ROWS = 10
 _LONGEST_EVENT_ROWS = 500
 _CLEARLY_WORSE = 1.1
-_LONG_HISTORY_ROWS = 2_000
-"""A week at five-minute intervals; in a shorter history a normal value may look rare."""
-_HALF_WAY = 15.0
+_HALF_WAY = 16.0
 """The strength in nats that scores `ALARM_SCORE`."""
 
 
@@ -20,7 +18,7 @@ class Alarms:
 
     The norm is close to the largest surprise if one signal reacts, and larger if several do. Each event raises one
     alarm, as with KNN-CAD and ARTime on the Numenta benchmark; an event lasts a tenth of the rows so far, within
-    bounds. In a short history the strength is reduced by the logarithm of its ratio to a long one.
+    bounds.
     """
 
     __slots__ = ("_event",)
@@ -40,8 +38,10 @@ class Alarms:
         strength = math.sqrt(evidence)
         highest = self._highest_of_event(row)
         self._extend_event(row, strength)
-        score = _on_scale(strength - math.log(max(1.0, _LONG_HISTORY_ROWS / (row + 1))))
-        return score if strength > _CLEARLY_WORSE * highest else 0.5 * score
+        score = strength / (strength + _HALF_WAY)
+        # A slow rise is never clearly worse than the row before, but must still raise its one alarm.
+        first_alarm = highest <= _HALF_WAY < strength
+        return score if first_alarm or strength > _CLEARLY_WORSE * highest else 0.5 * score
 
     def _highest_of_event(self, row: int) -> float:
         length = min(max(_SHORTEST_EVENT_ROWS, int(_EVENT_SHARE * row)), _LONGEST_EVENT_ROWS)
@@ -54,7 +54,3 @@ class Alarms:
         while self._event and self._event[-1][1] <= strength:
             self._event.pop()
         self._event.append((row, strength))
-
-
-def _on_scale(strength: float) -> float:
-    return strength / (strength + _HALF_WAY) if strength > 0.0 else 0.0

@@ -19,6 +19,8 @@ _LARGEST = 1e150
 """The squares of larger values overflow a float; such a value counts as missing."""
 _GRAIN = 1e-9
 """Differences below this share of the largest magnitude so far are rounding errors."""
+_ROW_GRAIN = 0.5
+"""The rounding error of a number of rows."""
 _SMALLEST = 1e-300
 
 
@@ -105,7 +107,7 @@ class _GaugeDetector:
         evidence = 0.0
         for signal, tail, found in zip(SIGNALS, self._tails, self._signals.update(timestamp, value), strict=True):
             if not math.isnan(found):
-                surprise = tail.update(found, 1.0 if signal.in_rows else grain)
+                surprise = tail.update(found, _ROW_GRAIN if signal.in_rows else grain)
                 evidence += surprise * surprise
         self._row += 1
         return self._alarms.score(self._row - 1, evidence)
@@ -154,7 +156,7 @@ def _score_gauge(timestamps: FloatArray, values: FloatArray) -> FloatArray:
     evidence = np.zeros(values.size)
     for signal, found in zip(SIGNALS, signals_of(timestamps, values), strict=True):
         known = np.flatnonzero(~np.isnan(found))
-        grain = np.ones(known.size) if signal.in_rows else grains[known]
+        grain = np.full(known.size, _ROW_GRAIN) if signal.in_rows else grains[known]
         surprise = Tail(signal.warm_up).surprises(found[known], grain)
         evidence[known] += surprise * surprise
     alarms = Alarms()

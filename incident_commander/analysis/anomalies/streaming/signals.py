@@ -1,4 +1,4 @@
-"""Computes the signals of a series: level, spread and step over several windows, distance from trend and season.
+"""Computes the signals of a series: level, spread, step, and distance from trend, season and earlier values.
 
 Each signal is one number per row that is large if something is unusual. The row-wise and the vectorised version add the
 same numbers in the same order, so their results are identical to the last bit.
@@ -8,12 +8,15 @@ import math
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from ....domain.telemetry import FloatArray
 
-_WINDOWS = (10, 30, 100)
+_WINDOWS = (10, 100)
 """Rows."""
-_LONGEST = _WINDOWS[-1]
+_SHORTEST, _LONGEST = _WINDOWS
+_COMPARED_ROWS = 1_000
+"""Number of earlier values among which the nearest one is searched."""
 _WARM_UP_ROWS = 60
 _WARM_UP_WINDOWS = 3
 
@@ -44,6 +47,9 @@ SIGNALS = (
     _windowed("off trend", _LONGEST),
     Signal("off the time of day"),
     _windowed("off the time of week", _LONGEST),
+    # Spikes and periodic jobs hide a change between the extremes from the other signals, but not from these two.
+    Signal("off all earlier values"),
+    Signal("raised floor"),
     *(_windowed(f"{name} over {width}", width) for width in _WINDOWS for name in ("high", "low", "unsteady", "still")),
 )
 
@@ -58,15 +64,16 @@ class SignalStream:
         self._rows = self._weekly_rows = self._unchanged = 0
         self._trend = math.nan
         self._daily, self._weekly = _daily_profile(), _weekly_profile()
-        self._weekly_departures = _Recent(0.0)
+        self._weekly_departures = _Recent(0.0, _LONGEST)
 
     def update(self, timestamp: float, value: float) -> list[float]:
         """Return the signals at a new row in the order of `SIGNALS`; NaN for one that is not known yet."""
         if self._values is None:
-            self._values = _Recent(value)
+            self._values = _Recent(value, _COMPARED_ROWS)
         previous = self._values.newest
+        nearest = float(np.abs(self._values.newest_first - value).min())
         self._values.add(value)
-        recent = self._values.newest_first
+        recent = self._values.newest_first[:_LONGEST]
         self._unchanged = self._unchanged + 1 if self._rows and value == previous else 0
         signals = [float(self._unchanged), value, -value, abs(value - previous), abs(value - self._trend)]
         daily = self._daily.departure(timestamp, value)
@@ -76,7 +83,7 @@ class SignalStream:
             self._weekly_departures.add(weekly)
             sums = np.add.accumulate(self._weekly_departures.newest_first)
             weekly = float(sums[-1]) / _LONGEST if self._weekly_rows >= _LONGEST else math.nan
-        signals += [abs(daily), abs(weekly)]
+        signals += [abs(daily), abs(weekly), nearest, float(recent[:_SHORTEST].min())]
         self._rows += 1
         sums = np.add.accumulate(recent)
         for width in _WINDOWS:
@@ -114,7 +121,17 @@ def signals_of(timestamps: FloatArray, values: FloatArray) -> FloatArray:
     departures = [np.abs(values - trend), np.abs(daily_departures), np.abs(weekly_departures)]
     row = np.arange(values.size)
     unchanged = row - np.maximum.accumulate(np.where(steps > 0.0, row, 0))
-    return np.array([unchanged, values, -values, steps, *departures, *windows])
+    floor = sliding_window_view(np.pad(values, (_SHORTEST - 1, 0), mode="edge"), _SHORTEST).min(axis=1)
+    return np.array([unchanged, values, -values, steps, *departures, _nearest(values), floor, *windows])
+
+
+def _nearest(values: FloatArray) -> FloatArray:
+    """The distance of each value from the nearest of the `_COMPARED_ROWS` before it; 0 for the first."""
+    nearest = np.full(values.size, math.inf)
+    nearest[0] = 0.0
+    for age in range(1, min(_COMPARED_ROWS + 1, values.size)):
+        np.minimum(nearest[age:], np.abs(values[age:] - values[:-age]), out=nearest[age:])
+    return nearest
 
 
 class _Profile:
@@ -147,19 +164,20 @@ def _weekly_profile() -> _Profile:
 
 
 class _Recent:
-    """The most recent values, as many as the longest window has rows, in one contiguous buffer."""
+    """The most recent values, in one contiguous buffer."""
 
-    __slots__ = ("_at", "_buffer")
+    __slots__ = ("_at", "_buffer", "_size")
 
-    def __init__(self, before: float) -> None:
+    def __init__(self, before: float, size: int) -> None:
         """Start as if every value had been `before`."""
-        self._buffer = np.full(8 * _LONGEST, before)
-        self._at = self._buffer.size - _LONGEST
+        self._size = size
+        self._buffer = np.full(2 * size, before)
+        self._at = self._buffer.size - self._size
 
     def add(self, value: float) -> None:
         if self._at == 0:
-            self._at = self._buffer.size - _LONGEST
-            self._buffer[self._at :] = self._buffer[:_LONGEST]
+            self._at = self._buffer.size - self._size
+            self._buffer[self._at :] = self._buffer[: self._size]
         self._at -= 1
         self._buffer[self._at] = value
 
@@ -169,7 +187,7 @@ class _Recent:
 
     @property
     def newest_first(self) -> FloatArray:
-        return self._buffer[self._at : self._at + _LONGEST]
+        return self._buffer[self._at : self._at + self._size]
 
 
 def _windowed_sums(values: FloatArray) -> dict[int, FloatArray]:

@@ -1,7 +1,7 @@
 """Measures how rare a value is among those before it, storing only the largest of them."""
 
 import math
-from bisect import insort
+from bisect import bisect_left, insort
 
 import numpy as np
 
@@ -24,6 +24,9 @@ class Tail:
     exponential tail: of the k largest of m values, with mean excess e over the smallest of them u, a value x > u has
     the tail probability (k/m) (1 + (x-u)/(ke))^-k. For large k that is (k/m) exp(-(x-u)/e); for small k it accounts for
     the uncertainty of e (the predictive distribution of an exponential with an estimated mean).
+
+    Quantised and mostly constant series have no such tail, so a value that was reached r times before is never rarer
+    than r/m.
     """
 
     __slots__ = ("_kept", "_seen", "_warm_up", "_young")
@@ -52,8 +55,7 @@ class Tail:
     @property
     def _entry(self) -> float:
         """Values up to this one change nothing."""
-        full = len(self._kept) == _KEPT and len(self._young) == _KEPT
-        return self._kept[0] if full else -math.inf
+        return self._young[0] if len(self._young) == _KEPT else -math.inf
 
     def _examine(self, value: float, grain: float) -> float:
         surprise = self._surprise(value, grain) if self._seen >= self._warm_up else 0.0
@@ -73,7 +75,9 @@ class Tail:
             return 0.0
         mean_excess = max(sum(largest) / n_largest - largest[0], grain)
         distance = (value - largest[0]) / mean_excess
-        return n_largest * math.log1p(distance / n_largest) + math.log((remembered + 1) / n_largest)
+        surprise = n_largest * math.log1p(distance / n_largest) + math.log((remembered + 1) / n_largest)
+        reached = n_largest - bisect_left(largest, value - grain)
+        return min(surprise, math.log((remembered + 1) / reached)) if reached else surprise
 
     def _count(self, seen: int) -> None:
         self._seen = seen

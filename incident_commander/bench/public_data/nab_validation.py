@@ -1,0 +1,62 @@
+"""Cross-validates NAB's threshold: each group of series is scored with the threshold fitted on all other groups."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ...domain.base import Value
+from .nab_corpus import CostMatrix, LabelledSeries
+from .nab_scoring import ScoredSeries, best_threshold, nab_score
+
+
+class CrossValidation(Value):
+    """Scores by profile, each series with a threshold that was not fitted on its group.
+
+    Attributes:
+        profiles: Of all series together.
+        groups: Of each group with a labelled window. False detections in the others count in `profiles`.
+    """
+
+    profiles: Mapping[str, float]
+    groups: Mapping[str, Mapping[str, float]]
+
+
+def cross_validate(
+    scored: Sequence[ScoredSeries], groups: Sequence[str], profiles: Mapping[str, CostMatrix]
+) -> CrossValidation | None:
+    """Leave out each group in turn; None if fewer than two groups have a labelled window.
+
+    Args:
+        groups: The group of each series.
+    """
+    members: dict[str, list[ScoredSeries]] = {}
+    for group, series in zip(groups, scored, strict=True):
+        members.setdefault(group, []).append(series)
+    by_group: dict[str, dict[str, float]] = {
+        group: {} for group, own in members.items() if any((series.window >= 0).any() for series in own)
+    }
+    if len(by_group) < 2:
+        return None
+    totals: dict[str, float] = {}
+    for profile, costs in profiles.items():
+        pooled: list[ScoredSeries] = []
+        for group, own in members.items():
+            others = [series for other in members if other != group for series in members[other]]
+            threshold = best_threshold(others, costs)
+            pooled += [replace(series, scores=series.scores - threshold) for series in own]
+            if group in by_group:
+                by_group[group][profile] = nab_score(own, costs, threshold)
+        totals[profile] = nab_score(pooled, costs, 0.0)
+    return CrossValidation(profiles=totals, groups=by_group)
+
+
+def folder_of(series: LabelledSeries) -> str:
+    """Return the name of the folder that contains a series."""
+    return series.name.partition("/")[0]
+
+
+def sampling_of(series: LabelledSeries) -> str:
+    """Return the median time between the rows of a series, such as `300 s`."""
+    steps = np.diff(series.timestamps)
+    return f"{np.median(steps):.0f} s" if steps.size else "one row"
