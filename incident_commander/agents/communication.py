@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
+from ..analysis.anomalies.metric_kinds import meaning_of
 from ..analysis.forecast.limits import time_to_limit
 from ..analysis.root_cause.leads import Leads, bad_patterns, began, leads_in
 from ..analysis.root_cause.resources import is_symptom
@@ -78,7 +79,12 @@ def examine(case: Case) -> CommunicationFindings:
     harmful = tuple(d for d in found if d.harmful and d.ongoing)
     symptoms = tuple(d for d in harmful if is_symptom(d))
     facing = _customer_facing(observations.topology)
-    felt = tuple(d for d in symptoms if not facing or d.series.service in facing)
+    measured = any(
+        series.service in facing and meaning_of(series.metric, series.unit).kind in ("latency", "errors")
+        for series in observations.metrics
+    )
+    # An edge that is not measured does not show that customers are spared.
+    felt = tuple(d for d in symptoms if not measured or d.series.service in facing)
     by_metrics = max((d.score for d in felt), default=0.0)
     share = case.impact.failed_share if case.impact is not None and case.impact.provenance.available else None
     suffering = by_metrics if share is None else min(1.0, share / SERIOUS_SHARE)

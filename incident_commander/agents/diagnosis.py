@@ -45,6 +45,7 @@ _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
 _WORTH_ASKING = 0.05
 _REPORTED = 5
 _GAP_DISCOUNT = 0.9
+_OPEN_QUESTION = 0.1
 _COST_SIGNALS: frozenset[Signal] = frozenset(("impact",))
 """Signals that measure the cost of a cause, but do not identify it."""
 
@@ -89,7 +90,9 @@ def diagnose(
     gaps = observations.gaps + _silent(observations)
 
     lead = ranking.hypotheses[0] if ranking.hypotheses else None
-    blind = _GAP_DISCOUNT ** len({gap.signal for gap in gaps} - _COST_SIGNALS)
+    # What was not read matters as far as the evidence leaves a question open.
+    doubt = min(1.0, (1.0 - ranking.unaided) / _OPEN_QUESTION)
+    blind = _GAP_DISCOUNT ** (doubt * len({gap.signal for gap in gaps} - _COST_SIGNALS))
     sure = (lead.probability if lead else 0.0) * blind
     verdict = verdict_of(lead, sure, gaps)
     if verdict == "confirmed" and ranking.unaided * blind < CONFIRMED:

@@ -225,6 +225,22 @@ def forecast(
 
 
 @app.command()
+def robustness(
+    data: Annotated[Path | None, typer.Option(help="A folder of recorded incidents, instead of practice ones.")] = None,
+    seeds: Annotated[int, typer.Option(min=1, help="Number of seeds of each practice scenario.")] = 5,
+    first_seed: Annotated[int, typer.Option(min=1, help="The first of them; the others follow it.")] = 701,
+    as_json: Json = False,
+) -> None:
+    """Measure how many diagnoses survive other names, units, sampling and order, and missing signals."""
+    from . import robustness as bench
+
+    tried = range(first_seed, first_seed + seeds)
+    with _bad_data_told():
+        scores = bench.robustness(bench.recorded_questions(data) if data else bench.practice_questions(tried))
+    typer.echo(scores.model_dump_json(indent=2) if as_json else bench.robustness_table(scores))
+
+
+@app.command()
 def calibration(
     data: Annotated[Path | None, typer.Option(help="Also report on this data set, or folder of data sets.")] = None,
     seeds: Annotated[int, typer.Option(min=2, help="Number of seeds of each practice scenario.")] = 20,

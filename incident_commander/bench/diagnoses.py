@@ -6,7 +6,6 @@ diagnoses, which is about ten times faster, so it can use many seeds, and hide s
 
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 from statistics import fmean, median
 
 from pydantic import Field
@@ -14,12 +13,13 @@ from pydantic import Field
 from ..agents import diagnosis
 from ..domain.base import ServiceName, Value
 from ..domain.findings import FaultKind, Hypothesis, Impact
-from ..domain.telemetry import Gap, Observations, Signal, Topology, Window
+from ..domain.telemetry import Signal, Window
 from ..response.observe import LOOKBACK
 from ..sandbox.answers import Course, finish
 from ..sandbox.rehearsal import SIMULATED, observe
-from ..sandbox.scenarios import draw, load_scenarios, scenario_named
+from ..sandbox.scenarios import Episode, draw, load_scenarios, scenario_named
 from ..sandbox.topology import load_company
+from . import variations
 from .figures import seeds_tried, table
 from .scenarios import OUTCOMES, Outcome, VerdictCount
 
@@ -102,8 +102,6 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
     """
     company = load_company()
     episode = draw(company, scenario_named(scenario), seed)
-    course = Course.start(company, episode)
-    fired = finish(course.run_to_alarm(_PATIENCE_SECONDS))
     quiet = Diagnosed(
         scenario=scenario,
         seed=seed,
@@ -112,16 +110,12 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
         expected_fault=episode.fault,
         verdict="none",
     )
-    if fired is None:
+    question = at_first_alarm(episode)
+    if question is None:
         return quiet
-    world = course.world
-    finish(course.run(fired + world.assumptions.stage_seconds()["detect"]))
-    began = world.moment(fired)
-    window = Window(start=began - LOOKBACK, end=world.moment(world.seconds))
-    alerting = {alarm.service: world.moment(alarm.fired_at) for alarm in course.alarms.alarms if alarm.fired_at}
-    seen = _without(observe(world, window, began), without)
+    question = variations.without(question, *without)
     begun = time.perf_counter()
-    found = diagnosis.diagnose(seen, alerting, None if "impact" in without else _impact(course)).diagnosis
+    found = diagnosis.diagnose(question.observations, question.alerting, question.impact).diagnosis
     took = time.perf_counter() - begun
     cause = found.cause
     return quiet.model_copy(
@@ -134,6 +128,20 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
             "seconds": took,
         }
     )
+
+
+def at_first_alarm(episode: Episode) -> variations.Question | None:
+    """What a simulation shows after its first alarm and the detection stage; None if no alarm fires."""
+    course = Course.start(load_company(), episode)
+    fired = finish(course.run_to_alarm(_PATIENCE_SECONDS))
+    if fired is None:
+        return None
+    world = course.world
+    finish(course.run(fired + world.assumptions.stage_seconds()["detect"]))
+    began = world.moment(fired)
+    window = Window(start=began - LOOKBACK, end=world.moment(world.seconds))
+    alerting = {alarm.service: world.moment(alarm.fired_at) for alarm in course.alarms.alarms if alarm.fired_at}
+    return variations.Question(observe(world, window, began), alerting, _impact(course))
 
 
 def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: Sequence[Signal]) -> DiagnosisScores:
@@ -189,22 +197,6 @@ def _summary(scenario: str, runs: Sequence[Diagnosed]) -> DiagnosisSummary:
         verdicts=verdicts,
         confirmed_wrongly=verdicts["confirmed"].wrong,
         median_seconds=median(run.seconds for run in runs),
-    )
-
-
-def _without(observations: Observations, signals: Sequence[Signal]) -> Observations:
-    gaps = tuple(
-        Gap(signal=signal, reason=f"{signal} were kept back for this measurement", remedy="measure without `--without`")
-        for signal in signals
-    )
-    return replace(
-        observations,
-        metrics=() if "metrics" in signals else observations.metrics,
-        logs=() if "logs" in signals else observations.logs,
-        traces=() if "traces" in signals else observations.traces,
-        changes=() if "changes" in signals else observations.changes,
-        topology=Topology() if "topology" in signals else observations.topology,
-        gaps=(*observations.gaps, *gaps),
     )
 
 

@@ -25,6 +25,8 @@ FaultKind = Literal[
     "bad_data",
     "quota_exhaustion",
     "service_down",
+    "network_fault",
+    "bad_config",
     "unknown",
 ]
 Remediation = Literal[

@@ -43,6 +43,8 @@ LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
     "bad_data": "Application",
     "quota_exhaustion": "Infrastructure",
     "service_down": "Infrastructure",
+    "network_fault": "Infrastructure",
+    "bad_config": "Application",
     "unknown": None,
 }
 """The category of each kind of fault, for the local replacement."""

@@ -31,6 +31,8 @@ _FAULTS: dict[FaultKind, str] = {
     "credential_compromise": "stolen credentials of SERVICE",
     "quota_exhaustion": "a used-up quota of SERVICE",
     "service_down": "SERVICE being down",
+    "network_fault": "a slow or broken network at SERVICE",
+    "bad_config": "a wrong configuration of SERVICE",
     "bad_data": "data that SERVICE cannot read",
     "unknown": "trouble of an unknown kind in SERVICE",
 }

@@ -5,7 +5,6 @@ have deviated; here the stretches several robust deviations away become excursio
 change point of a one-sided CUSUM (Page 1954; Hinkley 1971), searched backwards from the stretch's first point.
 """
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -15,7 +14,7 @@ import numpy as np
 
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
-from .metric_kinds import Meaning, MetricKind, meaning_of, milliseconds
+from .metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
 from .screening import SMOOTHING, THRESHOLD, Courses, courses, smoothing
 
 SEEN = 0.15
@@ -30,7 +29,13 @@ _BACK = 1.0
 _ONGOING_SECONDS = 120.0
 _RECENT_QUANTILE = 0.65
 """A problem visible in every other sample, as with a limit that sheds load, is still ongoing."""
-_FULL_MARKS: dict[MetricKind, float] = {"errors": 0.05, "cache": 0.05, "refusals": 0.05, "clients": 0.1}
+_FULL_MARKS: dict[MetricKind, float] = {
+    "errors": 0.05,
+    "availability": 0.05,
+    "cache": 0.05,
+    "refusals": 0.05,
+    "clients": 0.1,
+}
 _LEAST_IO_MS = 3.0
 """Latency that is normal for any volume."""
 _LEAST_DENIALS = 0.5
@@ -195,7 +200,7 @@ def _fullness_of_pool(deviation: Deviation, metrics: tuple[MetricSeries, ...]) -
 
 def _stems(metric: str) -> frozenset[str]:
     """The longer words of a metric's name, in the singular."""
-    return frozenset(word.rstrip("s") for word in re.split(r"[^a-z]+", metric.lower()) if len(word) > 3)
+    return frozenset(word.rstrip("s") for word in words_in(metric) if len(word) > 3)
 
 
 def deviation_of_each(metrics: Sequence[MetricSeries], until: float | None = None) -> tuple[Deviation | None, ...]:
@@ -275,14 +280,14 @@ def _excursion(
     n_points = values.size
     smooth, distance = course.smooth[row], course.distance[row]
     step = float(np.median(np.diff(timestamps)))
-    n_recent = int(min(max(SMOOTHING, _ONGOING_SECONDS / step if step > 0 else 0), n_points // 4))
+    n_recent = int(min(max(2 * least - 1, _ONGOING_SECONDS / step if step > 0 else 0), n_points // 4))
     silent = until is not None and until - timestamps[-1] > max(5 * step, _ONGOING_SECONDS)
 
     found: list[tuple[bool, float, Excursion]] = []
     sides: tuple[tuple[FloatArray, Literal["up", "down"]], ...] = ((distance, "up"), (-distance, "down"))
     for toward, direction in sides:
         before = 0  # end of an earlier excursion after which the series recovered: that was another problem
-        for first, last in _stretches(toward >= THRESHOLD, max(3, n_points // 40), least):
+        for first, last in _stretches(toward >= THRESHOLD, max(2 * least - 3, n_points // 40), least):
             if before and float(np.median(toward[before:first])) >= _BACK:
                 before = 0
             peak = float(toward[first:last].max())
@@ -335,7 +340,9 @@ def _noise_floor(meaning: Meaning, capacity: float | None) -> float:
     """The smallest relevant spread of a share: a quarter of a point for errors, one point for anything else."""
     if capacity is None:
         return 0.0
-    return capacity * (0.0025 if meaning.kind in ("errors", "refusals", "conversion", "clients") else 0.01)
+    return capacity * (
+        0.0025 if meaning.kind in ("errors", "availability", "refusals", "conversion", "clients") else 0.01
+    )
 
 
 def _stretches(

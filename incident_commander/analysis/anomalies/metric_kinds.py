@@ -36,20 +36,22 @@ _ERRORS = word_set(
     "crashes aborted denied servfail nxdomain throttles unhealthy unavailable"
 )
 _TRAFFIC = word_set(
-    "request requests rps qps tps throughput queries invocations calls hits messages visitors lps sent received"
+    "request requests rps qps tps throughput queries invocations calls hits messages visitors lps sent received "
+    "iops ops workload req reqs rpm"
 )
 _RESOURCES: tuple[tuple[Resource, frozenset[str]], ...] = (
     ("queue", word_set("queue queued backlog lag depth buffer buffered pending age visible unacked")),
     ("cpu", word_set("cpu throttled throttling load cores")),
     ("pool", word_set("pool connection connections conn conns threads sessions workers fds handles concurrent")),
     ("memory", word_set("memory mem heap rss swap gc resident")),
-    ("disk", word_set("disk storage volume filesystem inode inodes iops fs space")),
+    ("disk", word_set("disk storage volume filesystem inode inodes fs space")),
 )
 _AVAILABILITY = word_set("availability available healthy up ready instances replicas uptime alive nodes")
 _CACHE = word_set("hit hits")
 _LIMIT = word_set("limit max quota maximum desired")
 _LEFT = word_set("free freeable available remaining left headroom unused credit credits balance budget")
 _SPENT, _THROTTLED = word_set("credit credits balance budget"), word_set("throttle throttled")
+_USED = word_set("used usage utilization utilisation")
 _SUCCESS = word_set("success successes successful succeeded")
 _DENIED = word_set("denied denials unauthorized unauthorised forbidden accessdenied")
 _AUTH = word_set("auth authentication authorization authorisation login logins signin token")
@@ -60,6 +62,7 @@ _IDENTITY = word_set("identity identities principal credential credentials")
 _SENT = word_set("out outbound sent transmit transmitted tx")
 _VOLUME = word_set("io disk volume read write storage fs filesystem")
 _BUSY, _FILLED = word_set("io busy iowait"), word_set("used usage full space free inode inodes")
+_TRANSFERS = word_set("io iops ops read reads write writes written throughput")
 _PERCENT_UNITS = frozenset(("percent", "%", "pct"))
 _SHARE = word_set("utilization utilisation percent pct ratio percentage")
 _RATE_UNITS = frozenset(("per_second", "per_minute", "1/s", "count/second"))
@@ -79,6 +82,7 @@ class Meaning:
         harm: The direction that is bad; `either` if both may be.
         share: The value is a part of a whole (utilisation, ratio, percent), so it has a natural maximum.
         least: The largest irrelevant amount, in the metric's unit; growth is counted from it on. 0: not known.
+        remaining: It measures what is left of the resource.
     """
 
     kind: MetricKind
@@ -86,6 +90,7 @@ class Meaning:
     harm: Harm
     share: bool
     least: float = 0.0
+    remaining: bool = False
 
     def capacity(self, unit: str, largest: float) -> float | None:
         """Return the value at which the whole is used up, in the metric's unit; None if there is no natural maximum.
@@ -105,11 +110,20 @@ class Meaning:
 @lru_cache(maxsize=4096)
 def meaning_of(metric: str, unit: str = "") -> Meaning:
     """Classify a metric by name and unit; `other` (bad in either direction) if no word is known."""
-    # CamelCase as well as snake_case: CloudWatch has CPUUtilization, Prometheus cpu_utilization; and p90latency.
-    spaced = re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])|(?<=[0-9])(?=[A-Za-z]{3})", "_", metric)
-    known = frozenset(word for word in re.split(r"[^a-z0-9]+", spaced.lower()) if word)
+    known = frozenset(words_in(metric))
     meaning = _meaning(known, unit.lower())
     return replace(meaning, least=_least(meaning, known | {unit.lower()}))
+
+
+@lru_cache(maxsize=4096)
+def words_in(metric: str) -> tuple[str, ...]:
+    """The words of a metric's name in lower case: CPUUtilization, cpu.utilization, p90latency."""
+    spaced = re.sub(
+        r"(?<=[a-z])(?=[A-Z]|[45]xx)|(?<=[A-Z])(?=[A-Z][a-z])|(?<=[0-9])(?=[A-Za-z]{3}|[A-Z][a-z])(?!xx|XX)",
+        "_",
+        metric,
+    )
+    return tuple(word for word in re.split(r"[^a-z0-9]+", spaced.lower()) if word)
 
 
 def _least(meaning: Meaning, words: frozenset[str]) -> float:
@@ -135,8 +149,8 @@ def _meaning(known: frozenset[str], unit_name: str) -> Meaning:
     if "cache" in known and known & _CACHE and "miss" not in known:
         return Meaning("cache", "none", "down", share)
     if known & _LEFT and (resource != "none" or known & _SPENT):
-        return Meaning("other" if resource == "none" else "limit", resource, "down", False)
-    if known & _LIMIT and resource != "none":
+        return Meaning("other" if resource == "none" else "limit", resource, "down", False, remaining=True)
+    if known & _LIMIT and resource != "none" and not known & _USED:
         return Meaning("limit", resource, "down", False)
     if known & _SUCCESS and (share or "rate" in known):
         return Meaning("availability", "none", "down", share)
@@ -162,6 +176,10 @@ def _meaning(known: frozenset[str], unit_name: str) -> Meaning:
         return Meaning("saturation", "queue", "up", share)
     if "wait" in known and resource == "pool":
         return Meaning("saturation", "pool", "up", False)
+    if "iops" in known and share:
+        return Meaning("saturation", "cpu", "up", share)
+    if resource == "disk" and not share and known & _TRANSFERS and not known & (_LATENCY | _FILLED):
+        return Meaning("other", "none", "up", False)
     if resource == "disk" and share and known & _BUSY and not known & _FILLED:
         # A busy disk is not a full one: its utilisation is like that of a processor.
         return Meaning("saturation", "cpu", "up", share)

@@ -28,6 +28,8 @@ _SHARE_BEFORE = 0.6
 """Share of the time before the first alert: alert rules wait, so the problem began before the alert."""
 _SMALLEST_REFERENCE_SHARE = 0.15
 _SMALLEST_REFERENCE = 8
+_SHORT = 30
+"""A series of up to so many minutes may have no quiet beginning."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -83,6 +85,10 @@ def courses(
     for length in np.unique(lengths).tolist():
         rows = lengths == length
         baseline[rows], spread[rows] = _baseline_and_spread(values[rows, :length])
+    stride = 1 if width == 1 else 2  # about one sample a minute
+    if width < SMOOTHING and (_SMALLEST_REFERENCE + 2) * stride < values.shape[1] <= _SHORT * stride:
+        began, jitter = _began_at_once(values[:, ::stride])
+        baseline[began], spread[began] = values[began, 0], jitter[began]
     spread = np.maximum(np.maximum(spread, 0.02 * reach), floors)
     divisor = np.where(varies, spread, 1.0)[:, None]
     distance = np.clip((smooth - baseline[:, None]) / divisor, -FARTHEST, FARTHEST)
@@ -137,6 +143,15 @@ def _undrifted_lengths(values: FloatArray, smooth: FloatArray, lengths: LengthAr
             lengths[rows[~settled]] = max(smallest, int(length * 0.75))
         drifting &= lengths > smallest
     return lengths
+
+
+def _began_at_once(values: FloatArray) -> tuple[BoolArray, FloatArray]:
+    """The series that leave their first value steadily within the reference and stay away, and the noise of all."""
+    jitter = _medians(np.abs(np.diff(values, n=2, axis=1))) * 1.4826 / np.sqrt(6.0)
+    later = _medians(values[:, _SMALLEST_REFERENCE:]) - values[:, 0]
+    away = (values - values[:, :1]) * np.sign(later)[:, None]
+    steady = (np.diff(away[:, :4], axis=1) >= 0).all(axis=1) & (away[:, 1] < 0.9 * np.abs(later))
+    return steady & (away[:, _SMALLEST_REFERENCE - 2 : -2].min(axis=1) > 2 * THRESHOLD * jitter), jitter
 
 
 def _baseline_and_spread(reference: FloatArray) -> tuple[FloatArray, FloatArray]:

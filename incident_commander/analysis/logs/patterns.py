@@ -96,6 +96,11 @@ def rising_patterns(
     return tuple(sorted(rising, key=lambda p: (-weight(p), p.first_seen, p.service, p.template)))
 
 
+def templates_of(records: tuple[LogRecord, ...]) -> tuple[Template, ...]:
+    """Return the template of each record. Cached for the same tuple."""
+    return _mined(_Reading(records))
+
+
 def _others_named(pattern: Pattern, services: set[ServiceName]) -> tuple[ServiceName, ...]:
     return tuple(name for name in mentioned(pattern.example, services) if name != pattern.service)
 

@@ -5,7 +5,7 @@ import re
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
 from ..anomalies.deviations import deviations_seen
-from ..anomalies.metric_kinds import NO_TROUBLE
+from ..anomalies.metric_kinds import NO_TROUBLE, words_in
 from ..call_graph import CallGraph, mentioned
 from ..logs.patterns import Pattern
 
@@ -21,8 +21,8 @@ def is_machine(service: ServiceName, observations: Observations) -> bool:
     """Whether a name belongs to a machine or the platform under the services, not to a deployed service."""
     if any(change.kind == "deploy" and change.service == service for change in observations.changes):
         return False
-    metrics = [series.metric.lower() for series in observations.metrics if series.service == service]
-    return bool(_PLATFORM.match(service)) or (bool(metrics) and all(name.startswith("node_") for name in metrics))
+    metrics = [words_in(series.metric) for series in observations.metrics if series.service == service]
+    return bool(_PLATFORM.match(service)) or (bool(metrics) and all(words[:1] == ("node",) for words in metrics))
 
 
 def affected_services(

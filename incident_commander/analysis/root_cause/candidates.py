@@ -13,7 +13,6 @@ from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
 from ..changes.review import SUSPECT_SECONDS, review_by_words
 from .leads import Leads
-from .request_changes import RequestChanges
 from .resources import SIMULTANEOUS_SECONDS, WAITING, fault_shown, is_symptom, own_strength, traffic_factor
 
 LOADS: frozenset[FaultKind] = frozenset(("overload", "attack_traffic"))
@@ -57,7 +56,7 @@ def seen_candidates(
             if not is_symptom(deviation):
                 continue
             strength, fault = 0.0, "unknown"
-            if service not in inside and graph.callers.get(service) and not graph.callees.get(service):
+            if inside and service not in inside and graph.callers.get(service) and not graph.callees.get(service):
                 strength, fault = _OUTSIDE * deviation.score, "dependency_failure"
         known = chosen.get((service, fault))
         if known is None or strength > known.strength:
@@ -96,22 +95,10 @@ def alerted_candidates(
     return tuple(chosen)
 
 
-def silent_candidates(alerting: Mapping[ServiceName, datetime], known: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
-    """Return the alerting services that are no candidate yet: without other signs, the alert itself is one."""
+def further_candidates(onsets: Mapping[ServiceName, float], known: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
+    """Return those of some suspected services that are no candidate yet, with a fault of unknown kind."""
     named = {candidate.service for candidate in known}
-    return tuple(
-        Candidate(service, "unknown", None, 0.0, since.timestamp())
-        for service, since in sorted(alerting.items())
-        if service not in named
-    )
-
-
-def traced_candidates(requests: RequestChanges, known: tuple[Candidate, ...], onset: float) -> tuple[Candidate, ...]:
-    """Return the services that are no candidate yet, but in which requests became slower or end early."""
-    named = {candidate.service for candidate in known}
-    return tuple(
-        Candidate(service, "unknown", None, 0.0, onset) for service in requests.suspects() if service not in named
-    )
+    return tuple(Candidate(service, "unknown", None, 0.0, onsets[service]) for service in sorted(onsets.keys() - named))
 
 
 def with_leads(candidates: tuple[Candidate, ...], leads: Leads) -> tuple[Candidate, ...]:
@@ -166,7 +153,7 @@ def explained_by(
         if other.strength > 0:
             share = late * other.strength * (1.0 if waits else 0.35)
         else:
-            share = 0.4 * late if candidate.strength == 0 else 0.0
+            share = 0.4 * late * (other.own.score if other.own else 1.0) if candidate.strength == 0 else 0.0
         if share > best[0]:
             best = (share, other.service)
     return best

@@ -17,6 +17,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import Observations, from_epoch
 from ..anomalies.deviations import Deviation
+from ..anomalies.metric_kinds import words_in
 from ..call_graph import CallGraph, mentioned
 from ..clues import Clue, Lead
 from ..symptoms import Symptom
@@ -25,10 +26,12 @@ from .affected_services import is_machine
 from .resources import is_symptom, traffic_factor
 
 _HOST = re.compile(
-    r"(?:https?://|\b)((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?::\d+)?(/[\w./{}<>*-]*)?",
+    r"(?:https?://|\b)((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w-])(?::\d+)?(/[\w./{}<>*-]*)?",
     re.IGNORECASE,
 )
 _VARIABLE = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+")
+_UNDER_A_SECOND = re.compile(r"(?<![\d.,])(\d{1,3}(\.\d+)? ?ms|0\.\d+ ?s(ec\w*)?)\b")
+"""So small an error of a clock breaks no token or certificate."""
 _LEAST_GROWTH = 1.6
 _GREW = 1.25
 _MORE_OFTEN = 3.0
@@ -164,7 +167,7 @@ def _outside(
         if 0.7 < traffic_factor(service, found) < 1.3:
             clues.append(Clue("metrics", f"requests to {service} stayed at their usual rate", 0.4))
         own = [d for d in found if d.series.service == service]
-        outside = [d for d in own if {"provider", "upstream", "external"} & set(d.series.metric.split("_"))]
+        outside = [d for d in own if {"provider", "upstream", "external"} & set(words_in(d.series.metric))]
         clues += [Clue("metrics", sentence(d), 1.0 * d.score, d.onset) for d in outside[:1] if d.harmful]
         first = min(line.since for _, line in calls)
         onset = min((d.onset for d in own if is_symptom(d) and d.harmful), default=first)
@@ -223,7 +226,7 @@ def _neighbours(lines: tuple[_Line, ...], found: tuple[Deviation, ...]) -> Itera
     held = {
         d.series.service: d
         for d in found
-        if d.harmful_now and {"throttled", "throttling", "steal"} & set(d.series.metric.lower().split("_"))
+        if d.harmful_now and {"throttled", "throttling", "steal"} & set(words_in(d.series.metric))
     }
     busy = _lines_of("contended", lines)
     machines = [
@@ -312,7 +315,7 @@ def _bad_data(lines: tuple[_Line, ...], symptoms: tuple[Symptom, ...]) -> Iterat
 
 def _clocks(observations: Observations, lines: tuple[_Line, ...], found: tuple[Deviation, ...]) -> Iterator[Lead]:
     """A wrong clock: what the machine logs, and the first affected service."""
-    said = _lines_of("clock", lines, _OFTEN)
+    said = [line for line in _lines_of("clock", lines, _OFTEN) if not _UNDER_A_SECOND.search(line.text)]
     if not said:
         return
     most = _most_frequent(said)
@@ -338,11 +341,9 @@ def _demand(
         if d.meaning.kind == "traffic"
         and d.ongoing
         and d.excursion.direction == "up"
-        and not {"sent", "queries", "bytes", "messages", "lps"} & set(d.series.metric.lower().split("_"))
+        and not {"sent", "queries", "bytes", "messages", "lps"} & set(words_in(d.series.metric))
     }
-    asked = {
-        s.service for s in observations.metrics if {"requests", "request", "rps"} & set(s.metric.lower().split("_"))
-    }
+    asked = {s.service for s in observations.metrics if {"requests", "request", "rps"} & set(words_in(s.metric))}
     grown = {service: d for service, d in grown.items() if service in asked}
     if not grown or len(grown) < 0.6 * len(asked) or len(asked) < 2:
         return

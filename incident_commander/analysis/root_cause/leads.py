@@ -10,6 +10,8 @@ from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import CallGraph, call_graph
 from ..clues import Lead, Passing
 from ..logs.patterns import Pattern, rising_patterns
+from ..logs.stated_faults import stated_leads
+from .affected_services import is_machine
 from .caches import cache_leads
 from .load_surges import attack_leads
 from .resources import SIMULTANEOUS_SECONDS
@@ -91,12 +93,13 @@ def read_leads(
         patterns: Warnings and errors of their logs that became more frequent.
     """
     attacks = attack_leads(observations, found, patterns, graph)
-    volumes, announced = volume_leads(found, patterns, observations.changes)
+    stated = tuple(lead for lead in stated_leads(observations) if not is_machine(lead.service, observations))
+    volumes, announced = volume_leads(found, patterns, observations.changes, stated)
     intrusions, rotations = intrusion_leads(observations, found, patterns, graph)
     crowds = crowds_that_pass(observations, found, graph, bool(attacks))
     return Leads(
-        (*attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph)),
-        (*announced, *rotations, *crowds, *jobs_that_pass(found, graph)),
+        (*stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph)),
+        (*announced, *rotations, *crowds, *jobs_that_pass(found, graph, observations.metrics)),
     )
 
 

@@ -1,6 +1,5 @@
 """Runs the localisation on the observations of a diagnosis and returns the blame as clues."""
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -9,7 +8,7 @@ import numpy as np
 from ...domain.base import ServiceName
 from ...domain.telemetry import FloatArray, MetricSeries
 from ..anomalies.deviations import clean
-from ..anomalies.metric_kinds import meaning_of, milliseconds
+from ..anomalies.metric_kinds import meaning_of, milliseconds, words_in
 from ..call_graph import CallGraph
 from ..clues import Clue
 from .excess_errors import CallMetrics, Harm
@@ -128,12 +127,17 @@ def _table(harm: Harm, metrics: Sequence[MetricSeries], rows: _Rows) -> CallMetr
     by_service: dict[str, list[MetricSeries]] = {}
     for series in metrics:
         by_service.setdefault(series.service, []).append(series)
+    unit = _unstated_unit(metrics) if harm == "latency" else ""
     nodes: list[str] = []
     harms: list[FloatArray] = []
     calls: list[FloatArray] = []
     for service in sorted(by_service):
         asked = _calls(by_service[service], rows)
-        values = _latency(by_service[service], rows) if harm == "latency" else _errors(by_service[service], rows, asked)
+        values = (
+            _latency(by_service[service], rows, unit)
+            if harm == "latency"
+            else _errors(by_service[service], rows, asked)
+        )
         if values is not None:
             nodes.append(service)
             harms.append(values)
@@ -155,13 +159,20 @@ def _calls(series: Iterable[MetricSeries], rows: _Rows) -> FloatArray:
     return np.asarray(mean * rows.step) if per_second else mean
 
 
-def _latency(series: Iterable[MetricSeries], rows: _Rows) -> FloatArray | None:
+def _unstated_unit(metrics: Sequence[MetricSeries]) -> str:
+    """The likely unit of latencies that name none: most calls take between 2 ms and 2 s."""
+    unnamed = (clean(each.timestamps, each.values)[1] for each in metrics if not each.unit and _kind(each) == "latency")
+    usual = [float(np.median(values)) for values in unnamed if values.size]
+    return "seconds" if usual and np.median(usual) < 2.0 else "ms"
+
+
+def _latency(series: Iterable[MetricSeries], rows: _Rows, unit: str) -> FloatArray | None:
     """Seconds per call."""
-    found = [each for each in series if _kind(each) == "latency" and milliseconds(1.0, each.unit) is not None]
+    found = [each for each in series if _kind(each) == "latency" and milliseconds(1.0, each.unit or unit) is not None]
     if not found:
         return None
-    best = min(found, key=lambda each: (_rank(each), each.metric))
-    return np.asarray(rows.mean(best) * ((milliseconds(1.0, best.unit) or 0.0) / 1000.0))
+    best = min(found, key=lambda each: ("client" in words_in(each.metric), _rank(each), each.metric))
+    return np.asarray(rows.mean(best) * ((milliseconds(1.0, best.unit or unit) or 0.0) / 1000.0))
 
 
 def _errors(series: Sequence[MetricSeries], rows: _Rows, calls: FloatArray) -> FloatArray | None:
@@ -185,5 +196,5 @@ def _kind(series: MetricSeries) -> str:
 
 
 def _rank(series: MetricSeries) -> int:
-    words = set(re.split(r"[^a-z0-9]+", series.metric.lower()))
+    words = set(words_in(series.metric))
     return next((i for i, names in enumerate(_STATISTICS) if words & set(names)), 2)

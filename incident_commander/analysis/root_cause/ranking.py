@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import cache, partial
 
 import numpy as np
 
@@ -28,12 +29,11 @@ from .affected_services import affected_services, is_machine
 from .candidates import (
     Candidate,
     alerted_candidates,
+    further_candidates,
     is_retried,
     load_sources,
     names_in,
     seen_candidates,
-    silent_candidates,
-    traced_candidates,
     unseen_candidates,
     with_leads,
 )
@@ -43,17 +43,21 @@ from .leads import began as began_at
 from .observed_origin import observed_origin
 from .recorded_incident import as_paged
 from .request_changes import request_changes
-from .resources import SIMULTANEOUS_SECONDS, harm_now, is_symptom
-from .trace_signs import error_origins
+from .resources import SIMULTANEOUS_SECONDS, exhausted_leads, harm_now, is_symptom
+from .signs import weak_signs
 from .traffic_surges import has_stayed
 from .weighing import CauseContext, weigh
 
 _CLAIMED = 0.5
 """Impact assumed when an alert fires for a service without any telemetry to confirm it."""
+_BORNE_OUT = 0.8
+"""Impact assumed when an alerting service shows nothing itself, but depends on one with a clear fault."""
 _UNTHOUGHT_OF = 0.03
 """Probability reserved for causes that are not among the candidates."""
 _ALERT_WAITS = 180.0
 """How long before its alert a problem usually begins, in seconds. What stirred earlier may be another one."""
+_EXPLAINS = 0.7
+"""With a cause of this strength, weak signs are its consequences or chance."""
 _LOOKED_INTO = 8
 """Number of likely origins whose changes are reviewed."""
 _PRIOR_NOTHING = 2.2
@@ -105,31 +109,42 @@ def rank_causes(
     else:
         until = observations.window.end.timestamp()
     found = deviations_seen(observations, until)
-    bad = tuple(d for d in found if d.harmful_now and not is_machine(d.series.service, observations))
+    machine = cache(partial(is_machine, observations=observations))
+    bad = tuple(d for d in found if d.harmful_now and not machine(d.series.service))
     graph = call_graph(observations)
     onset = began_at(observations, found)
     split = onset - SIMULTANEOUS_SECONDS
-    patterns = bad_patterns(recorded, onset)
+    patterns = bad_patterns(recorded, onset if bad else onset - _ALERT_WAITS)
     names = names_in(observations) | frozenset(alerting)
     symptoms = symptoms_in(observations, tuple(d for d in found if d.ongoing), patterns)
     operational = operational_leads(recorded, found, symptoms, graph, names, split, frozenset(alerting))
     leads = read_leads(observations, found, patterns, graph)
     # If the recording shows that a surge stayed, it was not one that ends by itself.
     still = tuple(p for p in leads.passing if recorded is observations or not has_stayed(p.service, recorded))
-    leads = Leads((*leads.leads, *operational), still)
+    leads = Leads((*leads.leads, *operational, *exhausted_leads(observations.metrics, found, alerting)), still)
 
     alerted = min((since.timestamp() for since in alerting.values()), default=split)
-    requests = request_changes(observations.traces, max(split, alerted - _ALERT_WAITS))
+    lately = max(split, alerted - _ALERT_WAITS) if bad else min(split, alerted - _ALERT_WAITS)
+    requests = request_changes(observations.traces, lately)
     seen = with_leads(seen_candidates(bad, found, graph, observations), leads)
-    seen = (*seen, *traced_candidates(requests, seen, onset))
     seen = (*seen, *alerted_candidates(alerting, found, seen))
-    unseen = unseen_candidates(alerting, observations)
-    candidates = (*seen, *unseen)
-    candidates = (*candidates, *silent_candidates(alerting, candidates))
+    clear = {c.service for c in seen if c.strength >= _EXPLAINS}
+    clear |= {lead.service for lead in leads.leads if lead.strength >= _EXPLAINS}
+    judged = {c.own.series for c in seen if c.own is not None and not is_symptom(c.own)}
+    others = replace(observations, metrics=tuple(each for each in observations.metrics if each not in judged))
+    signs = {} if clear else weak_signs(others, patterns, names, lately, until)
+    suspected = {service: since.timestamp() for service, since in alerting.items()}
+    suspected |= {service: clues[0].at or onset for service, clues in signs.items() if not machine(service)}
+    suspected |= dict.fromkeys(requests.suspects(), max(onset, lately))
+    candidates = (*seen, *further_candidates(suspected, seen))
     harm = harm_now(found, impact)
     if any(c.service in alerting for c in seen):
         harm = 1.0  # an alert that fired for a service with visible symptoms is real impact
-    elif unseen:
+    elif impact is None:
+        borne_out = any(clear.intersection(graph.dependencies(service)) for service in alerting)
+        unrefuted = alerting and (signs or not observations.metrics or recorded is not observations)
+        harm = max(harm, requests.harm, _BORNE_OUT if borne_out else _CLAIMED if unrefuted else 0.0)
+    if unseen_candidates(alerting, observations):
         harm = max(harm, _CLAIMED)
     symptomatic: dict[ServiceName, float] = {}
     for d in bad:
@@ -148,7 +163,8 @@ def rank_causes(
         began={c.service: min(o.onset for o in seen if o.service == c.service) for c in seen},
         symptomatic=symptomatic, patterns=patterns, names=names,
         requests=requests,
-        origins=error_origins(observations.traces, split),
+        signs=signs,
+        felt_at=min((d.onset for d in bad if is_symptom(d) and d.series.service in alerting), default=None),
         reviews=(), leads=leads, alerting=frozenset(alerting),
         origin=observed_origin(observations.metrics, graph, nearest, onset, until) if nearest is not None else None,
     )  # fmt: skip

@@ -24,6 +24,8 @@ _BY_FAULT: dict[FaultKind, Remediation] = {
     "certificate_expiry": "rotate-cert",
     "credential_compromise": "rotate-cert",
     "bad_data": "purge-bad-data",
+    "network_fault": "reschedule",
+    "bad_config": "config-revert",
     "bad_deploy": "rollback",
 }
 _STANDBY: frozenset[ServiceKind] = frozenset(("database", "cache", "queue", "storage"))

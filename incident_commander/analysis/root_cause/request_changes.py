@@ -1,37 +1,50 @@
-"""Finds where requests changed, from their spans: which service adds time to them, and where they end early.
+"""Finds where requests changed, from their spans: which service adds time to them, ends them early, or fails first.
 
-A span's own time is its duration without that of its children. If a child runs in another service, that time is spent
-on the way between the two. It counts for the service most of whose other calls became slower too: the one with the slow
-network.
+A span's own time is its duration without that of its children. If they run in another service, that time is spent on
+the way between the two. It counts for the service whose other calls became slower too: the one with the slow network.
 """
 
 import math
+from bisect import bisect_left
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import FloatArray, Span
+from ..anomalies.frequency import increase
+from .span_groups import Execution, Operation, executions_of
 
 _FEWEST = 8
-"""Spans of one kind that are needed before and after the change."""
+"""Spans of one operation that are needed to know what is usual."""
 _CLEAR = 2.0
 """Standard errors that a difference must exceed; only the rest counts."""
 _SHARP = 5.0
 """Standard errors between the requests before and after a change that the requests themselves show."""
+_BY_CHANCE, _BEYOND_DOUBT = 5.0, 12.0
+"""Evidence in nats that one of many operations reaches by chance, and from which a change counts in full."""
 _NOTICED, _CHANCE = 0.05, 0.02
-_MUCH_OF_IT, _CUT_SHORT = 0.4, 0.15
-_MUCH = 4.0
+_MUCH_OF_IT = 0.3
+_MUCH = 20.0
 """A time that grew by this factor counts in full."""
-_LEAST_MS = 0.05
-_SLOWED = 0.05
-"""Share of all added time from which a call counts as slowed."""
+_LEAST_MS = 1.0
 
-_Way = tuple[ServiceName, ServiceName]
-_Place = tuple[ServiceName, ServiceName, str]
-"""The service of a span, that of its children, and the span's name."""
+
+@dataclass(frozen=True, slots=True)
+class SkippedStep:
+    """A step that an operation takes less often than it did.
+
+    Attributes:
+        share: Of the executions that would have taken it, those that do not, in [0, 1].
+        clearness: How far that is beyond chance, and how frequent compared with other skipped steps, in [0, 1].
+    """
+
+    operation: Operation
+    step: Operation
+    share: float
+    clearness: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,60 +54,70 @@ class RequestChanges:
     Attributes:
         growth: The time added to a request, as a multiple of its usual duration.
         added: The share of that time which each service explains, in [0, 1].
-        cut: The share of its usual calls to other services that each service no longer makes, in [0, 1].
+        on_the_way: The services whose share is spent mostly between them and their callers or callees.
+        stalled: How clearly some operation, however rare, takes many times as long, in [0, 1].
+        cut: For each service the clearest step that is skipped because of it.
+        failing: Share of the added failures that begin in each service.
+        traced: The services of which enough spans are known to clear them.
     """
 
     growth: float = 0.0
     added: Mapping[ServiceName, float] = field(default_factory=dict)
-    cut: Mapping[ServiceName, float] = field(default_factory=dict)
+    on_the_way: frozenset[ServiceName] = frozenset()
+    stalled: float = 0.0
+    cut: Mapping[ServiceName, SkippedStep] = field(default_factory=dict)
+    failing: Mapping[ServiceName, float] = field(default_factory=dict)
+    traced: frozenset[ServiceName] = frozenset()
 
     @property
     def slower(self) -> float:
         """How noticeable the added time is, in [0, 1]; 0.5 for a twentieth of the usual duration."""
-        return self.growth / (self.growth + _NOTICED) if self.growth > _CHANCE else 0.0
+        return max(self.stalled, self.growth / (self.growth + _NOTICED) if self.growth > _CHANCE else 0.0)
+
+    @property
+    def harm(self) -> float:
+        """How clearly requests stall or end early, in [0, 1]."""
+        return max((self.stalled, *(step.clearness for step in self.cut.values())))
 
     def suspects(self) -> tuple[ServiceName, ...]:
-        """The services that explain much of the added time, or end requests early."""
-        slow = {service for service, share in self.added.items() if share >= _MUCH_OF_IT} if self.slower else set()
-        return tuple(sorted(slow | {service for service, share in self.cut.items() if share >= _CUT_SHORT}))
+        """The services that explain much of the added time or failures, or end requests early."""
+        shares = (*((service, share * self.slower) for service, share in self.added.items()), *self.failing.items())
+        return tuple(sorted({*self.cut, *(service for service, share in shares if share >= _MUCH_OF_IT)}))
+
+
+@dataclass(frozen=True, slots=True)
+class _Delay:
+    """The time that an operation adds, in ms over all its executions, and the services that it calls."""
+
+    operation: Operation
+    callees: frozenset[ServiceName]
+    ms: float
+    stalled: float
 
 
 def request_changes(spans: Iterable[Span], onset: float) -> RequestChanges:
     """Compare requests since `onset`, or since the moment at which they changed most clearly, with those before."""
-    known = {(span.trace_id, span.span_id): span for span in spans}
-    roots = [span for span in known.values() if span.parent_id is None or (span.trace_id, span.parent_id) not in known]
+    executions = executions_of(spans)
+    roots = [run.span for runs in executions.values() for run in runs if run.is_root]
     since = _changed_at(roots, onset)
-    inside: defaultdict[tuple[str, str], float] = defaultdict(float)
-    away: dict[tuple[str, str], ServiceName] = {}
-    requests: Counter[tuple[ServiceName, bool]] = Counter()
-    calls: Counter[tuple[ServiceName, bool]] = Counter()
-    for span in known.values():
-        parent = known.get((span.trace_id, span.parent_id or ""))
-        late = span.start.timestamp() >= since
-        if parent is not None:
-            key = parent.trace_id, parent.span_id
-            inside[key] += span.duration_ms
-            if span.service != parent.service:
-                away[key] = span.service
-                calls[parent.service, late] += 1
-        if parent is None or span.service != parent.service:
-            requests[span.service, late] += 1
-    before: defaultdict[_Place, list[float]] = defaultdict(list)
-    after: defaultdict[_Place, list[float]] = defaultdict(list)
-    for key, span in known.items():
-        own = max(0.0, span.duration_ms - inside.get(key, 0.0))
-        place = span.service, away.get(key, span.service), span.name
-        (after if span.start.timestamp() >= since else before)[place].append(own)
-    excess = {place: _added(before[place], after[place]) * len(after[place]) for place in after if place in before}
-    total, cut = sum(excess.values()), _cut(requests, calls)
     usual = [root.duration_ms for root in roots if root.start.timestamp() < since]
-    n_after = len(roots) - len(usual)
-    if not total or not sum(usual) or not n_after:
-        return RequestChanges(cut=cut)
+    compared = [
+        (operation, runs, first)
+        for operation, runs in sorted(executions.items())
+        if _FEWEST <= (first := bisect_left(runs, since, key=lambda run: run.at)) < len(runs)
+    ]
+    usual_ms = max(float(np.mean(usual)) if usual else 0.0, _LEAST_MS)
+    delays = [_delay(*each, usual_ms) for each in compared]
+    total = sum(delay.ms for delay in delays)
+    inside, between = _explained(delays) if total else ({}, {})
     return RequestChanges(
-        growth=(total / n_after) / (sum(usual) / len(usual)),
-        added={service: time / total for service, time in _explained(excess, total).items()},
-        cut=cut,
+        growth=total / max(1, len(roots) - len(usual)) / usual_ms,
+        added={service: (ms + between[service]) / total for service, ms in inside.items()},
+        on_the_way=frozenset(service for service, ms in between.items() if ms > max(4 * inside[service], total / 2)),
+        stalled=max((delay.stalled * min(1.0, 5 * delay.ms / total) for delay in delays if delay.ms), default=0.0),
+        cut=_cut([skipped for each in compared for skipped in _skipped(*each)]),
+        failing=_failing(executions, min(since, onset)),
+        traced=frozenset(operation.service for operation, _, _ in compared),
     )
 
 
@@ -116,47 +139,98 @@ def _changed_at(roots: list[Span], onset: float) -> float:
     return ordered[best + 1].start.timestamp() if clear[best] >= _SHARP else onset
 
 
-def _added(before: list[float], after: list[float]) -> float:
-    """How much longer something takes on average, beyond chance; 0 if too few values are known.
+def _delay(operation: Operation, runs: Sequence[Execution], first: int, request_ms: float) -> _Delay:
+    """What an operation adds from execution `first` on: by its mean, or by executions far beyond the usual ones.
 
-    A small change of a long time counts less than a large change of a short one.
+    The second needs only a few executions, and an earlier incident among the usual ones does not hide it.
     """
-    if min(len(before), len(after)) < _FEWEST:
-        return 0.0
-    was, became = float(np.mean(before)), float(np.mean(after))
-    longer = became - was - _CLEAR * math.sqrt(float(np.var(before)) / len(before) + float(np.var(after)) / len(after))
-    return longer * min(1.0, math.log((was + longer) / max(was, _LEAST_MS)) / math.log(_MUCH)) if longer > 0 else 0.0
+    own = np.array([run.own_ms for run in runs])
+    before, after = own[:first], own[first:]
+    ms = stalled = 0.0
+    if after.size >= _FEWEST:
+        error = math.sqrt(before.var() / before.size + after.var() / after.size)
+        longer = max(0.0, float(after.mean() - before.mean()) - _CLEAR * error)
+        ms = longer * after.size * _size(longer, float(before.mean()))
+    high = float(np.sort(before)[int(0.8 * first)])
+    slow = own > 4 * max(high, _LEAST_MS)
+    more = increase(slow, first)
+    if clear := _clearness(more.evidence):
+        longer, share = float(np.median(own[more.start :][slow[more.start :]])) - high, more.after - more.before
+        clear *= _size(longer, high)
+        ms = max(ms, clear * longer * share * (own.size - more.start))
+        stalled = clear * min(1.0, 2 * longer * share / request_ms)
+    callees = {step.service for steps in {run.steps for run in runs} for step in steps} - {operation.service}
+    return _Delay(operation, frozenset(callees), ms, stalled)
 
 
-def _explained(excess: Mapping[_Place, float], total: float) -> dict[ServiceName, float]:
-    """The added time that each service explains: in itself, and on the ways that it has in common."""
-    own: defaultdict[ServiceName, float] = defaultdict(float)
-    ways: defaultdict[_Way, float] = defaultdict(float)
-    for (service, callee, _), time in excess.items():
-        if callee == service:
-            own[service] += time
-        else:
-            ways[service, callee] += time
-    explained: dict[ServiceName, float] = {}
-    for service in sorted({*own, *(end for way in ways for end in way)}):
-        its = [time for way, time in ways.items() if service in way]
-        slowed = sum(time > _SLOWED * total for time in its)
-        explained[service] = own[service] + (sum(its) * slowed / len(its) if its else 0.0)
-    return explained
+def _size(longer: float, usual: float) -> float:
+    """A small change of a long time counts less than a large change of a short one; in [0, 1]."""
+    return min(1.0, math.log1p(longer / max(usual, _LEAST_MS)) / math.log(_MUCH))
 
 
-def _cut(
-    requests: Mapping[tuple[ServiceName, bool], int], calls: Mapping[tuple[ServiceName, bool], int]
-) -> dict[ServiceName, float]:
-    """The share of its calls to other services that each service no longer makes, beyond chance."""
-    cut: dict[ServiceName, float] = {}
-    for service in sorted({service for service, _ in calls}):
-        n_before, n_after = requests.get((service, False), 0), requests.get((service, True), 0)
-        if min(n_before, n_after) < _FEWEST:
-            continue
-        was, became = calls.get((service, False), 0) / n_before, calls.get((service, True), 0) / n_after
-        error = math.sqrt(was / n_before + was / n_after)
-        missing = was - became - _SHARP * error
-        if missing > 0:
-            cut[service] = missing / was
-    return cut
+def _clearness(evidence: float) -> float:
+    return min(1.0, evidence / _BEYOND_DOUBT) ** 2 if evidence > _BY_CHANCE else 0.0
+
+
+def _explained(delays: Sequence[_Delay]) -> tuple[dict[ServiceName, float], dict[ServiceName, float]]:
+    """The added time that each service explains: inside it, and on the ways to and from it."""
+    own: defaultdict[ServiceName, list[_Delay]] = defaultdict(list)
+    inbound: defaultdict[ServiceName, list[_Delay]] = defaultdict(list)
+    for delay in delays:
+        own[delay.operation.service].append(delay)
+        for callee in delay.callees:
+            inbound[callee].append(delay)
+    inside, between = {}, {}
+    for service in sorted({*own, *inbound}):
+        outbound = [delay for delay in own[service] if delay.callees and not delay.operation.entry]
+        inside[service] = sum(delay.ms for delay in own[service] if not delay.callees or delay.operation.entry)
+        # A caller without spans for its calls may be slow itself, unless another caller waits too.
+        shared = len({delay.operation.service for delay in inbound[service] if delay.stalled > _MUCH_OF_IT}) > 1
+        waiting = [delay for delay in inbound[service] if shared or not delay.operation.entry]
+        coming, going = (sum(delay.ms for delay in each) for each in (waiting, outbound))
+        between[service] = coming * math.sqrt(_slowed(waiting)) + going * _slowed([*outbound, *inbound[service]]) ** 2
+    return inside, between
+
+
+def _slowed(delays: Sequence[_Delay]) -> float:
+    """The share of these operations that became slower."""
+    most = max((delay.ms for delay in delays), default=0.0)
+    return sum(delay.ms > _NOTICED * most or delay.stalled > _CHANCE for delay in delays) / max(1, len(delays))
+
+
+def _skipped(
+    operation: Operation, runs: Sequence[Execution], first: int
+) -> Iterator[tuple[float, ServiceName, SkippedStep]]:
+    """Yield the usual steps that an operation now skips, each with how often and the service to suspect."""
+    taken = Counter(step for run in runs[:first] for step in run.steps)
+    for step in sorted(step for step, count in taken.items() if count >= max(_FEWEST, first / 8)):
+        # What is skipped after a failure below is the fault of whoever failed.
+        more = increase(np.array([step not in run.steps and not run.failed_below for run in runs]), first)
+        share = (more.after - more.before) / (1.0 - more.before)
+        # How often an optional step is taken also varies with what customers ask for.
+        if share >= _MUCH_OF_IT + more.before * 0.7 and (clear := _clearness(more.evidence * (1.0 - more.before / 2))):
+            unanswered = len(taken) == 1 and not operation.entry
+            times = (more.after - more.before) * (len(runs) - more.start)
+            yield times, (step if unanswered else operation).service, SkippedStep(operation, step, share, clear)
+
+
+def _cut(skipped: Sequence[tuple[float, ServiceName, SkippedStep]]) -> dict[ServiceName, SkippedStep]:
+    most = max((times for times, _, _ in skipped), default=0.0)
+    return {
+        service: replace(step, clearness=step.clearness * math.sqrt(times / most))
+        for times, service, step in sorted(skipped, key=lambda each: each[0] * each[2].clearness)
+    }
+
+
+def _failing(executions: Mapping[Operation, Sequence[Execution]], since: float) -> dict[ServiceName, float]:
+    """Where failures begin that exceed the usual ones. A call that fails without an answer counts for its callee."""
+    added: defaultdict[ServiceName, float] = defaultdict(float)
+    for operation, runs in executions.items():
+        began = [run for run in runs if run.span.error and not run.failed_below]
+        first, late = bisect_left(runs, since, key=lambda run: run.at), sum(run.at >= since for run in began)
+        expected = (len(began) - late) * (len(runs) - first) / first if first >= _FEWEST else 0.0
+        if late > expected + _CLEAR * math.sqrt(expected):
+            called = {step.service for run in runs for step in run.steps}
+            added[called.pop() if len(called) == 1 and not operation.entry else operation.service] += late - expected
+    total = sum(added.values())
+    return {service: count / total for service, count in sorted(added.items())}

@@ -1,14 +1,17 @@
 """Interprets a deviation: which resource ran out, whether the service waits for another, and customer impact."""
 
 import math
+from collections.abc import Collection, Iterable, Iterator
 
 import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
-from ...domain.telemetry import ServiceKind
+from ...domain.telemetry import MetricSeries, ServiceKind
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import Resource
+from ..anomalies.metric_kinds import Resource, meaning_of
+from ..clues import Clue, Lead
+from ..words import amount
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets closer than this count as simultaneous: scrapes, smoothing and propagation take as long."""
@@ -22,6 +25,7 @@ FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
     "pool": "connection_pool_exhaustion",
     "disk": "disk_full",
 }
+_USED_UP, _ALWAYS_FULL = 0.88, 2.0
 _ABOUT_TO = 0.7
 _JUMP_SECONDS = 45.0
 
@@ -66,13 +70,19 @@ def waits_for_callee(deviation: Deviation, found: tuple[Deviation, ...], callees
 def own_strength(deviation: Deviation) -> float:
     """How clearly a deviation shows that its own service ran out of something, in [0, 1]."""
     if deviation.meaning.kind == "limit":
+        if deviation.meaning.remaining and deviation.excursion.baseline > 0:
+            return deviation.score * _nearly_full(1.0 - deviation.excursion.extreme / deviation.excursion.baseline)
         return deviation.score if deviation.harmful else 0.0
     if deviation.meaning.kind != "saturation" or not deviation.harmful:
         return 0.0
     fullness = deviation.fullness
     if fullness is None:
         return 0.6 * deviation.score
-    return deviation.score * float(np.clip((fullness - 0.5) / 0.35, 0.0, 1.0))
+    return deviation.score * _nearly_full(fullness)
+
+
+def _nearly_full(used: float) -> float:
+    return min(1.0, max(0.0, (used - 0.5) / 0.35))
 
 
 def is_symptom(deviation: Deviation) -> bool:
@@ -108,4 +118,25 @@ def jumped(deviation: Deviation) -> bool:
     share = (values - excursion.baseline) / ((excursion.extreme - excursion.baseline) or 1.0)
     top = int(np.argmax(share >= 0.8))
     below = np.flatnonzero(share[:top] < 0.2)
-    return bool(below.size) and float(times[top] - times[int(below[-1])]) <= _JUMP_SECONDS
+    return bool(below.size) and (below[-1] == top - 1 or float(times[top] - times[int(below[-1])]) <= _JUMP_SECONDS)
+
+
+def exhausted_leads(
+    metrics: Iterable[MetricSeries], found: tuple[Deviation, ...], alerting: Collection[ServiceName]
+) -> Iterator[Lead]:
+    """Yield resources of alerting services that were nearly used up in the whole window, and so show no deviation.
+
+    Memory is left out, since caches and heaps fill it by design.
+    """
+    moved = {d.series for d in found if d.harmful_now}
+    for series in metrics:
+        if series.service not in alerting or series in moved:
+            continue
+        meaning, (times, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
+        if meaning.kind != "saturation" or meaning.resource in ("memory", "none") or values.size < 3:
+            continue
+        capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
+        if capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level:
+            what = f"{series.metric.replace('_', ' ')} of {series.service} has been near {amount(level, series.unit)}"
+            clue = Clue("metrics", f"{what} for as long as it was read", _ALWAYS_FULL)
+            yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)

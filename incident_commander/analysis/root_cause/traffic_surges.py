@@ -9,6 +9,7 @@ neither is certain: near five minutes these weights leave the verdict open.
 """
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import numpy as np
@@ -81,15 +82,18 @@ def has_stayed(service: ServiceName, recorded: Observations) -> bool:
     return recorded.window.end.timestamp() - (rise.start + rise.seconds) > _MINUTES_SECONDS
 
 
-def jobs_that_pass(found: tuple[Deviation, ...], graph: CallGraph) -> tuple[Passing, ...]:
+def jobs_that_pass(
+    found: tuple[Deviation, ...], graph: CallGraph, metrics: Iterable[MetricSeries]
+) -> tuple[Passing, ...]:
     """Return the services whose connections were taken at once, by none of their known callers.
 
     By Little's law (L = lambda W) connections in use follow the request rate and the duration of each request. What
-    neither explains, and no caller holds, is held by others.
+    neither explains, and no caller holds, is held by others. A caller whose pool is not measured may hold them.
     """
     passing: list[Passing] = []
     ongoing = tuple(d for d in found if d.harmful_now)
     held = {d.series.service for d in ongoing if d.meaning.resource == "pool"}
+    measured = {series.service for series in metrics if meaning_of(series.metric, series.unit).resource == "pool"}
     slow = {d.series.service for d in ongoing if d.meaning.kind in ("latency", "io")}
     for deviation in ongoing:
         service = deviation.series.service
@@ -97,7 +101,7 @@ def jobs_that_pass(found: tuple[Deviation, ...], graph: CallGraph) -> tuple[Pass
             continue
         callers = graph.callers.get(service, frozenset())
         explained = slow & {service, *graph.dependencies(service)} or callers & held
-        if not callers or explained or traffic_factor(service, found) > _MORE:
+        if not callers or not callers <= measured or explained or traffic_factor(service, found) > _MORE:
             continue
         rise = rise_of(deviation.series)
         weight = min(_MOST, suddenness(rise.seconds)) if rise is not None else 0.0

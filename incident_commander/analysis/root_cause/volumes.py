@@ -10,7 +10,7 @@ from ..clues import Clue, Lead, Passing
 from ..forecast.limits import time_to_limit
 from ..logs.patterns import Pattern
 from ..words import multiple, sentence
-from .resources import is_symptom, jumped, traffic_factor
+from .resources import is_symptom, jumped, own_strength, traffic_factor
 
 Filler = Literal["logs", "temporary", "data"]
 
@@ -21,18 +21,28 @@ _FILLERS: tuple[tuple[Filler, tuple[str, ...]], ...] = (
     ("logs", ("log rotated", "statement log", "log file", "logs kept")),
 )
 _HORIZON_SECONDS = 7200.0
+_FLOODED = 3.0
+"""A volume with so many times its usual load is slow without being broken."""
 _NEARLY_FULL = 0.9
 _SNAPSHOT_PASSES = 8.0
 
 
 def volume_leads(
-    found: tuple[Deviation, ...], patterns: tuple[Pattern, ...], changes: tuple[Change, ...]
+    found: tuple[Deviation, ...],
+    patterns: tuple[Pattern, ...],
+    changes: tuple[Change, ...],
+    stated: tuple[Lead, ...] = (),
 ) -> tuple[tuple[Lead, ...], tuple[Passing, ...]]:
     """Return leads to volumes that fill up or became slow, and the slow ones explained by announced work."""
     leads: list[Lead] = []
     passing: list[Passing] = []
     ongoing = tuple(d for d in found if d.harmful_now)
-    full: set[ServiceName] = set()
+    full = {
+        d.series.service
+        for d in ongoing
+        if d.meaning.remaining and d.meaning.resource == "disk" and own_strength(d) > 0.5
+    }
+    full |= {lead.service for lead in stated if lead.fault == "disk_full"}
     for deviation in ongoing:
         if deviation.meaning.kind == "saturation" and deviation.meaning.resource == "disk":
             lead = _fills(deviation, ongoing, patterns)
@@ -104,7 +114,9 @@ def _slow(deviation: Deviation, found: tuple[Deviation, ...], patterns: tuple[Pa
     clues = [Clue("metrics", sentence(deviation), 4.5 * deviation.score, deviation.onset)]
     clues += [Clue("logs", f"{service} logs {p}", 1.5, p.first_seen.timestamp()) for p in own[:1]]
     grown = traffic_factor(service, found)
-    if grown > 1.3:
+    if grown > _FLOODED:
+        clues.append(Clue("metrics", f"the load on {service} grew to {multiple(grown)} times the usual", 0.5))
+    elif grown > 1.3:
         clues.append(Clue("metrics", f"requests to {service} grew to {multiple(grown)} times the usual", -2.0))
     felt = max((d.score for d in found if d.series.service == service and is_symptom(d) and d.ongoing), default=0.0)
-    return Lead(service, "node_failure", deviation.onset, tuple(clues), 0.5 * felt)
+    return Lead(service, "overload" if grown > _FLOODED else "node_failure", deviation.onset, tuple(clues), 0.5 * felt)

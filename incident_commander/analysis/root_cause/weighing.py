@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 from ...domain.base import ServiceName
 from ...domain.findings import Evidence, FaultKind
@@ -22,8 +23,9 @@ from .resources import SIMULTANEOUS_SECONDS, jumped, traffic_factor
 
 _OWN, _SYMPTOM, _LEADS, _LATER_PER_MINUTE, _COVERS = 5.0, 1.6, 1.0, 0.15, 1.5
 _EXPLAINED, _LOG, _BLAMED, _ERROR_ORIGIN = 3.5, 1.0, 0.8, 0.8
-_ADDED, _REPEATED, _NOT_ADDED, _CUT = 3.5, 0.25, 0.6, 3.0
+_ADDED, _REPEATED, _NOT_ADDED, _CUT = 3.5, 0.25, 0.6, 4.0
 _LOADED, _RETRIED, _SLOWED, _FOREIGN_WORK, _MISSED, _MISCOUNTED = 3.0, 1.5, 2.0, 4.0, 4.5, 4.0
+_OLDER, _SPREADS_SECONDS = 2.0, 240.0
 _PAGED = 0.8
 _STEP = 0.2
 """For each step of the causal chain from a guilty change to the symptoms."""
@@ -47,7 +49,7 @@ _FAULT_WORDS: tuple[tuple[FaultKind, tuple[str, ...]], ...] = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class CauseContext:
     """Everything that candidates are weighed with.
 
@@ -59,7 +61,8 @@ class CauseContext:
         symptomatic: How abnormal the latency, errors or availability of each service are, in [0, 1].
         patterns: Warnings and errors that became more frequent.
         requests: Where requests became slower or end early.
-        origins: Share of the failed calls that fail first in each service.
+        signs: Weak signs by service; empty if a clear cause explains them.
+        felt_at: When latency or errors of an alerting service became abnormal; None if they did not.
         alerting: The services that alerts name.
         origin: Where the problem of the alerting service closest to customers begins.
     """
@@ -75,11 +78,22 @@ class CauseContext:
     patterns: tuple[Pattern, ...]
     names: frozenset[ServiceName]
     requests: RequestChanges
-    origins: dict[ServiceName, float]
+    signs: dict[ServiceName, list[Clue]]
+    felt_at: float | None
     reviews: tuple[Review, ...]
     leads: Leads
     alerting: frozenset[ServiceName]
     origin: ObservedOrigin | None
+
+    @cached_property
+    def onsets(self) -> dict[ServiceName, tuple[float, float]]:
+        """When each service's part in this problem began, and how clear it is, in [0, 1]."""
+        found: dict[ServiceName, tuple[float, float]] = {}
+        for each in self.candidates:
+            if each.service in self.began and not _is_older(each, self):
+                at, clearness = found.get(each.service, (each.onset, 0.0))
+                found[each.service] = min(at, each.onset), max(clearness, each.own.score if each.own else 1.0)
+        return found
 
 
 def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[Evidence, ...]]:
@@ -94,10 +108,12 @@ def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[E
         *_of_load_and_waiting(candidate, scene),
         *_of_leads(candidate, scene),
         *_of_logs(named, scene),
-        *_of_traces(candidate, scene),
+        *_of_traces(named, scene),
+        *scene.signs.get(candidate.service, ()),
         *_of_origin(candidate, scene),
         *_of_changes(candidate, scene),
     )
+    strongest = {clue.what: clue for clue in sorted(clues, key=lambda clue: abs(clue.weight))}
     return named, tuple(
         Evidence(
             signal=clue.signal,
@@ -108,7 +124,7 @@ def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[E
             provenance=scene.observations.provenance_of(clue.signal, candidate.service),
         )
         for clue in clues
-        if abs(clue.weight) >= _LEAST
+        if abs(clue.weight) >= _LEAST and strongest[clue.what] is clue
     )
 
 
@@ -117,7 +133,10 @@ def _fault_read(candidate: Candidate, scene: CauseContext) -> FaultKind:
     if candidate.fault in ("unknown", "dependency_failure") and read is not None:
         return read[0]
     blamed = any(r.service == candidate.service and r.blamed for r in scene.reviews)
-    return "bad_deploy" if candidate.fault == "unknown" and blamed else candidate.fault
+    if candidate.fault != "unknown":
+        return candidate.fault
+    on_the_way = candidate.service in scene.requests.on_the_way and scene.requests.stalled >= 0.5
+    return "bad_deploy" if blamed else "network_fault" if on_the_way else "unknown"
 
 
 def _of_its_own(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
@@ -147,11 +166,15 @@ def _of_its_alert(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 
 
 def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
+    if _is_older(candidate, scene):
+        yield Clue("metrics", "it was already like this for minutes while the alerting service was well", -_OLDER)
+        return
     if len(scene.began) < 2 or candidate.own is None:
         return
     # A weak anomaly before a clear one may be chance.
-    clear = _FAINT * _clearness(candidate.service, scene)
-    began = {name: at for name, at in scene.began.items() if _clearness(name, scene) >= clear}
+    clear = _FAINT * scene.onsets.get(candidate.service, (0.0, 1.0))[1]
+    began = {name: at for name, (at, clearness) in scene.onsets.items() if clearness >= clear}
+    began.setdefault(candidate.service, candidate.onset)
     lag = candidate.onset - min(began.values())
     if lag <= SIMULTANEOUS_SECONDS:
         yield Clue("metrics", f"{candidate.service} was among the first to become abnormal", _LEADS)
@@ -160,17 +183,18 @@ def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         yield Clue("metrics", f"it began {lag / 60:.1f} min after {first}", -min(2.0, _LATER_PER_MINUTE * lag / 60))
 
 
-def _clearness(service: ServiceName, scene: CauseContext) -> float:
-    """How clear the anomaly of a service is, in [0, 1]; 1 if it was not read from a metric."""
-    return max(
-        (c.own.score if c.own is not None else 1.0 for c in scene.candidates if c.service == service), default=1.0
-    )
+def _is_older(candidate: Candidate, scene: CauseContext) -> bool:
+    """Whether a sudden change came so long before any effect that it is another problem. A slow rise may take long."""
+    own = candidate.own
+    if own is None or scene.felt_at is None or candidate.service in scene.alerting:
+        return False
+    return own.onset < scene.felt_at - _SPREADS_SECONDS and jumped(own)
 
 
 def _of_its_reach(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     service, graph = candidate.service, scene.graph
     others = sorted((o for o in scene.symptomatic if o != service), key=lambda o: (-scene.symptomatic[o], o))
-    total = sum(scene.symptomatic[other] for other in others)
+    total = max(1.0, sum(scene.symptomatic[other] for other in others))
     above = set(graph.dependents(service))
     if candidate.fault == "attack_traffic":
         for loaded in graph.dependencies(service):
@@ -242,7 +266,9 @@ def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         elif lead.fault == "credential_compromise" and service in graph.dependencies(lead.service):
             what = f"the load on {service} may be calls with stolen credentials of {lead.service}"
             yield Clue("topology", what, -_LOADED * lead.strength)
-        elif lead.service == service and lead.strength > 0.5:
+        elif lead.service == service and lead.fault != candidate.fault and lead.strength > 0.5:
+            if own is not None and own.weight >= lead.weight:
+                continue
             what = f"{lead.fault.replace('_', ' ')} of {service} explains it"
             yield Clue("metrics", what, -_FOREIGN_WORK * lead.strength)
     passing = leads.passing_at(service, graph)
@@ -268,19 +294,24 @@ def _of_logs(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     service = candidate.service
     requests = scene.requests
-    if requests.slower:
+    # An exhausted resource makes requests slow by itself, whoever exhausted it.
+    exhausted = max(c.strength for c in scene.candidates if c.service == service)
+    news = max(_REPEATED, 1.0 - exhausted)
+    # A failing cache answers quickly: the time is lost in the stores behind it.
+    if requests.slower and (service in requests.suspects() or scene.observations.topology.kind_of(service) != "cache"):
         share = min(1.0, requests.added.get(service, 0.0))
         what = f"{share:.0%} of the time added to requests is spent in {service}, or on the way to and from it"
-        # An exhausted resource makes requests slow by itself, whoever exhausted it.
-        weight = _ADDED * (_REPEATED if candidate.strength > 0 else 1.0) * share
-        weight = weight if share >= 0.3 else -_NOT_ADDED * (share < 0.1)
-        yield Clue("traces", what, weight * requests.slower)
-    cut = requests.cut.get(service, 0.0)
-    if cut:
-        what = f"{service} no longer makes {cut:.0%} of its usual calls, since requests end there early"
-        yield Clue("traces", what, _CUT * min(1.0, 3 * cut))
-    if scene.origins:
-        origin = scene.origins.get(service, 0.0)
+        weight = _ADDED * news * share
+        if share < 0.3:
+            weight = -_NOT_ADDED * (share < 0.1 and service in requests.traced)
+        # A stall is far rarer by chance than a higher mean.
+        yield Clue("traces", what, weight * (requests.slower + requests.stalled / 2))
+    if cut := requests.cut.get(service):
+        step = f"{cut.step.name!r} of {cut.step.service}"
+        what = f"{cut.operation.name!r} of {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual"
+        yield Clue("traces", what, _CUT * cut.clearness * news)
+    if requests.failing:
+        origin = requests.failing.get(service, 0.0)
         yield Clue(
             "traces",
             f"{origin * 100:.0f} % of failed calls fail first in {service}",

@@ -1,0 +1,59 @@
+"""Ranks services by how far their latest samples are from all earlier ones, whatever the metrics measure.
+
+This sees what `deviations` leaves out: a single abnormal sample, a short series, a metric with an unknown name.
+"""
+
+import math
+from collections.abc import Iterable
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import MetricSeries
+from ..clues import Clue
+from ..words import amount
+from .deviations import clean
+from .metric_kinds import meaning_of
+
+_LATEST_SECONDS = 120.0
+_FEWEST, _MOST = 4, 900
+"""Earlier samples that are needed, and that are read."""
+_UNUSUAL = 4.0
+"""Standard deviations from which a value is an outlier."""
+_MUCH = 4.0
+"""A change by this factor counts in full."""
+_NAMED = 3
+_MOST_NATS = 2.5
+
+
+def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName, Clue]:
+    """Return the clearest outlier of the three services that stand out most in the two minutes before `until`."""
+    best: dict[ServiceName, Clue] = {}
+    for series in sorted(metrics, key=lambda series: (series.service, series.metric)):
+        clue = _outlier(series, until)
+        if clue is not None and (series.service not in best or clue.weight > best[series.service].weight):
+            best[series.service] = clue
+    return dict(sorted(best.items(), key=lambda each: -each[1].weight)[:_NAMED])
+
+
+def _outlier(series: MetricSeries, until: float) -> Clue | None:
+    times, values = clean(series.timestamps[-_MOST:], series.values[-_MOST:])
+    first = int(np.searchsorted(times, until - _LATEST_SECONDS, side="right"))
+    if not _FEWEST <= first < values.size:
+        return None
+    # The problem may have begun before the latest samples.
+    earlier = values[: max(_FEWEST, int(0.8 * first))]
+    meaning = meaning_of(series.metric, series.unit)
+    usual, latest = float(earlier.mean()), float(np.median(values[first:]))
+    least = meaning.least or 0.02 * (meaning.capacity(series.unit, float(values.max())) or max(abs(usual), abs(latest)))
+    if not least or meaning.harm not in ("either", "up" if latest > usual else "down"):
+        return None
+    distance = abs(latest - usual) / (float(earlier.std()) + 0.1 * least)
+    if distance <= _UNUSUAL:
+        return None
+    size = min(1.0, abs(math.log((abs(latest) + least) / (abs(usual) + least))) / math.log(_MUCH))
+    # Traffic changes with the callers' behaviour, so it says less about the service that receives it.
+    own = 0.4 if meaning.kind in ("traffic", "egress") or (meaning.harm == "either" and latest < usual) else 1.0
+    what = f"{series.metric.replace('_', ' ')} of {series.service} is {amount(latest, series.unit)}"
+    weight = _MOST_NATS * own * size * (1.0 - math.sqrt(_UNUSUAL / distance))
+    return Clue("metrics", f"{what}, usually {amount(usual, series.unit)}", weight, float(times[first]))

@@ -1,0 +1,73 @@
+"""Groups spans by operation, each span with its own time and the steps that it took."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import NamedTuple
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Span
+
+_IDENTIFIER = re.compile(r"(?<=[/= ])(?!v\d)[\w-]*\d[\w-]*")
+
+
+class Operation(NamedTuple):
+    """Spans of one service with the same name, apart from identifiers in it.
+
+    Attributes:
+        entry: Whether requests enter the service by it.
+    """
+
+    service: ServiceName
+    name: str
+    entry: bool
+
+
+@dataclass(slots=True)
+class Execution:
+    """One span of an operation.
+
+    Attributes:
+        at: Its start, seconds since the epoch.
+        own_ms: Its duration without the time in which a child ran.
+        steps: The operations of its children.
+        failed_below: Whether a child failed.
+    """
+
+    span: Span
+    at: float
+    is_root: bool
+    own_ms: float
+    steps: frozenset[Operation] = frozenset()
+    failed_below: bool = False
+
+
+def executions_of(spans: Iterable[Span]) -> dict[Operation, list[Execution]]:
+    """Return the executions of each operation in order of time. A span that is listed twice counts once."""
+    ordered = sorted(spans, key=lambda span: span.start)
+    known = {(s.trace_id, s.span_id): Execution(s, s.start.timestamp(), True, s.duration_ms) for s in ordered}
+    found: defaultdict[Operation, list[Execution]] = defaultdict(list)
+    busy_until: dict[tuple[str, str], float] = {}
+    for run in known.values():
+        span = run.span
+        above = span.trace_id, span.parent_id or ""
+        parent = known.get(above)
+        operation = _operation(span.service, span.name, parent is None or parent.span.service != span.service)
+        found[operation].append(run)
+        if parent is not None:
+            run.is_root = False
+            start = run.at * 1000
+            end, busy = start + span.duration_ms, max(start, busy_until.get(above, start))
+            # Times in whole seconds do not show whether children ran in parallel.
+            waited = max(0.0, end - busy) if span.start.microsecond else span.duration_ms
+            parent.own_ms, busy_until[above] = max(0.0, parent.own_ms - waited), max(end, busy)
+            parent.steps |= {operation}
+            parent.failed_below |= span.error
+    return found
+
+
+@lru_cache(maxsize=4096)
+def _operation(service: ServiceName, name: str, entry: bool) -> Operation:
+    return Operation(service, _IDENTIFIER.sub("*", name), entry)

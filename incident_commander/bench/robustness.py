@@ -1,0 +1,117 @@
+"""Measures the share of diagnoses that stay the same when the telemetry is written in another way."""
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from ..agents.diagnosis import diagnose
+from ..domain.base import Value
+from ..sandbox.scenarios import draw, load_scenarios
+from ..sandbox.topology import load_company
+from ..telemetry.case_folder import CaseFolderError, read_case
+from .diagnoses import at_first_alarm
+from .figures import table
+from .reading import BadData
+from .variations import FEWER_FACTS, SAME_FACTS, Question, alias
+
+GOAL = 0.9
+_NO_CAUSE = ("nobody", "no fault")
+
+
+class Survival(Value):
+    """How the answers fared under one change.
+
+    Attributes:
+        same_service: The share of cases with the same service, or again with none; `same_answer`: and kind of fault.
+        goal: For `same_answer`; None if the change takes evidence away.
+        changed: Each case with another answer, in words.
+    """
+
+    change: str
+    same_service: float
+    same_answer: float
+    goal: float | None
+    changed: tuple[str, ...]
+
+
+class RobustnessScores(Value):
+    """The JSON output of `bench robustness`."""
+
+    cases: int
+    changes: tuple[Survival, ...]
+
+
+def practice_questions(seeds: Iterable[int]) -> Iterator[tuple[str, Question]]:
+    """Yield every practice scenario with every seed that raises an alarm, with its name."""
+    for seed in seeds:
+        for scenario in load_scenarios():
+            if question := at_first_alarm(draw(load_company(), scenario, seed)):
+                yield f"{scenario.name} {seed}", question
+
+
+def recorded_questions(data: Path) -> Iterator[tuple[str, Question]]:
+    """Yield every case folder at any depth under a folder, with its path.
+
+    Raises:
+        BadData: there is none, or one cannot be read.
+    """
+    folders = sorted(path.parent for path in data.rglob("alert.json"))
+    if not folders:
+        raise BadData(
+            f"there is no alert.json under {data}; name a folder of recorded incidents, as docs/cases.md says"
+        )
+    for folder in folders:
+        try:
+            case = read_case(folder)
+        except CaseFolderError as error:
+            raise BadData(str(error)) from error
+        alerting = {case.alert.service: case.alert.fired_at} if case.alert.service else {}
+        yield str(folder.relative_to(data)), Question(case.observations, alerting)
+
+
+def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:
+    """Diagnose at least one question as it is and under each change."""
+    changes = SAME_FACTS | FEWER_FACTS
+    changed: dict[str, list[str]] = {change: [] for change in changes}
+    same_service, cases = dict.fromkeys(changes, 0), 0
+    for name, question in questions:
+        cases += 1
+        service, fault = _answer(question)
+        for change, vary in changes.items():
+            other, other_fault = _answer(vary(question))
+            same = other in (service, alias(service))
+            same_service[change] += same
+            if not same or other_fault != fault:
+                changed[change].append(f"{name}: {fault} of {service} became {other_fault} of {other}")
+    survivals = (
+        Survival(
+            change=change,
+            same_service=same_service[change] / cases,
+            same_answer=1.0 - len(changed[change]) / cases,
+            goal=GOAL if change in SAME_FACTS else None,
+            changed=tuple(changed[change]),
+        )
+        for change in changes
+    )
+    return RobustnessScores(cases=cases, changes=tuple(survivals))
+
+
+def robustness_table(scores: RobustnessScores) -> str:
+    """Format the scores as text: a line for each change, then the answers that changed although they should not."""
+    rows = [
+        (
+            each.change,
+            f"{each.same_service:.0%}",
+            f"{each.same_answer:.0%}",
+            "" if each.goal is None else f"{each.goal:.0%} {'met' if each.same_answer >= each.goal else 'MISSED'}",
+        )
+        for each in scores.changes
+    ]
+    changed = [f"{each.change}, {case}" for each in scores.changes if each.goal for case in each.changed]
+    return "\n".join([table((f"{scores.cases} cases", "same service", "and kind", "goal"), rows), "", *changed])
+
+
+def _answer(question: Question) -> tuple[str, str]:
+    """The service and kind of the most probable cause, unless no cause is more probable."""
+    found = diagnose(question.observations, question.alerting, question.impact)
+    place = found.diagnosis.location
+    return (place.service, place.fault) if place and place.probability > found.nothing else _NO_CAUSE

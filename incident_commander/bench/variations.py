@@ -1,0 +1,159 @@
+"""Writes the telemetry of an incident as another team would have it: other names, units, sampling and order."""
+
+import random
+import re
+import zlib
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import partial
+from typing import TypeVar
+
+import numpy as np
+
+from ..analysis.anomalies.metric_kinds import words_in
+from ..analysis.root_cause.candidates import names_in
+from ..domain.base import ServiceName
+from ..domain.findings import Impact
+from ..domain.telemetry import Gap, MetricSeries, Observations, Signal, Topology
+
+T = TypeVar("T")
+
+_SYNONYMS = {
+    "latency": "duration", "utilization": "usage", "memory": "mem", "error": "failure", "errors": "failures",
+    "connection": "conn", "connections": "conns", "disk": "volume", "requests": "reqs",
+}  # fmt: skip
+_UNITS = {
+    "ms": ("seconds", 1e-3), "seconds": ("ms", 1e3), "ratio": ("percent", 100.0), "percent": ("ratio", 0.01),
+    "bytes": ("MiB", 2.0**-20), "MiB": ("bytes", 2.0**20), "millicores": ("cores", 1e-3),
+}  # fmt: skip
+_UNIT_WORDS = frozenset(("ms", "s", "seconds", "ratio", "percent", "mi", "mib", "m"))
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """What a diagnosis is given."""
+
+    observations: Observations
+    alerting: Mapping[ServiceName, datetime]
+    impact: Impact | None = None
+
+
+def alias(service: str) -> ServiceName:
+    """A name that says nothing about the service, and sorts elsewhere."""
+    return ServiceName("".join(chr(ord("a") + int(digit)) for digit in str(zlib.crc32(service.encode()))))
+
+
+def without(question: Question, *signals: Signal) -> Question:
+    """The question with a gap instead of some signals."""
+    seen = question.observations
+    gaps = tuple(
+        Gap(signal=signal, reason=f"{signal} were kept back for this measurement", remedy="measure without `--without`")
+        for signal in signals
+    )
+    seen = replace(
+        seen,
+        metrics=() if "metrics" in signals else seen.metrics,
+        logs=() if "logs" in signals else seen.logs,
+        traces=() if "traces" in signals else seen.traces,
+        changes=() if "changes" in signals else seen.changes,
+        topology=Topology() if "topology" in signals else seen.topology,
+        gaps=(*seen.gaps, *gaps),
+    )
+    return Question(seen, question.alerting, None if "impact" in signals else question.impact)
+
+
+def _services_renamed(question: Question) -> Question:
+    seen = question.observations
+    names = sorted(names_in(seen) | question.alerting.keys(), key=len, reverse=True)
+    pattern = re.compile(rf"(?<![\w-])(?:{'|'.join(map(re.escape, names))})(?![\w-])")
+    text: Callable[[str], str] = partial(pattern.sub, lambda match: alias(match[0]))
+    changes = (
+        each.updated({name: text(getattr(each, name)) for name in ("summary", "detail")}).updated(
+            {"service": each.service and alias(each.service), "files": tuple(map(text, each.files))}
+        )
+        for each in seen.changes
+    )
+    seen = replace(
+        seen,
+        metrics=tuple(replace(each, service=alias(each.service)) for each in seen.metrics),
+        logs=tuple(replace(each, service=alias(each.service), message=text(each.message)) for each in seen.logs),
+        log_summaries=tuple(
+            replace(each, service=alias(each.service), template=text(each.template)) for each in seen.log_summaries
+        ),
+        traces=tuple(replace(each, service=alias(each.service)) for each in seen.traces),
+        changes=tuple(changes),
+        topology=Topology(
+            services=tuple(each.updated({"name": alias(each.name)}) for each in seen.topology.services),
+            calls=tuple((alias(caller), alias(callee)) for caller, callee in seen.topology.calls),
+        ),
+    )
+    return Question(seen, {alias(service): at for service, at in question.alerting.items()}, question.impact)
+
+
+def _each_series(change: Callable[[MetricSeries], MetricSeries], question: Question) -> Question:
+    seen = question.observations
+    return replace(question, observations=replace(seen, metrics=tuple(map(change, seen.metrics))))
+
+
+def _spelled(joint: str, word: Callable[[str], str], series: MetricSeries) -> MetricSeries:
+    return replace(series, metric=joint.join(map(word, words_in(series.metric))))
+
+
+def _in_other_unit(series: MetricSeries) -> MetricSeries:
+    if series.unit not in _UNITS:
+        return series
+    unit, factor = _UNITS[series.unit]
+    name = "_".join(word for word in words_in(series.metric) if word not in _UNIT_WORDS)
+    return replace(series, metric=name, unit=unit, values=series.values * factor)
+
+
+def _sampled(seconds: float, series: MetricSeries) -> MetricSeries:
+    """The series as a scrape every so many seconds would have it, ending with its last sample."""
+    if series.timestamps.size < 2:
+        return series
+    step = max(float(np.median(np.diff(series.timestamps))), 1e-3)
+    every = max(1, round(seconds / step))
+    if step < 2 * seconds:
+        return replace(series, timestamps=series.timestamps[::-every][::-1], values=series.values[::-every][::-1])
+    # A gauge that is scraped more often than it is updated repeats its value.
+    times = np.sort(np.concatenate((series.timestamps, series.timestamps[:-1] + np.diff(series.timestamps) / 2)))
+    return replace(series, timestamps=times, values=np.repeat(series.values, 2)[:-1])
+
+
+def _shorter(series: MetricSeries) -> MetricSeries:
+    first = series.values.size // 3
+    return replace(series, timestamps=series.timestamps[first:], values=series.values[first:])
+
+
+def _reordered(question: Question) -> Question:
+    def shuffled(items: tuple[T, ...]) -> tuple[T, ...]:
+        return tuple(random.Random(1).sample(items, len(items)))
+
+    seen = question.observations
+    topology = Topology(services=shuffled(seen.topology.services), calls=shuffled(seen.topology.calls))
+    seen = replace(seen, metrics=shuffled(seen.metrics), logs=shuffled(seen.logs), traces=shuffled(seen.traces))
+    return replace(question, observations=replace(seen, changes=shuffled(seen.changes), topology=topology))
+
+
+SAME_FACTS: dict[str, Callable[[Question], Question]] = {
+    "services renamed": _services_renamed,
+    "metrics in CamelCase": partial(_each_series, partial(_spelled, "", str.capitalize)),
+    "metrics with dots and synonyms": partial(
+        _each_series, partial(_spelled, ".", lambda word: _SYNONYMS.get(word, word))
+    ),
+    "other units": partial(_each_series, _in_other_unit),
+    "sampled every 30 s": partial(_each_series, partial(_sampled, 30.0)),
+    "sampled every 60 s": partial(_each_series, partial(_sampled, 60.0)),
+    "in random order": _reordered,
+}
+"""Changes that should not change the answer."""
+
+FEWER_FACTS: dict[str, Callable[[Question], Question]] = {
+    "a third less history": partial(_each_series, _shorter),
+    "without metrics": lambda question: without(question, "metrics"),
+    "without logs": lambda question: without(question, "logs"),
+    "without traces": lambda question: without(question, "traces"),
+    "without topology": lambda question: without(question, "topology"),
+}
+"""Changes that take evidence away."""
