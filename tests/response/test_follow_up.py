@@ -14,7 +14,7 @@ from incident_commander.response.manual import NotPossible
 from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
 
-from ..store.databases import Home, sqlite_home
+from ..store.databases import Home, opened, sqlite_home
 from .serving import commander, ended, handed_over, post
 
 LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
@@ -167,3 +167,24 @@ def look_often(monkeypatch: pytest.MonkeyPatch) -> None:
 def reasons(record: IncidentRecord) -> list[str]:
     """Why it was investigated again, each time."""
     return [opened.reason for opened in record.rounds if opened.why == "renewed"]
+
+
+async def test_in_a_storm_repeated_investigations_take_turns_and_none_is_lost(tmp_path, monkeypatch):
+    home, started = sqlite_home(tmp_path), []
+    async with commander(home) as serving:
+        for service in ("checkout", "mailer"):
+            (incident_id,) = await post(serving, {"alertname": f"{service}Down", "service": service})
+            await handed_over(serving, incident_id)
+    monkeypatch.setattr(follow_up, "next_at", lambda opened_at, after: after)
+    monkeypatch.setattr(follow_up, "APART_IN_STORM", timedelta(hours=1))
+
+    async def respond(incident_id, round):
+        started.append(incident_id)
+
+    async with opened(home) as database:
+        following = follow_up.FollowUp(database, respond)
+        await following.look(storm=True)
+        await following.look(storm=True)
+        assert len(started) == 1
+        await following.look()
+    assert len(set(started)) == 2

@@ -1,6 +1,7 @@
 """Where requests became slower or end early, read from their spans."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import numpy as np
@@ -60,7 +61,7 @@ def test_a_slow_network_is_that_of_the_service_all_of_whose_calls_are_slower() -
 def test_requests_that_end_early_are_found_where_the_calls_are_missing() -> None:
     found = request_changes(requests(ends_early=0.7), CHANGED.timestamp())
     assert found.cut.keys() == {"shop"}
-    assert 0.2 < found.cut[ServiceName("shop")] < 0.8
+    assert 0.2 < found.cut[ServiceName("shop")].share < 0.8
     assert found.suspects() == ("shop",)
 
 
@@ -72,3 +73,29 @@ def test_the_moment_of_the_change_is_read_from_the_requests_themselves() -> None
 def test_ordinary_requests_and_none_at_all_accuse_nobody() -> None:
     assert request_changes(requests(), CHANGED.timestamp()).suspects() == ()
     assert request_changes((), CHANGED.timestamp()).suspects() == ()
+
+
+def test_three_stalled_calls_are_enough_and_name_the_way_to_the_callee():
+    spans = [span for span in requests(on_the_way_to={"cart": 600.0}) if span.start < CHANGED + timedelta(seconds=9)]
+    found = request_changes(spans, CHANGED.timestamp())
+    assert found.suspects() == ("cart",)
+    assert found.on_the_way == {"cart"}
+
+
+def test_calls_that_fail_without_an_answer_count_for_the_callee():
+    spans = [
+        replace(span, error=span.start >= CHANGED and span.name in ("buy", "ask cart"))
+        for span in requests()
+        if span.start < CHANGED or span.name != "cart"
+    ]
+    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+
+
+def test_failures_that_were_always_there_accuse_nobody():
+    spans = [replace(span, error=span.name == "prices" and span.trace_id.endswith("7")) for span in requests()]
+    assert request_changes(spans, CHANGED.timestamp()).suspects() == ()
+
+
+def test_identifiers_in_the_names_of_spans_change_nothing():
+    spans = [replace(span, name=f"{span.name}/{span.trace_id}") for span in requests(inside={"cart": 40.0})]
+    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)

@@ -104,18 +104,25 @@ def sessions(minutes: float, *more: MetricSeries) -> Observations:
 
 def jobs(observations: Observations) -> dict[ServiceName, float]:
     found = deviations_in(observations.metrics, observations.window.end.timestamp())
-    return by_service(jobs_that_pass(found, call_graph(observations)))
+    return by_service(jobs_that_pass(found, call_graph(observations), observations.metrics))
+
+
+CALM_POOL = series("orders", "connection_pool_utilization", "percent", level(30, N, 7))
+
+
+def test_a_caller_whose_pool_is_not_measured_may_hold_the_sessions() -> None:
+    assert jobs(sessions(3.0)) == {}
 
 
 def test_sessions_that_no_caller_holds_and_that_came_at_once_are_a_jobs() -> None:
-    assert jobs(sessions(3.0)).keys() == {"orders-db"}
-    assert jobs(sessions(14.0)) == {}
+    assert jobs(sessions(3.0, CALM_POOL)).keys() == {"orders-db"}
+    assert jobs(sessions(14.0, CALM_POOL)) == {}
 
 
 def test_connections_that_are_held_longer_or_by_a_caller_are_no_jobs() -> None:
     slow = series("orders-db", "latency_p99_ms", "ms", step(20, 400, 340, N, 5))
     own = series("orders", "connection_pool_utilization", "percent", np.minimum(ramp(45.0, 2.2, 12, 6), 100.0))
-    assert jobs(sessions(3.0, slow)) == {}
+    assert jobs(sessions(3.0, slow, CALM_POOL)) == {}
     assert "orders-db" not in jobs(sessions(3.0, own))
 
 

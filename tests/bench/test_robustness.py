@@ -1,0 +1,25 @@
+"""`bench robustness` counts the answers that survive other ways of writing the same telemetry."""
+
+import pytest
+
+from incident_commander.bench.reading import BadData
+from incident_commander.bench.robustness import recorded_questions, robustness, robustness_table
+from incident_commander.bench.variations import Question
+from incident_commander.domain.telemetry import Observations, Window, from_epoch
+
+from ..analysis.series import EPOCH, clock, series, step
+
+
+def test_the_same_facts_give_the_same_answer_and_a_lost_one_is_listed():
+    now = from_epoch(clock(200)[-1])
+    metrics = (series("cart", "cpu_utilization", "percent", step(20, 97, 170, 200, 1)),)
+    scores = robustness([("busy", Question(Observations(Window(start=EPOCH, end=now), now, metrics), {"cart": now}))])
+    assert {each.change: each.changed for each in scores.changes if each.same_answer < 1} == {
+        "without metrics": ("busy: overload of cart became no fault of nobody",)
+    }
+    assert "MISSED" not in robustness_table(scores)
+
+
+def test_a_folder_without_cases_is_refused(tmp_path):
+    with pytest.raises(BadData, match=r"no alert\.json"):
+        list(recorded_questions(tmp_path))
