@@ -32,6 +32,7 @@ def doctor(
     json: bool = typer.Option(False, "--json", help="Print one JSON object."),
     aws: bool = typer.Option(False, "--aws", help="Call each AWS AI service that is switched on. Costs a little."),
     iam: bool = typer.Option(False, "--iam", help="Print the minimal IAM policy for what is switched on."),
+    services: bool = typer.Option(False, "--services", help="Show what is read of each service, and what is missing."),
     account: str = typer.Option(
         "", "--account", help="With --iam: the policy for the role of this account in the resources file."
     ),
@@ -41,7 +42,13 @@ def doctor(
         raise typer.BadParameter(f"{account!r} is whose policy to print; give --iam too", param_hint="--account")
     if iam and aws:
         raise typer.BadParameter("--iam prints a policy and --aws asks the services; give one of them")
+    if services and (iam or aws):
+        raise typer.BadParameter("--services reads telemetry; give it without --iam and --aws")
     settings = read_settings()
+    if services:
+        from .coverage import print_coverage
+
+        raise typer.Exit(0 if print_coverage(settings, as_json=json) else 1)
     if iam:
         from .iam import print_policy
 

@@ -1,0 +1,32 @@
+"""`incident-commander doctor --services`: reads the last hour as a diagnosis would, and prints what it holds."""
+
+import asyncio
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import typer
+
+from ..actions.policy import DenyAll
+from ..connections import sources_of
+from ..domain.settings import Settings
+from ..domain.telemetry import Observations
+from ..response.observe import observe
+from ..telemetry.unconfigured import NoTelemetry
+from ..views.coverage import coverage_of, coverage_text
+
+
+def print_coverage(settings: Settings, *, as_json: bool) -> bool:
+    """Print the telemetry of each service; returns whether any service was found."""
+    coverage = coverage_of(asyncio.run(_last_hour(settings)))
+    typer.echo(coverage.model_dump_json() if as_json else coverage_text(coverage))
+    return bool(coverage.services)
+
+
+async def _last_hour(settings: Settings) -> Observations:
+    sources, now = sources_of(settings, NoTelemetry()), datetime.now(UTC)
+    try:
+        seen, _ = await observe(sources.live(DenyAll()), now, now)
+    finally:
+        await sources.close()
+    # Reported changes are in the server's database, which is not opened here.
+    return replace(seen, gaps=tuple(gap for gap in seen.gaps if gap.signal not in ("changes", "impact")))

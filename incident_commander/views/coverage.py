@@ -1,0 +1,79 @@
+"""Says for each service which telemetry is read, which is missing, and what a diagnosis cannot do without it."""
+
+from collections import defaultdict
+
+from ..analysis.anomalies.metric_kinds import meaning_of
+from ..analysis.call_graph import call_graph
+from ..domain.base import ServiceName, Value
+from ..domain.telemetry import Gap, Observations
+
+_COSTS = {
+    "latency": "its slowness is seen only at its callers, which may be blamed instead",
+    "errors": "its failures are seen only at its callers, and a fix of it is hard to verify",
+    "traffic": "more demand cannot be told from a slower machine",
+    "cpu": "overload is not recognised",
+    "memory": "a memory leak is not recognised or foreseen",
+    "logs": "expired certificates, providers and wrong settings are not recognised; overload is never confirmed",
+    "traces": "a slow network and requests that end early are not found",
+    "calls": "causes and their victims cannot be told apart, and its alerts are not grouped with its neighbours'",
+}
+
+
+class ServiceCoverage(Value):
+    """The kinds of telemetry of one service."""
+
+    service: ServiceName
+    read: tuple[str, ...]
+    missing: tuple[str, ...]
+
+
+class Coverage(Value):
+    """The output of `doctor --services`; `costs` says for each missing kind what follows from that."""
+
+    services: tuple[ServiceCoverage, ...]
+    costs: dict[str, str]
+    gaps: tuple[Gap, ...]
+
+
+def coverage_of(observations: Observations) -> Coverage:
+    """Return what the observations hold of each service that any of them names."""
+    read: defaultdict[ServiceName, set[str]] = defaultdict(set, {s.name: set() for s in observations.topology.services})
+    for series in observations.metrics:
+        meaning = meaning_of(series.metric, series.unit)
+        read[series.service] |= {meaning.kind, meaning.resource}
+    graph = call_graph(observations)
+    for kind, names in (
+        ("logs", {record.service for record in observations.logs}),
+        ("traces", {span.service for span in observations.traces}),
+        ("calls", {*graph.callers, *graph.callees}),
+    ):
+        for name in names:
+            read[name].add(kind)
+    services = tuple(
+        ServiceCoverage(
+            service=name,
+            read=tuple(kind for kind in _COSTS if kind in kinds),
+            missing=tuple(kind for kind in _COSTS if kind not in kinds),
+        )
+        for name, kinds in sorted(read.items())
+    )
+    costs = {kind: cost for kind, cost in _COSTS.items() if any(kind in each.missing for each in services)}
+    return Coverage(services=services, costs=costs, gaps=observations.gaps)
+
+
+def coverage_text(coverage: Coverage) -> str:
+    """Format the coverage as a table, followed by what the missing kinds cost and why sources did not answer."""
+    names = [repr(each.service)[1:-1] for each in coverage.services]
+    width = max(map(len, ("service", *names)))
+    rows = [("service", tuple(_COSTS))]
+    rows += [
+        (name, tuple("yes" if kind in each.read else "-" for kind in _COSTS))
+        for name, each in zip(names, coverage.services, strict=True)
+    ]
+    table = [f"{name:{width}}  {' '.join(f'{cell:8}' for cell in cells)}".rstrip() for name, cells in rows]
+    parts = (
+        table if names else ["No service was found in the telemetry of the last hour."],
+        [f"Without {kind}: {cost}." for kind, cost in coverage.costs.items()],
+        [f"{gap.signal}: {gap.reason}; {gap.remedy}" for gap in coverage.gaps],
+    )
+    return "\n\n".join("\n".join(part) for part in parts if part)
