@@ -1,5 +1,6 @@
 """What every test may use, and the order they run in."""
 
+import gc
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -12,6 +13,9 @@ from .store.databases import Home, sqlite_home
 
 __all__ = ["real_run"]
 
+# The suite imports millions of objects, which the collector would otherwise scan again and again.
+gc.set_threshold(100_000)
+
 # The same examples each time, on a slow machine too.
 settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("seeded")
@@ -21,6 +25,10 @@ settings.load_profile("seeded")
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run browser tests last: Playwright keeps an event loop running, and asyncio tests need their own."""
     items.sort(key=lambda item: item.get_closest_marker("e2e") is not None)
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()
 
 
 @pytest.fixture

@@ -1,5 +1,6 @@
 """The command line: `incident-commander --help`."""
 
+import gc
 import sys
 from collections.abc import Iterable
 
@@ -27,6 +28,8 @@ COMMANDS = (
 
 def main() -> None:
     """Entry point of the `incident-commander` command."""
+    # Imports and telemetry create many objects that stay; by default the collector would scan them again and again.
+    gc.set_threshold(100_000)
     asked = sys.argv[1] if len(sys.argv) > 1 else ""
     try:
         command_line([asked] if asked in COMMANDS else COMMANDS)()

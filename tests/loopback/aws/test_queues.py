@@ -77,6 +77,12 @@ class Desk:
             return {stored.name for incident in incidents for stored in await unit.alerts.of_incident(incident.id)}
 
 
+@pytest.fixture(autouse=True)
+def short_polls(monkeypatch):
+    """Each test ends by waiting for its last long poll."""
+    monkeypatch.setattr("incident_commander.ingest.sqs.WAIT_SECONDS", 1)
+
+
 @pytest.fixture
 async def context(world: World, aws: Aws, tmp_path: Path) -> AsyncIterator[Desk]:
     sqs = world.client("sqs")

@@ -32,6 +32,8 @@ class Repository:
         """What git prints."""
         settings = ("-c", "user.name=ada", "-c", "user.email=ada@example.com", "-c", "commit.gpgsign=false")
         plain = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
+        # The same hashes each time: one in 27 begins with seven digits, which are read as a build number.
+        plain |= dict.fromkeys(("GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE"), "2026-03-01T12:00:00Z")
         done = subprocess.run(
             ["git", *settings, *arguments], cwd=self.path, env=plain, capture_output=True, text=True, check=True
         )
