@@ -14,9 +14,9 @@ from .notify import channels_of
 from .notify.on_call import OnCall
 from .notify.routing import Routing
 from .notify.routing_file import load_routing
-from .reasoning.budget import Limits
+from .reasoning.costs.budget import Limits
+from .reasoning.costs.prices import load_prices
 from .reasoning.models import load_models
-from .reasoning.prices import load_prices
 from .store import Database
 from .telemetry.connected import connected_sources
 from .telemetry.repositories import EarlierDeploys

@@ -11,7 +11,7 @@ from ..domain.base import ServiceName, Value
 from ..domain.findings import FaultKind, Remediation
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import ServiceKind
-from ..domain.wording import ACTIONS_FILE
+from ..domain.texts.wording import ACTIONS_FILE
 
 MetricKind = Literal["latency", "errors", "traffic", "saturation", "availability"]
 Direction = Literal["up", "down"]

@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from ..domain.base import Value
 from ..domain.plan import ActionName
 from ..domain.telemetry import ServiceKind
-from ..domain.toml_text import line_of, nearest
+from ..domain.texts.toml_text import line_of, nearest
 from .policy import FilePolicy
 from .rules import DECISIONS, Freeze, Limits, Maintenance, Rule
 

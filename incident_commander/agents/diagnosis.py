@@ -10,7 +10,6 @@ from ..analysis.root_cause.ranking import Ranking, rank_causes
 from ..analysis.root_cause.remedies import remedy_for
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
-from ..domain.fault_texts import fault_text
 from ..domain.findings import (
     Diagnosis,
     Evidence,
@@ -25,6 +24,7 @@ from ..domain.findings import (
 from ..domain.memory import Witness
 from ..domain.plan import Plan
 from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal, from_epoch
+from ..domain.texts.fault_texts import fault_text
 from .case import Case
 from .preference import abstain, prefer
 

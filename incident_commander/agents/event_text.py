@@ -5,7 +5,6 @@ from typing import Literal, NamedTuple
 
 from pydantic import JsonValue
 
-from ..domain import wording as text
 from ..domain.ballot import Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import AgentRun, Event, Update
@@ -13,6 +12,7 @@ from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
 from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
 from ..domain.reasoning import AiAnswers, Passage, Suspicion
+from ..domain.texts import wording as text
 from ..domain.usage import ReasoningTask
 
 Tone = Literal["quiet", "plain", "good", "warn", "bad", "mark"]

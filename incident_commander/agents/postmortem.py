@@ -5,14 +5,14 @@ from collections.abc import Iterator, Sequence
 
 from ..actions.catalogue import load_catalogue
 from ..analysis.words import amount
-from ..domain import wording as text
 from ..domain.base import Digest
 from ..domain.event import Event, EventKind
-from ..domain.fault_texts import fault_text
 from ..domain.findings import Evidence, Hypothesis
 from ..domain.incident import Incident
 from ..domain.plan import Action, Check, Receipt
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..domain.texts.fault_texts import fault_text
 from .event_text import ENDED_WORDS, cause_words, event_text
 from .updates import impact_now, minutes, one_line
 

@@ -27,7 +27,7 @@ from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import Evidence, FaultKind, Prediction
 from ..domain.plan import Action, Plan
 from ..domain.telemetry import MetricSeries, Topology, from_epoch
-from ..domain.wording import duration
+from ..domain.texts.wording import duration
 from .case import Case
 from .coverage import coverage
 from .error_budget import budget_told

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..domain import wording as text
 from ..domain.event import Event, EventKind, Update
-from ..domain.fault_texts import fault_text
 from ..domain.findings import Hypothesis, Impact
 from ..domain.incident import Incident
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import TESTIMONY
+from ..domain.texts import wording as text
+from ..domain.texts.fault_texts import fault_text
 from .event_text import event_text
 
 Moment = Literal["opened", "diagnosed", "acting", "fixed", "escalated", "closed"]

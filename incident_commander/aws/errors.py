@@ -7,7 +7,7 @@ from botocore import exceptions  # type: ignore[import-untyped]
 from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from pydantic import BaseModel, Field, ValidationError
 
-from ..domain.messages import first_mistake
+from ..domain.texts.messages import first_mistake
 from .answers import MOST_OF_AN_ID
 
 MOST_TOLD = 1_000

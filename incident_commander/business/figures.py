@@ -24,7 +24,7 @@ from ..domain.event import Event, EventKind
 from ..domain.findings import Prediction, PredictionOutcome
 from ..domain.incident import Incident
 from ..domain.provenance import Figure, Provenance
-from ..domain.wording import counted
+from ..domain.texts.wording import counted
 
 READ: tuple[EventKind, ...] = (
     "incident.status_changed",

@@ -9,8 +9,8 @@ from ..aws import Aws, Limits
 from ..domain.permission import policy_document
 from ..domain.settings import Settings
 from ..domain.usage import Cost
+from ..reasoning.costs.prices import load_prices
 from ..reasoning.models import load_models
-from ..reasoning.prices import load_prices
 from ..reasoning.services_check import Check, ServicesCheck, checkup
 
 PATIENCE = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)

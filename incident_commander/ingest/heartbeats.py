@@ -16,7 +16,7 @@ from ..domain.alert import Alert
 from ..domain.base import Value
 from ..store import Heartbeat, Unit
 from .labels import fingerprint
-from .severity import severity_words
+from .words.severity import severity_words
 
 REGULAR_AFTER = 3
 """How often a heartbeat must have been received before its absence is reported."""

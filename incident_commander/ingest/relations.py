@@ -9,8 +9,8 @@ from ..domain.alert import Alert
 from ..store import Relation
 from .identity import Identity, is_read, says_something, usual_label, words_of
 from .labels import earlier_fingerprint
-from .severity import severity_words
 from .sources.alarm_rule import alarms_in
+from .words.severity import severity_words
 
 Kind = Literal[
     "rule", "service", "machine", "runs on", "alarm", "part", "group", "member", "namespace", "word", "label", "name"

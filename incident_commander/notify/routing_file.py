@@ -11,7 +11,7 @@ from pydantic import BeforeValidator, Field, ValidationError, model_validator
 from ..domain.alert import Severity
 from ..domain.base import Value
 from ..domain.hours import HoursList
-from ..domain.toml_text import line_of, nearest
+from ..domain.texts.toml_text import line_of, nearest
 
 
 class RoutingError(ValueError):

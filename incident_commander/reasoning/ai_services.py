@@ -11,8 +11,10 @@ from ..aws import Aws
 from ..aws import Limits as Patience
 from ..domain.reasoning import Asked, Passage
 from ..store import Database
-from .budget import Budget, Limits
 from .converse import Converse, Guardrail
+from .costs.budget import Budget, Limits
+from .costs.prices import load_prices
+from .costs.usage_ledger import UsageLedger
 from .embedding import Embedding
 from .guarding import Guarding
 from .investigation.investigator import StrandsInvestigator, load_strands
@@ -21,11 +23,9 @@ from .library import runbooks
 from .model_tasks import ModelTasks
 from .models import load_models
 from .ports import Embedder, Guard, Investigator, Memory, Organisation, Retriever
-from .prices import load_prices
 from .reasoner import Reasoner
 from .remembering import AgentCore, BedrockAgent, Remembering, outcomes
 from .router import Latencies
-from .usage_ledger import UsageLedger
 
 PATIENCE = Patience(connect_seconds=3, read_seconds=45, reads=1, writes=1, threads=64)
 """Failed calls are not repeated: the next service is asked, and finally local analysis."""

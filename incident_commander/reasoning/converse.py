@@ -14,9 +14,9 @@ from ..aws import Answer, Aws, AwsError, Camel
 from ..domain.base import JsonObject
 from ..domain.usage import AiService
 from .answer_cache import AnswerCache
+from .costs.prices import Prices
 from .masking import Masks
 from .models import Models, ModelTask
-from .prices import Prices
 from .prompts import Prompt
 from .reasoner import Candidate, Counted, Reply, Unusable
 from .router import Choice, Latencies, ordered

@@ -11,11 +11,11 @@ import numpy as np
 from pydantic import BaseModel, Field, ValidationError
 
 from ..aws import Answer, Aws
-from ..domain.messages import first_mistake
 from ..domain.reasoning import Answered, Asked
+from ..domain.texts.messages import first_mistake
 from .answer_cache import AnswerCache
+from .costs.prices import Prices
 from .masking import Masks
-from .prices import Prices
 from .reasoner import Candidate, Counted, Reasoner, Reply, Unusable
 from .vectors import Vectors, hashed
 

@@ -12,9 +12,9 @@ from ..domain.reasoning import Answered, Asked, Guarded
 from ..domain.usage import Cost
 from .answer_cache import AnswerCache
 from .converse import Guardrail
+from .costs.prices import Prices
 from .figures import figures
 from .masking import Masks
-from .prices import Prices
 from .reasoner import Candidate, Counted, Reasoner, Reply, Unusable
 
 SECONDS = 10.0

@@ -20,8 +20,8 @@ from ..domain.reasoning import (
     SeverityOpinion,
     Situation,
 )
-from .budget import Budget
 from .converse import Converse
+from .costs.budget import Budget
 from .figures import figures
 from .models import ModelTask
 from .prompts import Prompt, prompt

@@ -8,7 +8,7 @@ from typing import Literal, Self, get_args
 from pydantic import Field, ValidationError, model_validator
 
 from ..domain.base import Value
-from ..domain.messages import first_mistake
+from ..domain.texts.messages import first_mistake
 from ..domain.usage import AiService
 
 MODELS_FILE = Path(__file__).with_name("models.toml")

@@ -9,8 +9,8 @@ from pydantic import Field
 
 from ..aws import Answer, Aws, Camel
 from ..domain.usage import UNPRICED, Cost
+from .costs.prices import Prices
 from .models import Models
-from .prices import Prices
 from .remembering import AgentCore
 from .services import Call, Service
 

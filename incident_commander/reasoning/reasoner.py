@@ -14,7 +14,7 @@ from ..domain.breaker import Breaker, BreakerOpen
 from ..domain.provenance import Provenance
 from ..domain.reasoning import Answered, Asked
 from ..domain.usage import FREE, UNPRICED, AiService, Cost, ReasoningTask, Usage
-from .budget import Budget, OverBudget
+from .costs.budget import Budget, OverBudget
 from .router import Latencies
 
 T = TypeVar("T")

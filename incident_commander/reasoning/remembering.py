@@ -15,9 +15,9 @@ from ..domain.reasoning import Answered, Asked, MemoryStored, Outcome, Passage
 from ..domain.usage import UNPRICED
 from ..store import Database
 from .agent_trace import TracePart, steps
+from .costs.prices import Prices
 from .library import best
 from .masking import Masks
-from .prices import Prices
 from .reasoner import Candidate, Reasoner, Reply, Unusable
 
 SECONDS = 20.0

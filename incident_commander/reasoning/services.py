@@ -9,8 +9,8 @@ from typing import Self, get_args
 from pydantic import Field, ValidationError, model_validator
 
 from ..domain.base import Value
-from ..domain.messages import first_mistake
 from ..domain.permission import Permission
+from ..domain.texts.messages import first_mistake
 from ..domain.usage import AiService
 
 SERVICES_FILE = Path(__file__).with_name("services.toml")

@@ -12,10 +12,10 @@ from ..aws import Aws, AwsError, Denied, NoCredentials, Throttled
 from ..domain.base import Value
 from ..domain.permission import Statement, Where
 from ..domain.usage import AiService, Cost
+from .costs.prices import Prices
 from .model_catalogue import REPLACE, ModelCatalogue, ModelStanding, look
 from .models import Models
 from .permissions import SEEING, statement_for
-from .prices import Prices
 from .probes import Probe, Probes
 from .services import Service, configured, load_services
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator, Sequence
 
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.reasoning import AiAnswers, Knowledge, Passage, Suspicion
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..domain.usage import ReasoningTask, Usage
 from .recording import Recording
 

@@ -17,7 +17,6 @@ from ..analysis.anomalies.metric_kinds import NO_TROUBLE
 from ..analysis.root_cause.resources import is_symptom
 from ..consensus.faults import FAULT_KINDS
 from ..consensus.rule import rule
-from ..domain import wording as text
 from ..domain.ballot import VOTERS, Tally, Voter
 from ..domain.base import Digest, IncidentId, ServiceName
 from ..domain.fault import VoterFault
@@ -27,6 +26,7 @@ from ..domain.plan import Plan
 from ..domain.practice import PracticeRun
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Signal
+from ..domain.texts import wording as text
 from ..sandbox import Assumptions
 from .gate import SimulatedGate
 from .rebuilding import NOTHING, RebuiltIncident, StageTimes, VisibleState, Withheld, observe_run, rebuild

@@ -4,12 +4,12 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..domain import wording as text
 from ..domain.ballot import VOTERS, RejectionReason, Voter
 from ..domain.base import IncidentId, Value
 from ..domain.fault import VoterFault
 from ..domain.findings import Verdict
 from ..domain.plan import Action
+from ..domain.texts import wording as text
 from .rebuilding import Withheld
 
 Ending = Literal["acts", "kept_back", "tells_a_person", "no_quorum", "conflict"]

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 import structlog
 
 from ..agents.case import Case
-from ..domain import wording as text
 from ..domain.base import ServiceName
 from ..domain.event import Update
 from ..domain.findings import Diagnosis, Evidence, Hypothesis
@@ -29,6 +28,7 @@ from ..domain.reasoning import (
     Situation,
     Suspicion,
 )
+from ..domain.texts import wording as text
 from .investigation_case import CaseTelemetry
 
 if TYPE_CHECKING:

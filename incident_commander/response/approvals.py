@@ -6,11 +6,11 @@ from typing import Literal
 
 from ..actions.authority import covers
 from ..actions.catalogue import Catalogue
-from ..domain import wording as text
 from ..domain.base import Digest, IncidentId
 from ..domain.incident import Incident
 from ..domain.plan import ApprovalAnswer, Argument, Plan
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..store import Database, Unit
 from .authorisation import is_about
 from .pending_approval import PendingApproval, pending_approval

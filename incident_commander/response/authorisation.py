@@ -2,10 +2,10 @@
 
 from ..actions.authority import TRUST_RULE
 from ..agents import diagnosis
-from ..domain import wording as text
 from ..domain.findings import Diagnosis
 from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from .ending import attempts
 
 

@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from ..domain import wording as text
 from ..domain.incident import IncidentStatus
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,11 +7,11 @@ from datetime import UTC, datetime, timedelta
 
 import structlog
 
-from ..domain import wording as text
 from ..domain.ballot import Round
 from ..domain.base import IncidentId
 from ..domain.event import Event, NewEvent
 from ..domain.incident import Incident, Stage
+from ..domain.texts import wording as text
 from ..store import Database, Unit
 from ..telemetry.sources import Sources
 

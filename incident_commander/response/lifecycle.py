@@ -18,7 +18,7 @@ from ..domain.incident import Incident, Stage
 from ..domain.plan import ApprovalAnswer
 from ..domain.ports import Environments
 from ..domain.record import IncidentRecord
-from ..domain.wording import duration
+from ..domain.texts.wording import duration
 from ..store import Database
 from .follow_up import is_due
 from .stage_context import Next, StageContext, load_record, open_desk

@@ -11,7 +11,6 @@ from datetime import UTC, datetime
 
 from ..analysis.learning import similar_incidents as recollection
 from ..analysis.learning.track_record import Calibration, Pattern, Reliability, calibration, patterns, reliabilities
-from ..domain import wording as text
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, RunId, Value
 from ..domain.event import INSTALLATION, EventKind, NewEvent
@@ -34,6 +33,7 @@ from ..domain.plan import Plan
 from ..domain.ports import MemoryPort
 from ..domain.reasoning import Outcome
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..store import Database, Unit
 
 MOST = 1000

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from typing import Literal
 
 from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
-from ..domain import wording as text
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.plan import Argument, Plan
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 
 
 class ArgumentField(Value):

@@ -2,10 +2,10 @@
 
 from collections.abc import Awaitable, Callable
 
-from ..domain import wording as text
 from ..domain.base import IncidentId
 from ..domain.findings import Diagnosis
 from ..domain.incident import Incident
+from ..domain.texts import wording as text
 from ..store import Database
 
 Merge = Callable[[IncidentId, IncidentId, str], Awaitable[object]]

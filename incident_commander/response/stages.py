@@ -12,7 +12,6 @@ from ..agents import communication, detection, diagnosis, prediction, resolution
 from ..agents.case import Case
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
-from ..domain import wording as text
 from ..domain.ballot import Certificate, QuorumRule, Round
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis, Prediction
@@ -23,6 +22,7 @@ from ..domain.plan import ApprovalAnswer, ApprovalRequest, Plan
 from ..domain.ports import Environment, Notifier
 from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import Comparison, IncidentRecord
+from ..domain.texts import wording as text
 from ..store import Database
 from .actions import act, roll_back
 from .agent_runs import ask, note_votes

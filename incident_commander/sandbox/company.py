@@ -20,18 +20,18 @@ from .alarms import Alarms
 from .archive import Archive
 from .assumptions import Assumptions, load_assumptions
 from .clock import Dial
-from .exposition import expose
 from .hindsight import Hindsight, Outcome, courses, hindsight_of, outcome_of
-from .logs import written
 from .ports import environment_of
 from .remedies import Received
 from .runs import Runs
 from .scenarios import Scenario, draw, load_scenarios, scenario_named
+from .signals.exposition import expose
+from .signals.logs import written
+from .signals.traces import sampled
 from .simulation_requests import Line
 from .simulation_server import STRETCH_TICKS, keep
 from .state import TICK_SECONDS
 from .topology import load_company
-from .traces import sampled
 from .world import DAY_SECONDS, HISTORY_SECONDS, World
 
 POLICY_FILE = Path(__file__).parent / "policy.toml"

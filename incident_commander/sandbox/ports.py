@@ -17,9 +17,9 @@ from .answers import cost_of
 from .archive import Archive
 from .assumptions import Assumptions, assumed
 from .clock import Dial, PracticeClock
-from .logs import lines
+from .signals.logs import lines
+from .signals.traces import spans
 from .simulation_requests import Line
-from .traces import spans
 
 T = TypeVar("T")
 

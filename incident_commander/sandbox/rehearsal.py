@@ -5,10 +5,10 @@ from datetime import datetime, timedelta
 from ..domain.plan import Action
 from ..domain.provenance import Provenance
 from ..domain.telemetry import LogRecord, Observations, Span, Window
-from .logs import lines
 from .scenarios import draw, scenario_named
+from .signals.logs import lines
+from .signals.traces import spans
 from .topology import load_company
-from .traces import spans
 from .world import World
 
 SIMULATED = Provenance(kind="simulated", source="practice company")

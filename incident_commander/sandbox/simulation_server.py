@@ -14,12 +14,12 @@ from ..domain.practice import JournalEntry, PracticeRun
 from ..domain.provenance import Provenance
 from .alarms import Alarms, Stamp, webhook_body
 from .clock import Dial
-from .logs import written
 from .remedies import Impossible
 from .runs import Runs
+from .signals.logs import written
+from .signals.traces import sampled
 from .simulation_requests import Advance, EnvironmentClosed, Execute, Line
 from .state import TICK_SECONDS
-from .traces import sampled
 from .world import World
 
 T = TypeVar("T")

@@ -10,10 +10,10 @@ from .archive import COLUMN, Archive, metrics_of
 from .assumptions import Assumptions, load_assumptions
 from .forces import apply_forces
 from .load import Demand, stream
-from .meters import NOISES, Meters
 from .model import Model
 from .remedies import Received, check_action, disturb, finish
 from .scenarios import Episode
+from .signals.meters import NOISES, Meters
 from .state import TICK_SECONDS, Influence, State
 from .topology import Company
 

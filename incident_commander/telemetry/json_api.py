@@ -15,7 +15,7 @@ import httpx
 from pydantic import BaseModel, JsonValue, ValidationError
 
 from ..domain.breaker import Breaker, BreakerOpen
-from ..domain.messages import first_mistake
+from ..domain.texts.messages import first_mistake
 from .source import SourceMisconfigured
 
 A = TypeVar("A", bound=BaseModel)

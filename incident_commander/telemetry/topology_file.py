@@ -7,8 +7,8 @@ from pathlib import Path
 from pydantic import ValidationError, field_validator
 
 from ..domain.base import ServiceName, Value
-from ..domain.messages import first_mistake
 from ..domain.telemetry import Service, Topology
+from ..domain.texts.messages import first_mistake
 from .prometheus.queries import Facts
 from .source import LastSeen, SourceMisconfigured, SourceState
 

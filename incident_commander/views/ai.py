@@ -6,9 +6,9 @@ from decimal import Decimal
 from typing import Literal
 
 from ..business.usage import CallFigures, Savings, Spent, WorldUsage
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.operator import World
+from ..domain.texts import wording as text
 from ..domain.usage import AiService
 from ..reasoning.services import ServiceState
 from .memory import WORLD_WORDS

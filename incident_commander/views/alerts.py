@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from itertools import groupby
 
-from ..domain import wording as text
 from ..domain.alert import Alert
 from ..domain.base import Fingerprint, Value
+from ..domain.texts import wording as text
 
 
 class AlertRow(Value):

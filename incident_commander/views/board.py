@@ -4,12 +4,12 @@ import math
 from collections.abc import Sequence
 from typing import Literal
 
-from ..domain import wording as text
 from ..domain.ballot import VOTERS, AgentName
 from ..domain.base import Value
 from ..domain.event import AgentRun
 from ..domain.incident import Incident, Stage
 from ..domain.provenance import Figure
+from ..domain.texts import wording as text
 from ..store import AlertCounts
 
 NOTHING = "-"

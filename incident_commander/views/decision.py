@@ -5,12 +5,12 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Literal
 
 from ..agents.event_text import ENDED_WORDS
-from ..domain import wording as text
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from ..domain.base import Digest, Value
 from ..domain.event import Event, Update
 from ..domain.plan import Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """In the order they are drawn, from the left."""

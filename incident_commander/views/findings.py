@@ -3,11 +3,11 @@
 from typing import Literal
 
 from ..agents.event_text import prediction_words
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.findings import Evidence, Hypothesis, Prediction, PredictionOutcome
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
+from ..domain.texts import wording as text
 
 
 class EvidenceRow(Value):

@@ -3,10 +3,10 @@
 from datetime import datetime
 from typing import Literal
 
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.incident import STAGES, Stage
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..response.assignment import holder
 from .board import clock_text
 

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.reasoning import AiAnswers, Knowledge, Passage
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..domain.usage import Usage
 from .ai import BudgetView, budget_view
 from .usage import IncidentUsage

@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 
-from ..domain import wording as text
 from ..domain.ballot import QuorumRule
 from ..domain.base import Value
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from ..response.faults import FaultChange, standing
 from .rounds import RoundView, round_views
 

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 
 from ..analysis.learning.track_record import Calibration, Pattern, Reliability
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.memory import Cause, Memory, Proof, Tried
 from ..domain.operator import World
 from ..domain.plan import Action
+from ..domain.texts import wording as text
 from ..response.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8

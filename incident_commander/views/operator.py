@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from ..domain import wording as text
 from ..domain.ballot import Quarantined, Voter
 from ..domain.base import Value
 from ..domain.fault import VoterFault
 from ..domain.operator import KillSwitch, TrustChange, TrustRow
 from ..domain.plan import TRUST_LEVELS
+from ..domain.texts import wording as text
 from ..response.memory import Learned
 from ..response.pending_approval import ArgumentField, PendingApproval
 

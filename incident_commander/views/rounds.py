@@ -5,12 +5,12 @@ from typing import Literal
 
 from ..agents.event_text import ROUND_WORDS
 from ..consensus.faults import DESCRIPTIONS
-from ..domain import wording as text
 from ..domain.ballot import Quarantined, QuorumRule, Voter
 from ..domain.base import Value
 from ..domain.event import Event
 from ..domain.fault import VoterFault
 from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
 from .decision import QuorumView, RejectionRow, VoteRow, quorum_view
 
 FAULT_WORDS: Mapping[VoterFault, str] = {

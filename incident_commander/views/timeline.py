@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 
 from ..agents.event_text import Tone, event_text
-from ..domain import wording as text
 from ..domain.base import Value
 from ..domain.event import Event, EventKind
 from ..domain.plan import Plan
+from ..domain.texts import wording as text
 
 
 class TimelineRow(Value):

@@ -8,9 +8,9 @@ from decimal import Decimal
 from ..business.usage import Call, UsageFigures, usage_figures
 from ..domain.base import IncidentId, Value
 from ..domain.usage import UNPRICED, AiService, Cost, Usage, Usd
-from ..reasoning.budget import Limits, midnight
+from ..reasoning.costs.budget import Limits, midnight
+from ..reasoning.costs.prices import Prices
 from ..reasoning.models import Models
-from ..reasoning.prices import Prices
 from ..store import CountedCall, Database
 
 MOST = 2_000

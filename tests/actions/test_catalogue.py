@@ -12,7 +12,7 @@ from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.plan import Action, ActionName, Argument
 from incident_commander.domain.telemetry import ServiceKind
-from incident_commander.domain.wording import ACTIONS_FILE
+from incident_commander.domain.texts.wording import ACTIONS_FILE
 
 from ..loopback.aws.protocol import service_model
 

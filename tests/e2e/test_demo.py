@@ -10,7 +10,7 @@ import psutil  # type: ignore[import-untyped]
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.wording import duration
+from incident_commander.domain.texts.wording import duration
 from incident_commander.replay.run_report import RunReport
 from tests.e2e.conftest import Server, Viewer
 from tests.running import REPOSITORY, wait_until

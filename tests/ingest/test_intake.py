@@ -15,7 +15,7 @@ from incident_commander.domain.incident import Incident
 from incident_commander.domain.record import grouping_reasons
 from incident_commander.ingest import Intake, Overloaded
 from incident_commander.ingest.labels import fingerprint, service
-from incident_commander.ingest.severity import severity
+from incident_commander.ingest.words.severity import severity
 from incident_commander.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 

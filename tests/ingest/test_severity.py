@@ -3,7 +3,7 @@
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.ingest.severity import (
+from incident_commander.ingest.words.severity import (
     SeverityWords,
     note_unknown_severity,
     severity,

@@ -13,7 +13,7 @@ import numpy as np
 from incident_commander.api.incidents import Timeline
 from incident_commander.domain.findings import Diagnosis
 from incident_commander.domain.telemetry import FloatArray, LogRecord, MetricSeries, Window
-from incident_commander.sandbox.logs import lines
+from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.world import DAY_SECONDS, World
 
 from ..running import wait_until

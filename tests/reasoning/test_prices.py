@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.domain.usage import Cost
-from incident_commander.reasoning.prices import PricesError, load_prices
+from incident_commander.reasoning.costs.prices import PricesError, load_prices
 
 AT = datetime(2026, 11, 29, tzinfo=UTC)
 PRICES = load_prices()

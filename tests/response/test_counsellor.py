@@ -22,18 +22,18 @@ from incident_commander.domain.reasoning import (
 )
 from incident_commander.domain.telemetry import Change
 from incident_commander.reasoning.ai_services import AiServices, AiSettings
-from incident_commander.reasoning.budget import Budget, Limits
+from incident_commander.reasoning.costs.budget import Budget, Limits
+from incident_commander.reasoning.costs.prices import load_prices
+from incident_commander.reasoning.costs.usage_ledger import UsageLedger
 from incident_commander.reasoning.embedding import Embedding
 from incident_commander.reasoning.guarding import Guarding
 from incident_commander.reasoning.investigation.investigator import StrandsInvestigator
 from incident_commander.reasoning.knowledge import KnowledgeBase
 from incident_commander.reasoning.model_tasks import ModelTasks
 from incident_commander.reasoning.ports import Telemetry
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.reasoning.reasoner import LOCAL, Reasoner
 from incident_commander.reasoning.remembering import Remembering
 from incident_commander.reasoning.router import Latencies
-from incident_commander.reasoning.usage_ledger import UsageLedger
 from incident_commander.response.ai_advisor import AiAdvisor
 from incident_commander.store import Database
 

@@ -14,8 +14,8 @@ from incident_commander.ingest import alertmanager_configuration
 from incident_commander.ingest.sources.aws_changes import change_kinds
 from incident_commander.ingest.sources.eventbridge import ALARMS
 from incident_commander.notify.routing_file import load_routing
+from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.reasoning.services import load_services
 from incident_commander.telemetry.aws import load_readings
 from incident_commander.telemetry.aws.permissions import READING

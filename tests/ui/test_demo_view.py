@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain import wording as text
+from incident_commander.domain.texts import wording as text
 from incident_commander.replay.recording import Recording
 from incident_commander.ui.demo.assumptions import (
     NotTaken,

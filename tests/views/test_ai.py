@@ -6,8 +6,8 @@ import pytest
 
 from incident_commander.business.usage import Call
 from incident_commander.domain.provenance import Provenance
+from incident_commander.domain.texts.wording import exact_usd
 from incident_commander.domain.usage import FREE, UNPRICED, Cost
-from incident_commander.domain.wording import exact_usd
 from incident_commander.reasoning.services import configured, load_services
 from incident_commander.views.ai import AiState, AiView, ai_view, budget_view
 from incident_commander.views.usage import BudgetState

@@ -7,13 +7,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain import wording as view_text
 from incident_commander.domain.ballot import VOTERS, Rejection
 from incident_commander.domain.base import JsonObject
 from incident_commander.domain.plan import Action, CheckOutcome
 from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.reasoning import AiAnswers, Analysis, PatternOpinion, SeverityOpinion
 from incident_commander.domain.telemetry import Gap
+from incident_commander.domain.texts import wording as view_text
 from incident_commander.domain.usage import FREE, AiService, Cost, ReasoningTask, Usage
 from incident_commander.store import AlertCounts
 from incident_commander.views.ops import OpsView, build_ops_view

@@ -8,9 +8,9 @@ import pytest
 
 from incident_commander.domain.base import IncidentId, RunId
 from incident_commander.domain.usage import FREE, UNPRICED, Cost, Usage
-from incident_commander.reasoning.budget import Limits
+from incident_commander.reasoning.costs.budget import Limits
+from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.store import Database, UnknownIncident
 from incident_commander.views import usage as usage_report
 from incident_commander.views.usage import UsageReports

@@ -13,7 +13,7 @@ from pydantic import ValidationError, model_validator
 from ...aws import Account
 from ...domain.base import ServiceName, Value
 from ...domain.plan import ActionName
-from ...domain.toml_text import line_of
+from ...domain.texts.toml_text import line_of
 from .operation import Resource
 from .operations.firewall import WafRule
 from .resources import AnyResource

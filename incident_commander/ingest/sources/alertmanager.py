@@ -18,8 +18,8 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABELS
 from ..lists import read_alerts
 from ..other_formats import wrong_endpoint
-from ..severity import note_unknown_severity, severity
-from ..status import read_status
+from ..words.severity import note_unknown_severity, severity
+from ..words.status import read_status
 from .endpoint import Endpoint
 
 UNNAMED = "unnamed alert"

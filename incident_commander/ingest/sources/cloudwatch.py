@@ -19,7 +19,7 @@ from ..bad_alert import BadAlert, Parsed
 from ..fields import as_text, label_texts, read_labels, read_object, read_starts_at, read_text, shorten
 from ..labels import fingerprint, service
 from ..limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..severity import note_unknown_severity, severity
+from ..words.severity import note_unknown_severity, severity
 
 _ARN = re.compile(r"arn:(aws[a-z-]*):cloudwatch:([a-z0-9-]+):(\d{12}):alarm:.+", re.DOTALL)
 _IDENTITY = ("alertname", "account", "region", "alarm_contributor")

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from pydantic import JsonValue
 
 from ..fields import as_text
-from ..severity import severity_of
-from ..status import status_of
+from ..words.severity import severity_of
+from ..words.status import status_of
 
 _OTHER_NAMES: dict[str, tuple[tuple[str, ...], Callable[[str], object]]] = {
     "name": (

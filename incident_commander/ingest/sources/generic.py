@@ -24,8 +24,8 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
 from ..other_formats import recognise
-from ..severity import UNSTATED, severity_of, stated_severity
-from ..status import read_status
+from ..words.severity import UNSTATED, severity_of, stated_severity
+from ..words.status import read_status
 from .extra_labels import told_besides
 from .field_names import with_usual_names
 from .known_webhooks import in_our_form

@@ -18,7 +18,7 @@ from ..bad_alert import BadAlert, shown
 from ..fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS
-from ..severity import UNSTATED, severity_of, stated_severity
+from ..words.severity import UNSTATED, severity_of, stated_severity
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
 

@@ -17,7 +17,7 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABELS, RESOLVE_TIMEOUT
 from ..lists import read_alerts
 from ..other_formats import wrong_endpoint
-from ..severity import note_unknown_severity, severity
+from ..words.severity import note_unknown_severity, severity
 from .alertmanager import ALERT_SCHEMA, UNNAMED
 from .endpoint import Endpoint
 

@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 import structlog
 
 from ...domain.reasoning import Answered, Asked, Investigation, Situation
-from ..budget import Budget
 from ..converse import Converse
+from ..costs.budget import Budget
 from ..ports import Telemetry
 from ..reasoner import Reasoner
 from .state import InvestigationState

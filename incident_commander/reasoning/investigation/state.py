@@ -8,8 +8,8 @@ from pydantic import Field, JsonValue
 from ...domain.base import JsonObject, ServiceName
 from ...domain.reasoning import Asked, Situation, Suspicion
 from ...domain.usage import AiService, Usage
-from ..budget import Budget
 from ..converse import ANSWER, Converse, Turn, filled_in, inlined
+from ..costs.budget import Budget
 from ..masking import Masks
 from ..model_tasks import about
 from ..ports import Telemetry

@@ -7,14 +7,14 @@ from urllib.parse import urlencode
 
 from ...agents.event_text import cause_words
 from ...agents.updates import impact_now, minutes, one_line
-from ...domain import wording as text
 from ...domain.alert import SEVERITIES, Alert
-from ...domain.fault_texts import fault_text
 from ...domain.findings import Diagnosis
-from ...domain.messages import some_of
 from ...domain.notification import Phase
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import fault_text
+from ...domain.texts.messages import some_of
 from ..assignment import holder
 from .decision import ENDED, Change, phase_of, place_words
 

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 
-from ...domain import wording as text
 from ...domain.health import HealthRow
 from ...domain.notification import Notification
+from ...domain.texts import wording as text
 from ...notify.routing import RouteCriteria, Routing
 
 NAME = "notifications"

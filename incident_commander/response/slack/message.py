@@ -6,8 +6,8 @@ from urllib.parse import urlencode
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...domain import wording as text
 from ...domain.base import Digest, IncidentId, JsonObject
+from ...domain.texts import wording as text
 from ..pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny"]

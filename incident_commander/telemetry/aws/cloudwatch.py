@@ -15,9 +15,9 @@ from pydantic import Field
 
 from ...aws import AwsError, Pascal, Rejected
 from ...domain.base import ServiceName
-from ...domain.messages import some_of
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import FloatArray, Gap, Incomplete, MetricSeries, Window
+from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .estate import Inventory
 from .inventory import InventoryCache

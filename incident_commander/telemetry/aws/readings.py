@@ -9,7 +9,7 @@ from typing import Literal, Self
 from pydantic import Field, ValidationError, model_validator
 
 from ...domain.base import Value
-from ...domain.messages import first_mistake
+from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 
 _FILE = Path(__file__).with_name("cloudwatch.toml")

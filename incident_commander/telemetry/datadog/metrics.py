@@ -10,9 +10,9 @@ from itertools import islice
 import numpy as np
 
 from ...domain.base import ServiceName
-from ...domain.messages import some_of
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
+from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
 from .client import Answer, DatadogClient

@@ -10,7 +10,7 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, ValidationError, model_validator
 
 from ...domain.base import Value
-from ...domain.messages import first_mistake
+from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 
 OPERATION = "{operation}"

@@ -12,9 +12,9 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from ...domain.messages import some_of
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .client import LokiClient, LokiError, Stream
 from .lines import DETECTED, read_stream

@@ -15,8 +15,8 @@ import numpy as np
 from pydantic import BaseModel, Field, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
-from ...domain.messages import first_mistake
 from ...domain.telemetry import FloatArray
+from ...domain.texts.messages import first_mistake
 
 A = TypeVar("A", bound=BaseModel)
 Parameters = Mapping[str, str | Sequence[str]]

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from itertools import islice
 
 from ...domain.base import ServiceName
-from ...domain.messages import some_of
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
+from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries
 from .pace import INTERVAL, Grid, Pace

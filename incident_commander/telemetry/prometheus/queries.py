@@ -12,8 +12,8 @@ from typing import Self
 from pydantic import Field, ValidationError, model_validator
 
 from ...domain.base import Value
-from ...domain.messages import first_mistake
 from ...domain.telemetry import ServiceKind
+from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 from .readings import Label, Reading, Unit, check_selectors, selected_names
 from .server_requests import Requests

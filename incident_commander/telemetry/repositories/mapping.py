@@ -11,7 +11,7 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from ...domain.base import ServiceName, Value
-from ...domain.messages import first_mistake
+from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 
 HostKind = Literal["github", "gitlab", "local"]

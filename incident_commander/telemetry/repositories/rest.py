@@ -12,7 +12,7 @@ import httpx
 from pydantic import BaseModel, SecretStr, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
-from ...domain.messages import first_mistake
+from ...domain.texts.messages import first_mistake
 from .host import RepositoryError
 
 A = TypeVar("A", bound=BaseModel)

@@ -8,9 +8,9 @@ from urllib.parse import urlsplit
 
 from pydantic import SecretStr
 
-from ...domain.messages import some_of
 from ...domain.ports import ChangesPort
 from ...domain.telemetry import Change, Gap, Incomplete, Window
+from ...domain.texts.messages import some_of
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from ..ttl_cache import TtlCache
 from .clone import Clones

@@ -11,7 +11,7 @@ import httpx
 from pydantic import BaseModel, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
-from ...domain.messages import first_mistake
+from ...domain.texts.messages import first_mistake
 
 A = TypeVar("A", bound=BaseModel)
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 
 from ...domain.base import ServiceName
-from ...domain.messages import some_of
+from ...domain.texts.messages import some_of
 from .client import TracesClient
 from .jaeger_api import JaegerApi
 from .sampling import FAILING, RECENT, SLOW, USUAL, Period, Reading, slow_from, split

@@ -11,9 +11,9 @@ from typing import Literal
 import numpy as np
 import reflex as rx
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.telemetry import FloatArray
+from ...domain.texts import wording as text
 from .panels import table
 
 Tone = Literal["ours", "human", "nobody", "plain", "limit"]

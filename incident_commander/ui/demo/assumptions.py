@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Literal
 
-from ...domain import wording as text
 from ...domain.base import Value
+from ...domain.texts import wording as text
 from ...replay.recording import AssumedFigure
 from ...sandbox.assumptions import load_assumptions
 

@@ -8,9 +8,9 @@ from datetime import datetime
 from typing import Literal
 
 from ...business.cost import cumulative_failed, cumulative_usd, reached
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.practice import Course
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from .narration import Sentence, human_side, length_seconds, our_side, since, stopwatch
 

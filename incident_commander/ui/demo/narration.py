@@ -8,13 +8,13 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from ...agents.event_text import EventText, Tone, event_text, prediction_words
-from ...domain import wording as text
 from ...domain.alert import Alert
 from ...domain.base import Value
 from ...domain.event import EventKind
 from ...domain.findings import PredictionOutcome
 from ...domain.practice import Courses
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ...response.scoring import Scores
 

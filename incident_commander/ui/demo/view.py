@@ -3,10 +3,10 @@
 from datetime import datetime
 from typing import Literal
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.plan import Action
 from ...domain.practice import Answer
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played

@@ -5,7 +5,7 @@ from typing import get_args
 import reflex as rx
 
 from ...domain.plan import TRUST_LEVELS, ActionName
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 from ...views.operator import FaultRow, QuarantineRow, TrustCell, TrustChangeRow, TrustClassRow
 from ..components.badges import chip
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, reason, submit

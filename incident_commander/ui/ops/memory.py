@@ -5,7 +5,7 @@ from typing import get_args
 import reflex as rx
 
 from ...domain.findings import FaultKind
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
 from ..components.badges import provenance
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, reason, submit

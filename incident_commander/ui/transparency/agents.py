@@ -10,7 +10,7 @@ from ...consensus.rule import rule
 from ...domain.ballot import VOTERS, QuorumRule, Voter
 from ...domain.base import Value
 from ...domain.fault import VoterFault
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 
 HONEST = "honest"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)

@@ -1,6 +1,6 @@
 """Builds the charts of /transparency from a recording's data."""
 
-from ...domain import wording as text
+from ...domain.texts import wording as text
 from ...views.recording.analytics import ImpactView
 from ...views.recording.calibration import HeldView
 from ...views.recording.traces import TraceView

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ...domain.ballot import VOTERS
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
 from ..components.operator import choice, control_form, for_operators, operator, outcome, reason, submit
 from ..components.panels import columns, empty, panel, rows

@@ -8,9 +8,9 @@ import reflex as rx
 
 from ...access import reason_of
 from ...consensus.rule import rule
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.fault import FaultInjection
+from ...domain.texts import wording as text
 from ...response.faults import FaultChange, standing
 from ...views.live_vote import LiveVote
 from ...views.operations import Operations

@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
 from ..components.panels import columns, empty, panel, rows
 from ..components.seed import seed_field

@@ -8,10 +8,10 @@ from reflex_base.event import EventSpec
 
 from ...consensus.faults import DESCRIPTIONS
 from ...consensus.rule import rule
-from ...domain import wording as text
 from ...domain.ballot import VOTERS, Voter
 from ...domain.base import Value
 from ...domain.fault import VoterFault
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ...replay.run_report import RunReport
 from ...sandbox import load_scenarios

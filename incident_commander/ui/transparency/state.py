@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 import reflex as rx
 
 from ...domain.base import Value
-from ...domain.wording import date_time, sentence
+from ...domain.texts.wording import date_time, sentence
 from ...replay.recording import Recording, UnreadableRecording
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view

@@ -8,7 +8,7 @@ from ...domain.ballot import VOTERS, Voter
 from ...domain.base import ServiceName, Value
 from ...domain.fault import VoterFault
 from ...domain.telemetry import Signal
-from ...domain.wording import metric_text, sentence
+from ...domain.texts.wording import metric_text, sentence
 from ...replay.counterfactuals import Question
 from ...replay.rebuilding import Withheld
 from ...replay.recording import Recording

@@ -11,7 +11,7 @@ from reflex_base.event import EventSpec
 
 from ...consensus.rule import rule
 from ...domain.ballot import Voter
-from ...domain.wording import sentence
+from ...domain.texts.wording import sentence
 from ...replay.counterfactuals import Question, TookTooLong, TooManyAsked, TriedWhatIf
 from ...replay.recording import Recording
 from ...replay.vote_again import NotReplayable

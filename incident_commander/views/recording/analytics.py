@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from itertools import combinations
 
 from ...business.cost import cumulative_usd, prices_needed, total_usd
-from ...domain import wording as text
 from ...domain.ballot import VOTERS, Judgement, Voter
 from ...domain.base import UtcDatetime, Value
 from ...domain.incident import STAGES
 from ...domain.practice import Course
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 
 

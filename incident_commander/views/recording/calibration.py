@@ -4,8 +4,8 @@ from pathlib import Path
 
 from ...analysis.learning.calibration import Band, Reliability
 from ...analysis.learning.calibration_report import COMMAND, REPORT, SourceReport, UnreadableReport, load_report
-from ...domain import wording as text
 from ...domain.base import Value
+from ...domain.texts import wording as text
 
 
 class HeldBand(Value):

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from typing import Literal
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ..decision import check_rows, plan_rows, quorum_view
 from ..findings import prediction_rows
 from .rule import rule_of

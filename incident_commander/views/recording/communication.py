@@ -1,9 +1,9 @@
 """The messages of a recorded response: who received what, when, and on which channel; and the postmortem."""
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.event import Event, Update
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from .producers import ProducerRow, producer_row
 

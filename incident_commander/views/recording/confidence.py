@@ -5,11 +5,11 @@ from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
 from ...analysis.learning.calibration import wilson_interval
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.event import AgentRun
 from ...domain.findings import Diagnosis, Hypothesis
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows
 from .claims import interval_text

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Mapping
 
 from ...agents.preference import INDISTINGUISHABLE
-from ...domain import wording as text
 from ...domain.ballot import VOTERS, Judgement, QuorumRule, Voter
 from ...domain.base import Digest, Value
 from ...domain.event import EventKind
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..decision import (
     ActionView,

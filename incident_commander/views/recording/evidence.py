@@ -4,13 +4,13 @@ import math
 from collections.abc import Iterable
 from datetime import timedelta
 
-from ...domain import wording as text
 from ...domain.alert import Alert
 from ...domain.ballot import Judgement, SignedBallot
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Evidence, Hypothesis, Prediction
 from ...domain.plan import Check, Plan
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from .claims import interval_text
 from .producers import ProducerRow, producer_row

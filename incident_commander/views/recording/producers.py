@@ -1,8 +1,8 @@
 """The methods that produced each actor's statements in a recording."""
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.event import Actor
+from ...domain.texts import wording as text
 from ...replay.recording import Producer, Recording
 
 

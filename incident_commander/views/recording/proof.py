@@ -6,12 +6,12 @@ from itertools import pairwise
 from typing import Literal
 
 from ...consensus.examination import examine
-from ...domain import wording as text
 from ...domain.ballot import Certificate
 from ...domain.base import Value
 from ...domain.event import Event
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ...store.chain import GENESIS, event_hash
 from .tampering import Change, Subject, Tampering, tampered

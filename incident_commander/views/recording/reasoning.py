@@ -1,10 +1,10 @@
 """The stages of a recorded response in order: the claims, duration and agent of each."""
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.event import AgentRun, Event, EventKind
 from ...domain.incident import STAGES, Stage
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..timeline import timeline_row
 from .claims import ClaimRow, alert_claims, stage_claims

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
-from ...domain import wording as text
 from ...domain.base import Value
 from ...domain.reasoning import AiAnswers, Suspicion
+from ...domain.texts import wording as text
 from ...domain.usage import ReasoningTask, Usage
 from ...replay.recording import Recording
 from ..insights import InsightRow, answered_by, insight_rows, short

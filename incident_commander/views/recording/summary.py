@@ -1,7 +1,7 @@
 """A summary of a recording: what it contains, when and with which versions it was made, and how it ended."""
 
-from ...domain import wording as text
 from ...domain.base import Value
+from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..decision import quorum_view
 from ..incident import incident_head

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ...domain import wording as text
 from ...domain.base import UtcDatetime, Value
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
 from ...replay.recording import MetricTrace, Recording
 
 _BEFORE, _AFTER = timedelta(minutes=20), timedelta(minutes=5)

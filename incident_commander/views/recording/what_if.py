@@ -5,10 +5,10 @@ from collections.abc import Collection, Mapping, Sequence
 from ...consensus.faults import DESCRIPTIONS
 from ...consensus.quarantine import load_rules
 from ...consensus.rule import rule as installed_rule
-from ...domain import wording as text
 from ...domain.ballot import VOTERS, QuorumRule, Voter
 from ...domain.base import Value
 from ...domain.fault import VoterFault
+from ...domain.texts import wording as text
 from ...replay.counterfactuals import Question
 from ...replay.recording import Recording
 from ...replay.what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound

@@ -10,11 +10,11 @@ from incident_commander.domain.base import IncidentId
 from incident_commander.domain.reasoning import Answered, Asked, Outcome, Passage
 from incident_commander.domain.usage import AiService, ReasoningTask
 from incident_commander.reasoning.converse import Guardrail
+from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.embedding import Embedding
 from incident_commander.reasoning.guarding import Guarding
 from incident_commander.reasoning.knowledge import AskOrganisation, KnowledgeBase
 from incident_commander.reasoning.library import runbooks
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.reasoning.remembering import AgentCore, BedrockAgent, Remembering
 
 from .front import Front

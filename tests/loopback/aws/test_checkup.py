@@ -12,10 +12,10 @@ import pytest
 
 from incident_commander.aws import Aws
 from incident_commander.cli.aws_services import told
+from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.embedding import TITAN
 from incident_commander.reasoning.model_catalogue import EndOfLifeCheck, ShelfState
 from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.reasoning.services import load_services
 from incident_commander.reasoning.services_check import Check, ServicesCheck, checkup
 

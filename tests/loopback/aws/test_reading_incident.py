@@ -14,8 +14,8 @@ from incident_commander.domain.base import JsonObject, ServiceName
 from incident_commander.domain.findings import Diagnosis
 from incident_commander.domain.incident import Incident
 from incident_commander.domain.telemetry import MetricSeries, Window
-from incident_commander.sandbox.logs import lines
 from incident_commander.sandbox.scenarios import draw, scenario_named
+from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.topology import load_company
 from incident_commander.sandbox.world import DAY_SECONDS, World
 

@@ -9,15 +9,15 @@ from incident_commander.domain.base import IncidentId, ServiceName
 from incident_commander.domain.breaker import Breaker
 from incident_commander.domain.reasoning import Asked, Situation, Suspicion
 from incident_commander.domain.usage import Usage
-from incident_commander.reasoning.budget import Budget
-from incident_commander.reasoning.budget import Limits as Spendable
 from incident_commander.reasoning.converse import Converse, Guardrail
+from incident_commander.reasoning.costs.budget import Budget
+from incident_commander.reasoning.costs.budget import Limits as Spendable
+from incident_commander.reasoning.costs.prices import load_prices
+from incident_commander.reasoning.costs.usage_ledger import UsageLedger
 from incident_commander.reasoning.model_tasks import ModelTasks
 from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.prices import load_prices
 from incident_commander.reasoning.reasoner import Reasoner
 from incident_commander.reasoning.router import Latencies
-from incident_commander.reasoning.usage_ledger import UsageLedger
 from incident_commander.store import Database
 
 ONCE = Limits(connect_seconds=10, read_seconds=20, reads=1, writes=1, threads=64)

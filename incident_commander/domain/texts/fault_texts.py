@@ -5,8 +5,8 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
-from .base import Value
-from .findings import FaultKind
+from ..base import Value
+from ..findings import FaultKind
 
 
 class FaultText(Value):

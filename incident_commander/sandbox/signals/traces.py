@@ -6,9 +6,9 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ..domain.telemetry import Span, Window
-from .archive import COLUMN, Archive
-from .load import stream
+from ...domain.telemetry import Span, Window
+from ..archive import COLUMN, Archive
+from ..load import stream
 
 _TRACES_PER_SCRAPE = 2
 _DEEPEST = 5

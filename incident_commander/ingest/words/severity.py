@@ -8,8 +8,8 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ..domain.alert import Severity
-from .bad_alert import shown
+from ...domain.alert import Severity
+from ..bad_alert import shown
 from .word_table import WordTable
 
 UNSTATED: Severity = "medium"

@@ -3,9 +3,9 @@
 from datetime import datetime
 from decimal import Decimal
 
-from ..domain.base import IncidentId
-from ..domain.usage import Usage
-from ..store import Database
+from ...domain.base import IncidentId
+from ...domain.usage import Usage
+from ...store import Database
 
 
 class UsageLedger:

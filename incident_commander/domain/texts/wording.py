@@ -7,12 +7,12 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
-from .ballot import Judgement
-from .base import Digest
-from .incident import Incident
-from .plan import Action, Check, Plan
+from ..ballot import Judgement
+from ..base import Digest
+from ..incident import Incident
+from ..plan import Action, Check, Plan
 
-ACTIONS_FILE = Path(__file__).with_name("actions.toml")
+ACTIONS_FILE = Path(__file__).parents[1] / "actions.toml"
 """All actions, with everything that is known of each; `actions/catalogue.py` reads the whole file."""
 _ACTION_VERBS: dict[str, str] = {
     name: action["verb"] for name, action in tomllib.loads(ACTIONS_FILE.read_text("utf-8")).items()

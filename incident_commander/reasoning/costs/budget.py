@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Protocol
 
-from ..domain.base import IncidentId, Value
-from ..domain.usage import Cost
+from ...domain.base import IncidentId, Value
+from ...domain.usage import Cost
 
 
 class OverBudget(Exception):

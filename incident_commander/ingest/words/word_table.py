@@ -4,7 +4,7 @@ from typing import Generic, Self, TypeVar
 
 from pydantic import PrivateAttr, model_validator
 
-from ..domain.base import Value
+from ...domain.base import Value
 
 M = TypeVar("M", bound=str)
 

@@ -2,10 +2,10 @@
 
 import numpy as np
 
-from ..domain.telemetry import FloatArray
-from .archive import COLUMN, WIDTH
-from .state import Influence, State
-from .topology import Company
+from ...domain.telemetry import FloatArray
+from ..archive import COLUMN, WIDTH
+from ..state import Influence, State
+from ..topology import Company
 
 NOISES = 14
 """Number of independent measurement errors of a service per scrape."""

@@ -11,9 +11,9 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, ValidationError
 
-from ..domain.base import Value
-from ..domain.messages import first_mistake
-from ..domain.usage import Cost
+from ...domain.base import Value
+from ...domain.texts.messages import first_mistake
+from ...domain.usage import Cost
 
 PRICES_FILE = Path(__file__).with_name("prices.toml")
 

@@ -6,9 +6,9 @@ from typing import Literal
 
 import numpy as np
 
-from ..domain.telemetry import LogRecord, Window
-from .archive import COLUMN, Archive
-from .load import stream
+from ...domain.telemetry import LogRecord, Window
+from ..archive import COLUMN, Archive
+from ..load import stream
 from .trail import Said, access, audit, refusals, volume
 
 _ROUTES = {

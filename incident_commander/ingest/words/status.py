@@ -8,9 +8,9 @@ from typing import Literal
 
 from pydantic import JsonValue
 
-from ..domain.alert import AlertStatus
-from .bad_alert import shown
-from .fields import as_text
+from ...domain.alert import AlertStatus
+from ..bad_alert import shown
+from ..fields import as_text
 from .word_table import WordTable
 
 StatedStatus = Literal["firing", "resolved", "unchanged"]

@@ -8,7 +8,7 @@ from typing import Literal
 
 import numpy as np
 
-from .archive import COLUMN, Archive
+from ..archive import COLUMN, Archive
 
 Said = tuple[Literal["INFO", "WARN", "ERROR"], str]
 _AGENTS = ("python-requests/2.31", "Go-http-client/1.1", "-", "Mozilla/5.0 (compatible)")

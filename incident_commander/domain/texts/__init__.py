@@ -1,0 +1,1 @@
+"""Words for values, faults and error messages."""

@@ -1,0 +1,1 @@
+"""Reads the words that monitoring tools use for severity and status."""

@@ -1,0 +1,1 @@
+"""Prices, budgets and usage records of AI calls."""

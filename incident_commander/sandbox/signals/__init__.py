@@ -1,0 +1,1 @@
+"""Turns the simulated state into metrics, log lines and spans."""
