@@ -194,5 +194,6 @@ def names_in(observations: Observations) -> frozenset[ServiceName]:
     return (
         frozenset(series.service for series in observations.metrics)
         | frozenset(service.name for service in observations.topology.services)
+        | frozenset(name for call in observations.topology.calls for name in call)
         | frozenset(record.service for record in observations.logs)
     )
