@@ -97,7 +97,7 @@ def diagnose(
     verdict = verdict_of(lead, sure, gaps)
     if verdict == "confirmed" and ranking.unaided * blind < CONFIRMED:
         verdict = "likely"
-    if verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED:
+    if ranking.guessed or (verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED):
         verdict = "inconclusive"
     diagnosis = Diagnosis(
         verdict=verdict,
@@ -164,7 +164,7 @@ def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location
     there = min(1.0, sum(h.probability for h in ranking.hypotheses if h.service == lead.service))
     return Location(
         service=lead.service,
-        verdict=_sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
+        verdict="inconclusive" if ranking.guessed else _sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
         probability=there,
         fault=lead.fault,
         fault_probability=min(1.0, lead.probability / there) if there else 0.0,

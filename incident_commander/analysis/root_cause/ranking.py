@@ -75,6 +75,7 @@ class Ranking:
         harm: Whether customers are affected now, in [0, 1].
         reviews: The assessment of each change.
         unaided: The probability of the first hypothesis without any testimony; `unaided_there`: of its service.
+        guessed: Whether the kind of the first hypothesis rests on words in log lines alone.
     """
 
     hypotheses: tuple[Hypothesis, ...]
@@ -86,6 +87,7 @@ class Ranking:
     reviews: tuple[Review, ...]
     unaided: float
     unaided_there: float
+    guessed: bool = False
 
 
 def rank_causes(
@@ -196,7 +198,14 @@ def rank_causes(
         reviews=tuple(r for r in reviews if r.service == leading),
         unaided=ranked[0].unaided if ranked else 0.0,
         unaided_there=min(1.0, sum(cause.unaided for cause in ranked if cause.candidate.service == leading)),
+        guessed=bool(ranked) and _is_guess(ranked[0].candidate, scene),
     )
+
+
+def _is_guess(candidate: Candidate, scene: CauseContext) -> bool:
+    changed = any(review.blamed and review.service == candidate.service for review in scene.reviews)
+    shown = candidate.own or scene.leads.at(candidate.service, candidate.fault) or candidate.fault == "network_fault"
+    return not (shown or changed)
 
 
 @dataclass(frozen=True, slots=True)

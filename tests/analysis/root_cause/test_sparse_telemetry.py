@@ -93,3 +93,8 @@ def test_clear_metrics_and_calls_confirm_a_cause_without_logs_and_traces():
     gaps = tuple(Gap(signal=signal, reason="no source", remedy="connect one") for signal in ("logs", "traces"))
     diagnosis = found(metrics=metrics, gaps=gaps)
     assert (first(diagnosis), diagnosis.verdict) == (("cart", "connection_pool_exhaustion"), "confirmed")
+
+
+def test_a_word_in_an_error_line_alone_is_never_a_likely_cause():
+    diagnosis = found(logs=lines("web", "ERROR", "worker thread gave up"))
+    assert (first(diagnosis), diagnosis.verdict) == (("web", "overload"), "inconclusive")
