@@ -17,6 +17,8 @@ from .resources import SIMULTANEOUS_SECONDS, WAITING, fault_shown, is_symptom, o
 
 LOADS: frozenset[FaultKind] = frozenset(("overload", "attack_traffic"))
 """Faults that spread down the calls, not up: too many requests."""
+_ONE_SCRAPE_SECONDS = 15.0
+"""By so much a cause may be seen after its effect."""
 _OUTSIDE = 0.8
 
 
@@ -142,7 +144,7 @@ def explained_by(
             continue
         if candidate.service in graph.dependencies(other.service) and other.onset > candidate.onset:
             continue
-        late = math.exp(-max(0.0, other.onset - candidate.onset) / SIMULTANEOUS_SECONDS)
+        late = math.exp(-max(0.0, other.onset - candidate.onset - _ONE_SCRAPE_SECONDS) / SIMULTANEOUS_SECONDS)
         # Waiting (latency, pools, queues, retries) travels up the calls; CPU and storage use is a service's own.
         waits = (
             candidate.own is None

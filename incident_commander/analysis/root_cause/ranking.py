@@ -132,9 +132,11 @@ def rank_causes(
     seen = (*seen, *alerted_candidates(alerting, found, seen))
     clear = {c.service for c in seen if c.strength >= _EXPLAINS}
     clear |= {lead.service for lead in leads.leads if lead.strength >= _EXPLAINS}
-    judged = {c.own.series for c in seen if c.own is not None and not is_symptom(c.own)}
-    others = replace(observations, metrics=tuple(each for each in observations.metrics if each not in judged))
-    signs = {} if clear else weak_signs(others, patterns, names, lately, until)
+    signs = {} if clear else weak_signs(observations, patterns, names, lately, until)
+    # An alert without latency or errors has been judged by its own metric, which the signs would only repeat.
+    judged = {c.service for c in seen if c.own is not None and c.service in alerting}
+    judged -= {d.series.service for d in bad if is_symptom(d)}
+    signs = {service: clues for service, clues in signs.items() if service not in judged}
     suspected = {service: since.timestamp() for service, since in alerting.items()}
     suspected |= {service: clues[0].at or onset for service, clues in signs.items() if not machine(service)}
     suspected |= dict.fromkeys(requests.suspects(), max(onset, lately))

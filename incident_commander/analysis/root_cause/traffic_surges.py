@@ -17,7 +17,7 @@ import numpy as np
 from ...domain.base import ServiceName
 from ...domain.telemetry import FloatArray, MetricSeries, Observations
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import meaning_of
+from ..anomalies.metric_kinds import meaning_of, words_in
 from ..anomalies.screening import running_median
 from ..call_graph import CallGraph
 from ..clues import Clue, Passing
@@ -38,6 +38,7 @@ _AS_USUAL, _PER_DEVIATION = 0.5, 3.0
 """Standard deviations by which other traffic may always grow, and nats for each beyond them."""
 _BASELINE_SECONDS, _NOW_SECONDS = 600.0, 120.0
 _LEAST_DEVIATION = 0.01
+_CONNECTIONS = frozenset(("pool", "connection", "connections", "conn", "conns"))
 _FEWEST_ANCHORS = 4
 
 
@@ -93,11 +94,12 @@ def jobs_that_pass(
     passing: list[Passing] = []
     ongoing = tuple(d for d in found if d.harmful_now)
     held = {d.series.service for d in ongoing if d.meaning.resource == "pool"}
-    measured = {series.service for series in metrics if meaning_of(series.metric, series.unit).resource == "pool"}
+    measured = {series.service for series in metrics if not _CONNECTIONS.isdisjoint(words_in(series.metric))}
     slow = {d.series.service for d in ongoing if d.meaning.kind in ("latency", "io")}
     for deviation in ongoing:
         service = deviation.series.service
-        if deviation.meaning.resource != "pool" or deviation.capacity is None:
+        # A pool with room to spare explains no trouble, so its end would not end any.
+        if deviation.meaning.resource != "pool" or (deviation.fullness or 0.0) < 0.5:
             continue
         callers = graph.callers.get(service, frozenset())
         explained = slow & {service, *graph.dependencies(service)} or callers & held

@@ -24,7 +24,7 @@ from .resources import SIMULTANEOUS_SECONDS, jumped, traffic_factor
 _OWN, _SYMPTOM, _LEADS, _LATER_PER_MINUTE, _COVERS = 5.0, 1.6, 1.0, 0.15, 1.5
 _EXPLAINED, _LOG, _BLAMED, _ERROR_ORIGIN = 3.5, 1.0, 0.8, 0.8
 _ADDED, _REPEATED, _NOT_ADDED, _CUT = 3.5, 0.25, 0.6, 4.0
-_LOADED, _RETRIED, _SLOWED, _FOREIGN_WORK, _MISSED, _MISCOUNTED = 3.0, 1.5, 2.0, 4.0, 4.5, 4.0
+_LOADED, _RETRIED, _SLOWED, _FOREIGN_WORK, _MISSED, _MISCOUNTED = 3.0, 1.5, 2.0, 4.0, 4.5, 5.0
 _OLDER, _SPREADS_SECONDS = 2.0, 240.0
 _PAGED = 0.8
 _STEP = 0.2
@@ -243,7 +243,10 @@ def _of_load_and_waiting(candidate: Candidate, scene: CauseContext) -> Iterator[
         # A callee that is neither slow nor failing delays nobody: the caller itself holds these connections.
         share *= _HELD
     if by is not None and share > 0:
-        yield Clue("topology", f"{service} calls {by}, whose own problem explains it", -_EXPLAINED * share)
+        # A service that logs failed calls to that dependency confirms the explanation.
+        said = any(p.service == service and mentioned(p.example, (by,)) for p in scene.patterns)
+        weight = -(_EXPLAINED + _LOG * said) * share
+        yield Clue("topology", f"{service} calls {by}, whose own problem explains it", weight)
 
 
 def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:

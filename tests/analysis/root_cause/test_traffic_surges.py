@@ -150,3 +150,12 @@ def test_a_crowd_that_a_recording_shows_to_have_stayed_did_not_pass(since: int, 
     assert has_stayed(search, observe(metrics)) is stayed
     assert not has_stayed(ServiceName("orders"), observe(metrics))
     assert not has_stayed(ServiceName("edge"), observe(metrics))
+
+
+def test_a_pool_with_room_to_spare_does_not_make_an_outage_a_passing_job():
+    few = series("orders-db", "connection_pool_utilization", "percent", step(10, 30, 340, N, 1))
+    assert jobs(observe([few, CALM_POOL])) == {}
+
+
+def test_open_files_of_a_caller_do_not_show_its_connections():
+    assert jobs(sessions(3.0, replace(CALM_POOL, metric="fds_utilization"))) == {}
