@@ -3,6 +3,7 @@
 import asyncio
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -14,7 +15,7 @@ from incident_commander.response.manual import NotPossible
 from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
 
-from ..store.databases import Home, opened, sqlite_home
+from ..store.databases import Home, sqlite_home
 from .serving import commander, ended, handed_over, post
 
 LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
@@ -170,19 +171,19 @@ def reasons(record: IncidentRecord) -> list[str]:
 
 
 async def test_in_a_storm_repeated_investigations_take_turns_and_none_is_lost(tmp_path, monkeypatch):
-    home, started = sqlite_home(tmp_path), []
-    async with commander(home) as serving:
-        for service in ("checkout", "mailer"):
-            (incident_id,) = await post(serving, {"alertname": f"{service}Down", "service": service})
-            await handed_over(serving, incident_id)
-    monkeypatch.setattr(follow_up, "next_at", lambda opened_at, after: after)
     monkeypatch.setattr(follow_up, "APART_IN_STORM", timedelta(hours=1))
+    started = []
 
     async def respond(incident_id, round):
         started.append(incident_id)
 
-    async with opened(home) as database:
-        following = follow_up.FollowUp(database, respond)
+    async with commander(sqlite_home(tmp_path)) as serving:
+        monkeypatch.setattr(serving.follow_up, "look", AsyncMock())
+        for service in ("checkout", "mailer"):
+            (incident_id,) = await post(serving, {"alertname": f"{service}Down", "service": service})
+            await handed_over(serving, incident_id)
+        monkeypatch.setattr(follow_up, "next_at", lambda opened_at, after: after)
+        following = follow_up.FollowUp(serving.database, respond)
         await following.look(storm=True)
         await following.look(storm=True)
         assert len(started) == 1
