@@ -10,12 +10,12 @@ from ..domain.telemetry import Gap, Observations
 _COSTS = {
     "latency": "its slowness is seen only at its callers, which may be blamed instead",
     "errors": "its failures are seen only at its callers, and a fix of it is hard to verify",
-    "traffic": "more demand cannot be told from a slower machine",
+    "traffic": "more demand cannot be distinguished from a slower machine",
     "cpu": "overload is not recognised",
     "memory": "a memory leak is not recognised or foreseen",
     "logs": "expired certificates, providers and wrong settings are not recognised; overload is never confirmed",
     "traces": "a slow network and requests that end early are not found",
-    "calls": "causes and their victims cannot be told apart, and its alerts are not grouped with its neighbours'",
+    "calls": "a cause may be confused with an affected service, and related alerts may not be grouped",
 }
 
 

@@ -28,7 +28,8 @@ def test_every_module_of_version_1_can_be_imported() -> None:
         ),
         (
             "from incident_commander.response import view_text",
-            "incident_commander.response.view_text is now incident_commander.domain.texts.wording; import it",
+            "incident_commander.response.view_text is now incident_commander.domain.texts.wording; "
+            "import it from there",
         ),
         (
             "import incident_commander.response.explain.claims",

@@ -22,7 +22,7 @@ ARGUMENTS = [
 ]
 START_SECONDS = 400.0
 """A first build installs the pages' packages; a later one takes a few seconds."""
-PATIENCE_MS = 90_000
+PATIENCE_MS = 45_000
 FAR_AWAY = """
     window.WebSocket = class extends WebSocket {
         set onmessage(hear) { super.onmessage = (told) => setTimeout(() => hear.call(this, told), %d); }

@@ -204,7 +204,7 @@ def _skipped(
     """Yield the usual steps that an operation now skips, each with how often and the service to suspect."""
     taken = Counter(step for run in runs[:first] for step in run.steps)
     for step in sorted(step for step, count in taken.items() if count >= max(_FEWEST, first / 8)):
-        # What is skipped after a failure below is the fault of whoever failed.
+        # A step that is skipped after a child span failed is explained by that failure.
         more = increase(np.array([step not in run.steps and not run.failed_below for run in runs]), first)
         share = (more.after - more.before) / (1.0 - more.before)
         # How often an optional step is taken also varies with what customers ask for.

@@ -297,7 +297,7 @@ def _of_logs(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     service = candidate.service
     requests = scene.requests
-    # An exhausted resource makes requests slow by itself, whoever exhausted it.
+    # An exhausted resource always slows requests, so traces add little evidence.
     exhausted = max(c.strength for c in scene.candidates if c.service == service)
     news = max(_REPEATED, 1.0 - exhausted)
     # A failing cache answers quickly: the time is lost in the stores behind it.
