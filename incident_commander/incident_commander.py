@@ -15,8 +15,8 @@ from .views.operations import Operations
 from .views.recording.demo_runs import DemoRuns
 from .views.recording.folder import RecordingsFolder
 
-OBJECTS_BETWEEN_COLLECTIONS = 10_000
-"""Python's default of 700 new objects would start the garbage collector constantly during an alert storm."""
+COLLECTION_THRESHOLDS = (2_000, 1, 250)
+"""Small young generations keep the garbage collector's pauses short in an alert storm; full collections stay rare."""
 
 THREAD_SWITCH_SECONDS = 0.001
 """After each SQLite call the event loop waits so long for a busy thread to give up the GIL; the default is 5 ms."""
@@ -43,7 +43,7 @@ async def services() -> AsyncIterator[None]:
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()
-        gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
+        gc.set_threshold(*COLLECTION_THRESHOLDS)
         sys.setswitchinterval(THREAD_SWITCH_SECONDS)
         yield
 
