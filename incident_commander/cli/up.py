@@ -46,11 +46,7 @@ def up(
         typer.echo(first_shown(made))
     _warn_of_databases(settings)
     environment = _reflex_environment(host, port, settings)
-    command = [
-        sys.executable, "-m", "reflex", "run", "--env", "prod",
-        "--backend-host", host, "--backend-port", str(port), "--loglevel", "warning",
-    ]  # fmt: skip
-    server = subprocess.Popen(command, cwd=ROOT, env=environment)
+    server = subprocess.Popen([sys.executable, "-m", f"{__package__}.server"], cwd=ROOT, env=environment)
     _forward_signals(server)
     threading.Thread(target=_announce, args=(server, host, port), daemon=True).start()
     raise typer.Exit(server.wait())

@@ -1,0 +1,30 @@
+"""The pages are built again exactly when something that they depend on has changed."""
+
+import pytest
+
+from incident_commander.cli.server import fingerprint
+
+
+@pytest.mark.parametrize(
+    ("file", "builds"),
+    [
+        ("rxconfig.py", True),
+        ("reflex.lock/package.json", True),
+        ("assets/console.css", True),
+        ("incident_commander/ui/ops/page.py", True),
+        ("incident_commander/actions/catalogue.toml", True),
+        ("incident_commander/ui/__pycache__/app.pyc", False),
+        (".data/commander.db", False),
+    ],
+)
+def test_a_changed_file(tmp_path, file, builds):
+    (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+    (tmp_path / file).write_text("old")
+    before = fingerprint(tmp_path, {})
+    (tmp_path / file).write_text("new")
+    assert (fingerprint(tmp_path, {}) != before) == builds
+
+
+@pytest.mark.parametrize(("name", "builds"), [("IC_PORT", True), ("REFLEX_API_URL", True), ("IC_DATA_DIR", False)])
+def test_a_changed_setting(tmp_path, name, builds):
+    assert (fingerprint(tmp_path, {name: "1"}) != fingerprint(tmp_path, {name: "2"})) == builds
