@@ -17,7 +17,7 @@ from .large_case import write_large_case
 
 SMALL, LARGE = 40, 1000
 """Numbers of services of the two cases with limits."""
-_SECONDS = {SMALL: 1.0, LARGE: 30.0}
+_SECONDS = {SMALL: 1.0, LARGE: 10.0}
 _MEGABYTES = 4096.0
 _SEED = 7
 

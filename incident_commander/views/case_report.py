@@ -7,7 +7,7 @@ from pathlib import Path
 
 from ..agents.diagnosis import DiagnosisFindings, diagnose
 from ..domain.base import ServiceName, UtcDatetime, Value
-from ..domain.findings import Evidence, FaultKind, Hypothesis, Remediation, Verdict
+from ..domain.findings import Evidence, FaultKind, Hypothesis, Location, Remediation, Verdict
 from ..domain.telemetry import Change, Gap, Signal
 from ..telemetry.case_folder import CaseFolder, read_case
 
@@ -45,6 +45,7 @@ class CaseReport(Value):
     remediation: Remediation | None
     gaps: tuple[Gap, ...]
     seconds: float
+    location: Location | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +68,7 @@ class DiagnosedCase:
             remediation=self.findings.remediation,
             gaps=diagnosis.gaps,
             seconds=round(self.seconds, 3),
+            location=diagnosis.location,
         )
 
 

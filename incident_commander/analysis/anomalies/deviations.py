@@ -15,7 +15,7 @@ import numpy as np
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
 from .metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
-from .screening import SMOOTHING, THRESHOLD, Courses, courses, smoothing
+from .screening import SMOOTHING, THRESHOLD, Courses, courses, median, smoothing
 
 SEEN = 0.15
 """Deviations with a lower score are ignored."""
@@ -23,6 +23,7 @@ MINIMUM_POINTS = 12
 """With fewer points, a baseline and an excursion cannot be separated."""
 _YEAR_1, _YEAR_10000 = -62135596800.0, 253402300800.0
 """The years 1 and 10000 in seconds since the epoch: the range of `datetime`."""
+_HUGE = 1e150
 _SLACK = 1.0
 _BACK = 1.0
 """Robust deviations within which a series has returned to normal."""
@@ -130,13 +131,16 @@ class Deviation:
 def clean(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, FloatArray]:
     """Return the finite points in ascending order of time, one per timestamp (the last of duplicates).
 
-    Points with a timestamp outside the years 1 to 9999 are dropped.
+    Points with a timestamp outside the years 1 to 9999 are dropped. Clean arrays are not copied.
     """
     n_points = min(timestamps.size, values.size)
     times = np.asarray(timestamps[:n_points], dtype=np.float64)
     points = np.asarray(values[:n_points], dtype=np.float64)
+    ascending = n_points and times[0] >= _YEAR_1 and times[-1] < _YEAR_10000 and (times[1:] > times[:-1]).all()
+    if ascending and np.abs(points).max() < _HUGE:
+        return times, points
     dated = (times >= _YEAR_1) & (times < _YEAR_10000)
-    finite = dated & np.isfinite(points) & (np.abs(points) < 1e150)
+    finite = dated & np.isfinite(points) & (np.abs(points) < _HUGE)
     times, points = times[finite], points[finite]
     if times.size > 1 and not bool(np.all(np.diff(times) > 0)):
         order = np.argsort(times, kind="stable")
@@ -279,7 +283,7 @@ def _excursion(
     """The excursion of one row of the screened series, if it lasted for `least` points."""
     n_points = values.size
     smooth, distance = course.smooth[row], course.distance[row]
-    step = float(np.median(np.diff(timestamps)))
+    step = median(np.diff(timestamps))
     n_recent = int(min(max(2 * least - 1, _ONGOING_SECONDS / step if step > 0 else 0), n_points // 4))
     silent = until is not None and until - timestamps[-1] > max(5 * step, _ONGOING_SECONDS)
 
@@ -288,7 +292,7 @@ def _excursion(
     for toward, direction in sides:
         before = 0  # end of an earlier excursion after which the series recovered: that was another problem
         for first, last in _stretches(toward >= THRESHOLD, max(2 * least - 3, n_points // 40), least):
-            if before and float(np.median(toward[before:first])) >= _BACK:
+            if before and median(toward[before:first]) >= _BACK:
                 before = 0
             peak = float(toward[first:last].max())
             recent = float(np.sort(toward[-n_recent:])[int(_RECENT_QUANTILE * n_recent)])
@@ -303,7 +307,7 @@ def _excursion(
                 baseline=float(course.baseline[row]),
                 spread=float(course.spread[row]),
                 extreme=float(stretch.max() if direction == "up" else stretch.min()),
-                latest=float(np.median(values[-n_recent:])),
+                latest=median(values[-n_recent:]),
                 ongoing=ongoing,
             )
             found.append((ongoing, float(toward[first:last].sum()), excursion))

@@ -70,6 +70,9 @@ _BYTES = {"bytes": 2.0**20, "kib": 2.0**10, "mib": 1.0, "mb": 1.0, "gib": 2.0**-
 """The number of each unit in one mebibyte."""
 _LEAST_CORES, _LEAST_MEBIBYTES, _LEAST_CONNECTIONS, _LEAST_MS = 0.1, 64.0, 5.0, 5.0
 """Amounts too small to matter, however many times the usual value they are."""
+_MOST_CORES = 32.0
+"""Few services use more cores, so a higher usage without a unit is a percentage."""
+_AMOUNTS = word_set("cores millicores nanocores m seconds total time")
 _TIME_UNITS = {"ms": 1.0, "milliseconds": 1.0, "s": 1e3, "seconds": 1e3, "us": 1e-3, "microseconds": 1e-3}
 
 
@@ -83,6 +86,7 @@ class Meaning:
         share: The value is a part of a whole (utilisation, ratio, percent), so it has a natural maximum.
         least: The largest irrelevant amount, in the metric's unit; growth is counted from it on. 0: not known.
         remaining: It measures what is left of the resource.
+        maybe_percent: It is a processor's usage without a unit, which only its values can show to be a percentage.
     """
 
     kind: MetricKind
@@ -91,6 +95,7 @@ class Meaning:
     share: bool
     least: float = 0.0
     remaining: bool = False
+    maybe_percent: bool = False
 
     def capacity(self, unit: str, largest: float) -> float | None:
         """Return the value at which the whole is used up, in the metric's unit; None if there is no natural maximum.
@@ -99,7 +104,7 @@ class Meaning:
             largest: The largest value observed; it decides between a maximum of 1 and of 100 if the unit does not say.
         """
         if not self.share:
-            return None
+            return 100.0 if self.maybe_percent and _MOST_CORES < largest <= 100.0 else None
         if unit.lower() in _PERCENT_UNITS:
             return 100.0
         if unit.lower() == "ratio":
@@ -112,7 +117,8 @@ def meaning_of(metric: str, unit: str = "") -> Meaning:
     """Classify a metric by name and unit; `other` (bad in either direction) if no word is known."""
     known = frozenset(words_in(metric))
     meaning = _meaning(known, unit.lower())
-    return replace(meaning, least=_least(meaning, known | {unit.lower()}))
+    bare = meaning.resource == "cpu" and not unit and bool(known & _USED) and not known & _AMOUNTS
+    return replace(meaning, least=_least(meaning, known | {unit.lower()}), maybe_percent=bare)
 
 
 @lru_cache(maxsize=4096)

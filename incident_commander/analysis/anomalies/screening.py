@@ -160,13 +160,19 @@ def _baseline_and_spread(reference: FloatArray) -> tuple[FloatArray, FloatArray]
     distance = np.abs(reference - baseline[:, None])
     n = distance.shape[1]
     middle, outer = n // 2, int(0.95 * (n - 1))
-    distance.partition((middle, outer), axis=1)
+    distance.sort(axis=1)
     return baseline, np.maximum(1.4826 * distance[:, middle], distance[:, outer] / 1.96)
+
+
+def median(values: FloatArray) -> float:
+    """The median of at least one finite value, without the overhead of `np.median` that dominates short series."""
+    ordered = np.sort(values)
+    return float(ordered[(ordered.size - 1) // 2] + ordered[ordered.size // 2]) / 2
 
 
 def _medians(matrix: FloatArray) -> FloatArray:
     """The median of each row; of an even number of points the mean of the middle two. float64[k]."""
     n = matrix.shape[1]
-    ordered = np.partition(matrix, (n // 2 - 1, n // 2) if n % 2 == 0 else n // 2, axis=1)
+    ordered = np.sort(matrix, axis=1)  # vectorised, and so faster than a partition at two places
     middle = ordered[:, n // 2]
     return np.asarray(middle if n % 2 else 0.5 * (ordered[:, n // 2 - 1] + middle), dtype=np.float64)

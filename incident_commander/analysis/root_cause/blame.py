@@ -51,9 +51,10 @@ def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) 
         for callee, part in below.items():
             patience = _PATIENCE * (_NEWCOMER if excess.new[column[callee]] else 1.0)
             move[index[node], index[callee]] = patience * part / (left + sum(below.values()))
-    start = np.zeros(len(reached))
-    start[index[target]] = 1.0
-    visits = np.linalg.solve(np.eye(len(reached)) - move.T, start)
+    visits = np.zeros(len(reached))
+    visits[index[target]] = 1.0
+    entered = np.flatnonzero(visits + move.sum(axis=0))  # few of a large graph
+    visits[entered] = np.linalg.solve(np.eye(entered.size) - move[np.ix_(entered, entered)].T, visits[entered])
     ends = visits * (1.0 - move.sum(axis=1))
     return _folded({node: float(ends[i]) for node, i in index.items()}, {*calls, *nodes})
 

@@ -7,6 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ...domain.telemetry import FloatArray
+from ..anomalies.screening import median
 
 Harm = Literal["latency", "errors"]
 
@@ -140,7 +141,7 @@ def excess_of(
         new[i] = not heard and not was_there
         spread = _row_spread(metrics.harm, baseline, centre, now, calls)
         precision = 1.0 / spread**2
-        faith = (drift * float(np.median(spread))) ** -2
+        faith = (drift * median(spread)) ** -2
         a, b = float(precision.sum()) + faith, float(precision @ part)
         y, z = float(precision @ now) + faith * centre, float(precision @ (part * now))
         determinant = a * float(precision @ part**2) - b * b
@@ -148,7 +149,7 @@ def excess_of(
             continue
         slope = (a * z - b * y) / determinant
         quiet = now[part <= _WELL]
-        usual[i] = float(np.median(quiet)) if quiet.size else centre
+        usual[i] = median(quiet) if quiet.size else centre
         level[i] = float(part @ now) / float(part.sum())
         error = float(np.sqrt(a / determinant))
         deviation[i] = slope / error
@@ -160,24 +161,24 @@ def excess_of(
 
 def _baseline(past: FloatArray, asked: FloatArray) -> Baseline:
     known = asked[np.isfinite(asked)]
-    usual_calls = max(1.0, float(np.median(known))) if known.size else 1.0
+    usual_calls = max(1.0, median(known)) if known.size else 1.0
     rows = np.isfinite(past)
     if not rows.any():
         return Baseline(np.nan, 0.0, usual_calls, 0.5)
     heard, asked_of = past[rows], asked[rows]
     calls = np.where(np.isfinite(asked_of) & (asked_of > _NO_CALLS), asked_of, usual_calls)
-    centre = float(np.median(heard))
+    centre = median(heard)
     distance = np.abs(heard - centre)
-    spread = max(1.4826 * float(np.median(distance)), float(np.quantile(distance, 0.9)) / 1.645)
+    spread = max(1.4826 * median(distance), float(np.quantile(distance, 0.9)) / 1.645)
     rate = min(0.5, (float(heard @ calls) + 0.5) / (float(calls.sum()) + 1.0))
-    return Baseline(centre, spread, float(np.median(calls)), rate)
+    return Baseline(centre, spread, median(calls), rate)
 
 
 def _row_spread(harm: Harm, baseline: Baseline, centre: float, now: FloatArray, calls: FloatArray) -> FloatArray:
     """One standard deviation of each row of the window, from the baseline and the row's number of calls."""
     heard = bool(np.isfinite(baseline.centre))
     spread = baseline.spread if heard else float(np.std(now))
-    usual_calls = baseline.calls if heard else float(np.median(calls))
+    usual_calls = baseline.calls if heard else median(calls)
     by_row = spread * np.sqrt(usual_calls / calls)
     if harm == "latency":
         return np.asarray(np.maximum(by_row, max(_LEAST_LATENCY * abs(centre), 1e-6)))

@@ -116,6 +116,8 @@ def _target(
 ) -> tuple[ServiceName, float]:
     """The service that the requests target and how loaded it is: one behind the edge, else the edge itself."""
     named = {name for pattern in challenged for name in mentioned(re.sub(r"[/?=]", " ", pattern.example), routes)}
+    if busier := {service for service in routes if traffic_factor(service, found) >= _GROWN}:
+        named &= busier  # a path such as /search need not lead to the service of that name
 
     def pressed(service: ServiceName) -> float:
         own = [d for d in found if d.series.service == service and d.harmful_now]

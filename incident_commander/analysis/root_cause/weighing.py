@@ -95,6 +95,12 @@ class CauseContext:
                 found[each.service] = min(at, each.onset), max(clearness, each.own.score if each.own else 1.0)
         return found
 
+    @cached_property
+    def origin_clues(self) -> dict[ServiceName, Clue]:
+        """The clues of `origin`, except for caches: a failing one is slow for its callers and stores, not itself."""
+        caches = {service.name for service in self.observations.topology.services if service.kind == "cache"}
+        return {name: clue for name, clue in self.origin.clues.items() if name not in caches} if self.origin else {}
+
 
 def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[Evidence, ...]]:
     """Return all evidence for and against a candidate; if only symptoms are known, logs and changes name the fault."""
@@ -169,7 +175,7 @@ def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     if _is_older(candidate, scene):
         yield Clue("metrics", "it was already like this for minutes while the alerting service was well", -_OLDER)
         return
-    if len(scene.began) < 2 or candidate.own is None:
+    if len(scene.began) < 2 or (candidate.own is None and not _is_missing_cache(candidate, scene)):
         return
     # A weak anomaly before a clear one may be chance.
     clear = _FAINT * scene.onsets.get(candidate.service, (0.0, 1.0))[1]
@@ -181,6 +187,11 @@ def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     else:
         first = min(began, key=lambda name: (began[name], name))
         yield Clue("metrics", f"it began {lag / 60:.1f} min after {first}", -min(2.0, _LATER_PER_MINUTE * lag / 60))
+
+
+def _is_missing_cache(candidate: Candidate, scene: CauseContext) -> bool:
+    is_cache = scene.observations.topology.kind_of(candidate.service) == "cache"
+    return is_cache and scene.leads.at(candidate.service, "node_failure") is not None
 
 
 def _is_older(candidate: Candidate, scene: CauseContext) -> bool:
@@ -313,7 +324,7 @@ def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         step = f"{cut.step.name!r} of {cut.step.service}"
         what = f"{cut.operation.name!r} of {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual"
         yield Clue("traces", what, _CUT * cut.clearness * news)
-    if requests.failing:
+    if requests.failing and (service in requests.failing or not _is_missing_cache(candidate, scene)):
         origin = requests.failing.get(service, 0.0)
         yield Clue(
             "traces",
@@ -324,10 +335,7 @@ def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 
 def _of_origin(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     """Where the problem of the alerting service begins; the same for every kind of fault of a candidate."""
-    # A failing cache is slow for its callers and for the stores behind it, not at the cache itself.
-    kind_of = scene.observations.topology.kind_of
-    known = scene.origin.clues if scene.origin is not None else {}
-    clues = {service: clue for service, clue in known.items() if kind_of(service) != "cache"}
+    clues = scene.origin_clues
     clue = clues.get(candidate.service)
     if clue is None:
         return

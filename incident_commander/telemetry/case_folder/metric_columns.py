@@ -11,7 +11,7 @@ from .fields import seconds, service
 from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name
 
 _NO_SAMPLE = sorted({spelling for word in MISSING for spelling in (word, word.upper(), word.title())} | {"NaN", "N/a"})
-_PARSE_BYTES = 4 * 2**20
+_PARSE_BYTES = 2 * 2**20
 _POOL = pa.system_memory_pool()
 """Arrow's default pool allocates so much memory in advance that it takes longer than parsing."""
 

@@ -8,6 +8,8 @@ import csv
 from collections.abc import Iterator
 from pathlib import Path
 
+import numpy as np
+
 from ...domain.telemetry import MetricSeries
 from .documents import Skipped, Unusable, check_regular
 from .fields import TIMES, shown
@@ -20,7 +22,7 @@ DAYS_BEFORE, DAYS_AFTER = 366, 1
 """How far from the alert a sample may be; a wrong clock would distort every window."""
 SMALL_BYTES = 2**20
 """Below this size, reading row by row is faster than importing Arrow."""
-_BLOCK_BYTES = 32 * 2**20
+_BLOCK_BYTES = 8 * 2**20
 _LONGEST_LINE = 2**20
 _DAY = 86400.0
 
@@ -90,7 +92,7 @@ def _blocks(path: Path) -> Iterator[Block]:
                     at = line + content.count(b"\n")
                     raise Unusable(f"line {at} is longer than {_LONGEST_LINE:,} bytes, so this is not a CSV file")
                 if end:
-                    lines = content.count(b"\n", 0, end)
+                    lines = int(np.count_nonzero(np.frombuffer(content, np.uint8) == ord("\n")))  # faster than count
                     yield Block(content[:end], line, lines)
                     line += lines
     except OSError as error:
