@@ -11,9 +11,13 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
+from pydantic import BaseModel, ValidationError
+
 from ..analysis.forecast.limits import time_to_limit
 from ..analysis.learning.calibration import LogOdds, Reliability, Stated, fit_log_odds, mapped, reliability
 from ..analysis.learning.calibration_report import CalibrationReport, SourceReport
+from ..telemetry.case_folder import CaseFolderError
+from ..views.case_report import diagnose_folder
 from .diagnoses import Diagnosed
 from .figures import table
 from .forecast import ask
@@ -138,6 +142,22 @@ def _crossings(cases: Sequence[LimitedSeries]) -> Iterator[Stated]:
             yield Stated(each.forecast.probability, each.came)
 
 
+class _Label(BaseModel):
+    """The service at fault in a case, and its other names; None if nothing was wrong."""
+
+    service: str | None
+    also_right: tuple[str, ...] = ()
+
+
+def _labelled(root: Path) -> dict[Path, _Label]:
+    """The cases of a data set that labels services; none if its labels have another layout."""
+    paths = sorted(root.glob("cases/*/ground_truth.json"))
+    try:
+        return {path.parent: _Label.model_validate_json(path.read_bytes()) for path in paths}
+    except ValidationError:
+        return {}
+
+
 def _of(root: Path) -> Iterator[Halves]:
     """The statements of one data set, recognised by its layout; nothing if the layout is unknown."""
     odd, even = "the first, third, fifth, ... of its", "the second, fourth, sixth, ... of its"
@@ -153,7 +173,19 @@ def _of(root: Path) -> Iterator[Halves]:
             if issue.named:
                 halves.half(number).append(Stated(issue.probability, issue.rank == 1))
         yield halves
-    if any(root.glob("cases/*/ground_truth.json")):
+    if labelled := _labelled(root):
+        halves = Halves(f"service at fault in a case ({root.name})", f"{odd} cases", f"{even} cases")
+        for number, (folder, label) in enumerate(labelled.items()):
+            try:
+                place = diagnose_folder(folder / "data").findings.diagnosis.location
+            except CaseFolderError as error:
+                raise BadData(str(error)) from error
+            if place is not None:
+                halves.half(number).append(
+                    Stated(place.probability, place.service in (label.service, *label.also_right))
+                )
+        yield halves
+    elif any(root.glob("cases/*/ground_truth.json")):
         halves = Halves(f"first failing service of a case ({root.name})", f"{odd} cases", f"{even} cases")
         for number, result in enumerate(run_rootcause(root).cases):
             if result.first_failing:

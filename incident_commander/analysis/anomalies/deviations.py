@@ -174,8 +174,13 @@ def deviations_in(
         until: The end of the observed window in seconds since the epoch.
         alerted: When the first alert began, likewise.
     """
+    by_service: dict[str, list[MetricSeries]] = {}
+    for series in metrics:
+        by_service.setdefault(series.service, []).append(series)
     found = tuple(
-        replace(each, effect=each.effect * _fullness_of_pool(each, metrics)) if _counts_connections(each) else each
+        replace(each, effect=each.effect * _fullness_of_pool(each, by_service[each.series.service]))
+        if _counts_connections(each)
+        else each
         for each in _deviations(metrics, until, alerted)
     )
     return tuple(sorted(found, key=lambda d: (-d.score, d.onset, d.series.service, d.series.metric)))
@@ -186,12 +191,12 @@ def _counts_connections(deviation: Deviation) -> bool:
     return meaning.kind == "saturation" and meaning.resource == "pool" and deviation.capacity is None
 
 
-def _fullness_of_pool(deviation: Deviation, metrics: tuple[MetricSeries, ...]) -> float:
+def _fullness_of_pool(deviation: Deviation, own: Sequence[MetricSeries]) -> float:
     """How full the pool behind a connection count was recently, in [0, 1]: 0 up to half full; 1 if not measured."""
     counted = _stems(deviation.series.metric)
     full: list[float] = []
-    for series in metrics:
-        if series.service != deviation.series.service or not counted & _stems(series.metric):
+    for series in own:
+        if not counted & _stems(series.metric):
             continue
         meaning = meaning_of(series.metric, series.unit)
         _, values = clean(series.timestamps, series.values)
