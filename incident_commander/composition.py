@@ -2,16 +2,10 @@
 
 import asyncio
 import contextlib
-import fcntl
-import logging
-import os
-import secrets
-import sys
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import httpx
@@ -53,7 +47,9 @@ from .domain.telemetry import Signal
 from .health import health
 from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from .notify import AppriseNotifier, Slack, SlackOverHttps
+from .process import AlreadyRunning, installation_id, log_to_stderr, single_process
 from .reasoning.services import configured
+from .replay.stored_votes import StoredVotes
 from .response.ai_advisor import AiAdvisor
 from .response.approvals import Approvals
 from .response.faults import Faults
@@ -62,6 +58,7 @@ from .response.lifecycle import Lifecycle
 from .response.manual import ManualControl
 from .response.memory import LocalMemory, Remembering
 from .response.notifying.service import Notifications
+from .response.people.orders import Orders
 from .response.practice import PracticeDriver
 from .response.quarantine import Quarantine
 from .response.same_cause import SameCause
@@ -86,31 +83,14 @@ if TYPE_CHECKING:
     from .reasoning.ai_services import AiServices
     from .reasoning.model_catalogue import EndOfLifeCheck
 
+__all__ = ["AlreadyRunning", "Commander", "build", "log_to_stderr", "running"]
+
 log = structlog.get_logger(__name__)
 
 JUDGES_REST_SECONDS = 30.0
 """How long the process that scores practice runs stays alive after the last one."""
 TIDY_SECONDS = 1.0
 """How often alerts are expired, running practice simulations advanced and missing workflows started, wall clock."""
-
-
-class AlreadyRunning(Exception):
-    """Another process already runs with this data folder and worker slot; the message says what to do."""
-
-
-def log_to_stderr(level: int = logging.WARNING) -> None:
-    """Send logs to stderr as plain text, so that stdout has only a command's result."""
-    logging.basicConfig(stream=sys.stderr, level=level)
-    structlog.configure(
-        processors=[
-            structlog.processors.add_log_level,
-            structlog.processors.TimeStamper(fmt="iso"),
-            structlog.stdlib.PositionalArgumentsFormatter(),
-            structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback),
-        ],
-        wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=structlog.PrintLoggerFactory(sys.stderr),
-    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,6 +228,10 @@ def build(
         environments=environments,
         lifecycle=lifecycle,
         approvals=approvals,
+        intake=intake,
+        manual=manual,
+        orders=Orders(database, environments, catalogue, stages.gate, lifecycle.answer_approval),
+        stored_votes=StoredVotes(stages, environments, judges),
         faults=faults,
         trust=trust,
         quarantine=quarantine,
@@ -316,7 +300,7 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
     """
     settings = commander.settings
     settings.data_dir.mkdir(parents=True, exist_ok=True)
-    with _single_process(settings.data_dir / f"worker-{settings.worker_slot}.lock"):
+    with single_process(settings.data_dir / f"worker-{settings.worker_slot}.lock"):
         await asyncio.to_thread(migrate, settings.resolved_database_url())
         await asyncio.to_thread(commander.voters.public_keys)
         await commander.database.open()
@@ -325,7 +309,7 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
         commander.analysts.open()
         commander.judges.open()
         try:
-            executor = f"{_installation_id(settings.data_dir)}-{settings.worker_slot}"
+            executor = f"{installation_id(settings.data_dir)}-{settings.worker_slot}"
             async with commander.lifecycle.running(workflow_url(settings.resolved_workflow_database_url()), executor):
                 commander.follow_up.open()
                 await commander.lifecycle.take_up()
@@ -453,27 +437,3 @@ async def _maintain(commander: Commander) -> None:
         except Exception:
             log.exception("periodic maintenance failed, trying again")
         await asyncio.sleep(TIDY_SECONDS)
-
-
-@contextlib.contextmanager
-def _single_process(path: Path) -> Iterator[None]:
-    """Hold a file lock while the process runs. The kernel releases it however the process ends."""
-    with path.open("a") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            raise AlreadyRunning(
-                f"another process already uses {path.parent} with worker slot {path.stem.rpartition('-')[2]}; stop it, "
-                "or give this one its own IC_DATA_DIR or IC_WORKER_SLOT"
-            ) from error
-        yield
-
-
-def _installation_id(data_dir: Path) -> str:
-    """This installation's id, created at the first start."""
-    path = data_dir / "installation-id"
-    with contextlib.suppress(FileExistsError):
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(descriptor, "w") as file:
-            file.write(secrets.token_hex(8))
-    return path.read_text().strip()

@@ -5,6 +5,9 @@ the catalogue's bounds; the certificate was issued here and in the newest round;
 switch is off; the round is unused; policy, rate limits and trust permit the plan now; and a permitted person approved
 it if that is required. The first failure refuses the plan. All but the first three run in the transaction that records
 the action, whatever was decided before, because days may pass between the approval and the action.
+
+A person's signed order can take the place of the certificate and is its own approval. The trust level limits what the
+agents may decide, so it alone does not apply to an order.
 """
 
 from collections.abc import Callable
@@ -13,6 +16,7 @@ from typing import Protocol
 
 from ..domain.ballot import Certificate
 from ..domain.incident import Incident
+from ..domain.manual import Order
 from ..domain.operator import world_of
 from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from ..domain.policy import Circumstances, PastAction
@@ -85,19 +89,19 @@ class Gate:
         self._verify = verify
         self._register = register
 
-    async def decide(self, incident: Incident, plan: Plan, site: Site) -> Authorisation:
+    async def decide(self, incident: Incident, plan: Plan, site: Site, *, ordered: bool = False) -> Authorisation:
         """What the gate would decide about a certified plan now, without running it; used before a person is asked."""
         topology = await _known_topology(site)
         async with self._register.reading() as entry:
             stopped = stopped_by(await entry.kill_switch())
             if stopped and plan.action is not None:
                 return Authorisation(decision="deny", rule="kill-switch", reason=stopped)
-            return await self._decided(entry, incident, plan, site, topology, without="")
+            return await self._decided(entry, incident, plan, site, topology, without="", ordered=ordered)
 
     async def execute(
         self,
         plan: Plan,
-        certificate: Certificate | None,
+        certificate: Certificate | Order | None,
         incident: Incident,
         site: Site,
         idempotency_key: str,
@@ -123,18 +127,19 @@ class Gate:
             await _check_issued(entry, proof)
             await _check_votes(entry, proof, await site.clock.now())
             await _check_round(entry, incident, proof.round, plan)
-            decided = await self._decided(entry, incident, plan, site, topology, without=idempotency_key)
+            ordered = isinstance(proof, Order)
+            decided = await self._decided(entry, incident, plan, site, topology, idempotency_key, ordered)
             if decided.decision == "deny":
                 raise Unauthorised(f"refused by {decided.rule!r}: {decided.reason}")
             now = await site.clock.now()
-            missing = missing_approval(decided, approval, plan, now)
+            missing = missing_approval(decided, proof.approval if isinstance(proof, Order) else approval, plan, now)
             if missing:
                 raise Unauthorised(f"{decided.rule!r} requires a person's approval, but {missing} ({decided.reason})")
             await entry.let_through(idempotency_key, incident, _past(plan.action, incident, now))
         return await self._run(executor, plan.action, idempotency_key)
 
     async def undo(
-        self, plan: Plan, certificate: Certificate | None, incident: Incident, site: Site, idempotency_key: str
+        self, plan: Plan, certificate: Certificate | Order | None, incident: Incident, site: Site, idempotency_key: str
     ) -> Receipt:
         """Undo the plan's action. The same certificate covers it, since the plan's digest includes its undo.
 
@@ -157,14 +162,19 @@ class Gate:
         self,
         plan: Plan,
         action: Action,
-        certificate: Certificate | None,
+        certificate: Certificate | Order | None,
         incident: Incident,
         topology: Topology | None,
-    ) -> Certificate:
+    ) -> Certificate | Order:
         """Return the certificate after checking that it proves this plan's quorum."""
         digest = plan.digest
         if certificate is None:
             raise Uncertified(f"there is no certificate for plan {digest}; without a quorum nothing is executed")
+        if isinstance(certificate, Order):
+            if (certificate.plan, certificate.incident_id) != (plan, incident.id):
+                raise Uncertified(f"the order of {certificate.by} is for another plan or incident")
+            self._bounded(action, topology)
+            return certificate
         if certificate.plan_digest != digest:
             raise Uncertified(f"the certificate is for plan {certificate.plan_digest}, but this plan is {digest}")
         if certificate.incident_id != incident.id:
@@ -182,7 +192,14 @@ class Gate:
         self._catalogue.check(action, None if kind == "unknown" else kind)
 
     async def _decided(
-        self, entry: Entry, incident: Incident, plan: Plan, site: Site, topology: Topology | None, without: str
+        self,
+        entry: Entry,
+        incident: Incident,
+        plan: Plan,
+        site: Site,
+        topology: Topology | None,
+        without: str,
+        ordered: bool,
     ) -> Authorisation:
         """The strictest of policy, rate limits and trust level, by the present contents of the register."""
         now = await site.clock.now()
@@ -195,6 +212,8 @@ class Gate:
         except OutOfBounds as error:
             return Authorisation(decision="deny", rule=RATES_RULE, reason=str(error))
         permitted = within_rates(by_policy, self._catalogue[plan.action.name], plan.action, history, now)
+        if ordered:
+            return permitted
         standing = await entry.standing(plan.action.name, world_of(incident))
         return authorised(permitted, plan, incident, standing, self._catalogue)
 
@@ -206,20 +225,29 @@ class Gate:
             raise
 
 
-async def _check_issued(entry: Entry, certificate: Certificate) -> None:
+async def _check_issued(entry: Entry, certificate: Certificate | Order) -> None:
     """Refuse a certificate that was not issued here: a ballot that was held back could complete a failed round."""
-    if not await entry.issued(certificate):
+    if isinstance(certificate, Order):
+        if not await entry.accepted(certificate):
+            raise Uncertified(f"the order of {certificate.by} was not signed here for round {certificate.round}")
+    elif not await entry.issued(certificate):
         raise Uncertified(
             f"this certificate was not issued here in round {certificate.round} of incident {certificate.incident_id!r}"
         )
 
 
-async def _check_votes(entry: Entry, certificate: Certificate, now: datetime) -> None:
+async def _check_votes(entry: Entry, certificate: Certificate | Order, now: datetime) -> None:
     """Refuse a decision of an earlier round or with expired votes: the process may have been down since."""
     incident_id, round = certificate.incident_id, certificate.round
     newest = await entry.newest_round(incident_id)
     if round < newest:
         raise RoundUsed(f"round {round} of incident {incident_id!r} was over when round {newest} was opened")
+    if isinstance(certificate, Order):
+        if now >= certificate.expires_at:
+            raise Expired(
+                f"the order of {certificate.by} expired at {certificate.expires_at.isoformat()}; give it again"
+            )
+        return
     valid_until = min((signed.ballot.expires_at for signed in certificate.ballots), default=certificate.issued_at)
     if now >= valid_until:
         raise Expired(

@@ -8,6 +8,7 @@ from typing import Protocol
 from ..domain.ballot import FIRST_ROUND, Certificate, Round
 from ..domain.base import Digest, IncidentId
 from ..domain.incident import Incident
+from ..domain.manual import Order
 from ..domain.operator import KillSwitch, World
 from ..domain.plan import ActionName
 from ..domain.policy import PastAction
@@ -30,6 +31,10 @@ class Entry(Protocol):
 
     async def issued(self, certificate: Certificate) -> bool:
         """Whether exactly this certificate was issued here, not assembled elsewhere from ballots."""
+        ...
+
+    async def accepted(self, order: Order) -> bool:
+        """Whether this installation signed the order, and accepted it for its round and no other."""
         ...
 
     async def newest_round(self, incident_id: IncidentId) -> int:
@@ -112,6 +117,12 @@ class _StoredEntry:
     async def issued(self, certificate: Certificate) -> bool:
         stored = await self._unit.certificates.of_incident(certificate.incident_id)
         return any(one == certificate for one, _ in stored)
+
+    async def accepted(self, order: Order) -> bool:
+        events = await self._unit.ledger.of_incident(order.incident_id)
+        orders = (Order.model_validate(event.payload) for event in events if event.kind == "order.accepted")
+        uses = [each for each in orders if each.signature == order.signature]
+        return uses == [order] and self._unit.ledger.has_signed(order)
 
     async def newest_round(self, incident_id: IncidentId) -> int:
         events = await self._unit.ledger.of_incident(incident_id)

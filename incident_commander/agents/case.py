@@ -6,7 +6,7 @@ from datetime import datetime
 from ..domain.alert import Alert
 from ..domain.findings import Impact
 from ..domain.incident import Incident
-from ..domain.memory import NOTHING_RECALLED, Recalled
+from ..domain.memory import NOTHING_RECALLED, Recalled, Witness
 from ..domain.model_hypotheses import NO_ADVICE, Advice
 from ..domain.policy import Notice
 from ..domain.telemetry import Observations
@@ -22,6 +22,7 @@ class Case:
         notices: The change freezes and maintenance windows that are in force.
         recalled: What memory says about similar incidents; used by diagnosis and resolution.
         advice: The causes that models suspect; used by diagnosis only.
+        hints: What people suspect; used by diagnosis only.
     """
 
     incident: Incident
@@ -32,3 +33,4 @@ class Case:
     notices: tuple[Notice, ...] = ()
     recalled: Recalled = NOTHING_RECALLED
     advice: Advice = NO_ADVICE
+    hints: tuple[Witness, ...] = ()

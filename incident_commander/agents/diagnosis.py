@@ -68,7 +68,7 @@ class DiagnosisFindings(Value):
 
 def examine(case: Case) -> DiagnosisFindings:
     """Rank the causes with the confidence. Missing signals are listed as gaps and lower the confidence."""
-    testimony = (*case.recalled.testimony, *case.advice.testimony)
+    testimony = (*case.recalled.testimony, *case.advice.testimony, *case.hints)
     return diagnose(case.observations, _alerting(case), case.impact, testimony)
 
 

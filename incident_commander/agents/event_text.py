@@ -1,6 +1,7 @@
 """Says in plain words what a ledger event reports. Every page, message and document about events uses this text."""
 
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Literal, NamedTuple
 
 from pydantic import JsonValue
@@ -9,6 +10,7 @@ from ..domain.ballot import Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
+from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
 from ..domain.reasoning import AiAnswers, Passage, Suspicion
@@ -94,7 +96,29 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         case "incident.released":
             return EventText(f"{by} released it", reason, "mark")
         case "investigation.requested":
-            return EventText("Another investigation was asked for", reason, "bad")
+            return EventText("Another investigation was asked for", reason, "mark")
+        case "incident.noted":
+            return EventText(f"Note by {event.actor}", _string(payload, "text"), "mark")
+        case "incident.edited" if payload["field"] == "public":
+            return EventText(f"{event.actor} made it {'public' if payload['to'] else 'private'}", tone="mark")
+        case "incident.edited":
+            change = f"from {payload['from']} to {payload['to']}"
+            return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
+        case "incident.snoozed" if until := _string(payload, "until"):
+            return EventText(f"Snoozed until {text.date_time(datetime.fromisoformat(until))} UTC", tone="mark")
+        case "incident.snoozed":
+            return EventText("No longer snoozed", tone="mark")
+        case "hint.given" | "hint.withdrawn":
+            verb = "gave" if event.kind == "hint.given" else "withdrew"
+            return EventText(f"{event.actor} {verb} a hint", Hint.model_validate(payload).text, "mark")
+        case "order.given":
+            return EventText(f"{by} ordered: {text.plan_text(Order.model_validate(payload).plan)}", reason, "mark")
+        case "order.accepted":
+            return EventText(f"The order of {by} takes the place of a vote")
+        case "silence.set" | "silence.ended":
+            return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
+        case "postmortem.edited":
+            return EventText(f"{event.actor} edited the postmortem")
 
         case "alert.grouped":
             return _alert(payload, "grouped here", "plain")

@@ -19,6 +19,7 @@ from .updates import impact_now, minutes, one_line
 _SHOWN_EVIDENCE = 6
 _SHOWN: tuple[EventKind, ...] = (
     "incident.opened", "incident.status_changed", "incident.taken", "incident.released",
+    "incident.noted", "incident.edited", "hint.given", "order.given",
     "alert.grouped", "alert.acknowledged", "alert.resolved", "alert.expired",
     "diagnosis.made", "plans.proposed", "plan.edited", "round.opened", "quorum.reached", "quorum.failed",
     "authorisation.decided", "approval.requested", "approval.answered",

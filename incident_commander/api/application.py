@@ -12,6 +12,7 @@ from .incidents import incidents_router
 from .manual import manual_router
 from .memory import memory_router
 from .pagerduty import pagerduty_router
+from .people import people_router
 from .practice import practice_router
 from .problems import map_errors
 from .regrouping import regrouping_router
@@ -46,6 +47,7 @@ def build_api(services: ApiServices) -> FastAPI:
         practice_router(services),
         incidents_router(services),
         taking_router(services),
+        people_router(services),
         regrouping_router(services),
         approvals_router(services),
         slack_router(services),

@@ -11,7 +11,6 @@ from ..domain.base import IncidentId, RunId
 from ..domain.event import Event
 from ..domain.incident import Incident, IncidentStatus
 from ..domain.record import grouping_reasons
-from ..response.assignment import holder
 from ..store import EndpointReport
 from .problems import Problem, Refused
 from .services import ApiServices
@@ -122,7 +121,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             ),
             certificates=tuple(CertificateFile(certificate=one, plan=plan) for one, plan in certificates),
             timeline_url=f"/api/incidents/{key}/timeline",
-            taken_by=holder(events),
+            taken_by=found.taken_by,
         )
 
     @router.get("/api/incidents/{incident_id}/timeline", responses=missing, summary="What happened, from the ledger")

@@ -1,4 +1,4 @@
-"""Routes to have a real incident investigated again, or to close it."""
+"""Routes to have a real incident investigated again, to close it, or to reopen it."""
 
 from typing import Annotated
 
@@ -8,6 +8,7 @@ from pydantic import BaseModel, ConfigDict
 from ..access import Operator
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
+from ..domain.manual import Closure
 from ..response.manual import ManualControl
 from .body import body_of, read_as
 from .controls import Reason
@@ -25,6 +26,12 @@ class ReasonGiven(BaseModel):
     reason: Reason
 
 
+class CloseAsked(ReasonGiven):
+    """Why the incident is closed."""
+
+    closure: Closure | None = None
+
+
 class Requested(BaseModel):
     """A requested investigation; the incident's timeline shows when it begins."""
 
@@ -33,13 +40,13 @@ class Requested(BaseModel):
 
 
 def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
-    """`POST /api/incidents/{incident_id}/investigate` and `/close`."""
+    """`POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
     router = APIRouter(tags=["incidents"])
     Acting = Annotated[Operator, Depends(proof_of(services.access))]
     refusals: dict[int | str, dict[str, object]] = {
         **GUARDED,
         404: {"model": Problem, "description": "There is no such incident."},
-        409: {"model": Problem, "description": "It has ended already, or belongs to a practice run."},
+        409: {"model": Problem, "description": "Its state does not allow it, or it belongs to a practice run."},
     }
 
     @router.post(
@@ -58,10 +65,20 @@ def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
         "/api/incidents/{incident_id}/close",
         responses=refusals,
         summary="Close an incident, even if its alerts still fire",
-        openapi_extra=body_of(ReasonGiven),
+        openapi_extra=body_of(CloseAsked),
     )
     async def close(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
+        why = await read_as(CloseAsked, request)
+        return await manual.close(IncidentId(incident_id), operator.name, why.reason, why.closure)
+
+    @router.post(
+        "/api/incidents/{incident_id}/reopen",
+        responses=refusals,
+        summary="Open an ended incident again",
+        openapi_extra=body_of(ReasonGiven),
+    )
+    async def reopen(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(ReasonGiven, request)
-        return await manual.close(IncidentId(incident_id), operator.name, why.reason)
+        return await manual.reopen(IncidentId(incident_id), operator.name, why.reason)
 
     return router

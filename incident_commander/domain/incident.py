@@ -12,6 +12,9 @@ Stage = Literal[
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn"
 ]
 
+ACKNOWLEDGER = "Somebody in PagerDuty"
+"""Who has an incident whose alert was acknowledged by an event in PagerDuty's format, which names no person."""
+
 STAGES: tuple[Stage, ...] = (
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
 )  # fmt: skip
@@ -29,6 +32,11 @@ class Incident(Value):
         environment: `production`, `staging`, ...; if unknown, the cluster, account or tenant.
         scope: Everything that identifies the environment, by kind: `environment`, `cluster`, `account`, `tenant`.
         no_news_since: When the sender of the firing alerts last reported, if it has stopped reporting; else None.
+        taken_by: Who has it; empty if nobody has.
+        snoozed_until: Until then it notifies nobody, unless it gets worse.
+        pinned: The fields that a person has set. Only a new, more severe alert changes such a severity.
+        held_open: A person reopened it although no alert fired, so it does not end by itself.
+        public: Whether /transparency lists it for visitors who are not signed in.
     """
 
     id: IncidentId
@@ -48,3 +56,8 @@ class Incident(Value):
     environment: str | None = None
     scope: dict[str, str] = {}
     no_news_since: UtcDatetime | None = None
+    taken_by: str = ""
+    snoozed_until: UtcDatetime | None = None
+    pinned: tuple[Literal["title", "severity"], ...] = ()
+    held_open: bool = False
+    public: bool = False

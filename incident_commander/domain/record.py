@@ -6,6 +6,8 @@ Payloads, by event kind:
   `stage.started`: `{stage, round}`;
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
 - `incident.taken` and `incident.released`: `{by, before, reason}`: who is assigned now, or was until now
+- `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
+  `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`
 - `anomalies.detected`: `{anomalies: [Anomaly], evidence: [Evidence]}`; `diagnosis.made`: Diagnosis;
   `predictions.made`: `{predictions: [Prediction], impact: Impact | null}`; `plans.proposed`: `{plans: [Plan]}`;
   `counsel.given`: AiAnswers, the AI answers of that stage
@@ -43,6 +45,7 @@ from .base import Digest, Fingerprint, JsonObject, Value
 from .event import Event, EventKind
 from .findings import Anomaly, Diagnosis, Evidence, Prediction, PredictionOutcome
 from .incident import Incident, Stage
+from .manual import Hint, Order
 from .memory import NOTHING_RECALLED, Recalled
 from .model_hypotheses import NO_ADVICE, Advice, advice_of
 from .plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, Check, CheckOutcome, Plan, Receipt, Registered
@@ -222,8 +225,34 @@ class IncidentRecord:
         return self._value(Tally, "quorum.reached", "quorum.failed")
 
     @property
+    def order(self) -> Order | None:
+        """The order that made the newest decision; None if a vote did."""
+        decided = self.latest("order.accepted", "quorum.reached", "quorum.failed")
+        return Order.model_validate(decided.payload) if decided and decided.kind == "order.accepted" else None
+
+    def waiting_order(self, now: datetime) -> Order | None:
+        """The order that is still to be accepted. It lapses when it expires, or another action runs first."""
+        last = self.latest("order.given", "order.accepted", "action.requested")
+        order = Order.model_validate(last.payload) if last and last.kind == "order.given" else None
+        return order if order and now < order.expires_at else None
+
+    @property
+    def hints(self) -> tuple[Hint, ...]:
+        """The hints in force: the newest about each subject, unless it was withdrawn."""
+        newest = {str(event.payload["subject"]): event for event in self.of_kind("hint.given", "hint.withdrawn")}
+        return tuple(Hint.model_validate(event.payload) for event in newest.values() if event.kind == "hint.given")
+
+    @property
+    def postmortem(self) -> str:
+        """The postmortem in Markdown, as a person has edited it, or else as it was written; empty before that."""
+        versions = (self.latest("postmortem.edited"), self.latest("postmortem.written"))
+        return next((str(event.payload["markdown"]) for event in versions if event and event.payload["markdown"]), "")
+
+    @property
     def chosen(self) -> Plan | None:
-        """The certified plan; None without a certificate."""
+        """The certified or ordered plan; None if there is neither."""
+        if order := self.order:
+            return order.plan
         tally = self.tally
         if tally is None or tally.certificate is None:
             return None

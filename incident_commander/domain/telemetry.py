@@ -11,16 +11,17 @@ from typing import Literal, Self, TypeVar
 
 import numpy as np
 import numpy.typing as npt
+from pydantic import Field
 
 from .base import ServiceName, UtcDatetime, Value
 from .provenance import Provenance
 
 ServiceKind = Literal["edge", "api", "worker", "database", "cache", "queue", "storage", "unknown"]
 ChangeKind = Literal["deploy", "commit", "flag", "config", "scaling"]
-Signal = Literal["metrics", "logs", "traces", "changes", "topology", "impact", "alerts", "memory", "model"]
-"""Kinds of telemetry, and two kinds of evidence that no port reads: `memory`, from earlier incidents, and `model`, the
-causes that language models suspect."""
-TESTIMONY: frozenset[Signal] = frozenset({"memory", "model"})
+Signal = Literal["metrics", "logs", "traces", "changes", "topology", "impact", "alerts", "memory", "model", "hint"]
+"""Kinds of telemetry, and evidence that no port reads: `memory`, from earlier incidents, `model`, the causes that
+language models suspect, and `hint`, what a person suspects."""
+TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The signals that are not telemetry."""
 FloatArray = npt.NDArray[np.float64]
 T = TypeVar("T")
@@ -242,3 +243,29 @@ class Observations:
 def from_epoch(seconds: float) -> datetime:
     """The UTC time of a timestamp in a series."""
     return datetime.fromtimestamp(seconds, UTC)
+
+
+class MetricTrace(Value):
+    """A sampled metric for a chart; `values[i]` was scraped at `start + i * interval_seconds`."""
+
+    service: str
+    metric: str
+    unit: str
+    start: UtcDatetime
+    interval_seconds: float = Field(gt=0)
+    values: tuple[float | None, ...]
+
+
+class Snapshot(Value):
+    """What is stored of an incident's telemetry for its page: abnormal metrics, calls and changes.
+
+    Attributes:
+        all_changes: Whether `changes` is complete for the window.
+    """
+
+    window: Window | None = None
+    traces: tuple[MetricTrace, ...] = ()
+    calls: tuple[tuple[ServiceName, ServiceName], ...] = ()
+    changes: tuple[Change, ...] = ()
+    all_changes: bool = False
+    provenance: Provenance | None = None

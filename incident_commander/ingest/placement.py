@@ -8,7 +8,7 @@ from typing import Literal
 
 from ..domain.alert import SEVERITIES, Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
-from ..domain.incident import Incident
+from ..domain.incident import ACKNOWLEDGER, Incident
 from ..store import EndpointReport, StoredAlert, Unit
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
@@ -119,6 +119,9 @@ class Placement:
         }
         # Once each time it fires, because senders may deliver more than once.
         key = f"{stored.incident_id}/alert.acknowledged/{fingerprint}/{alert.starts_at.isoformat()}"
+        if await self._unit.ledger.get(key) is None:
+            incident = await self._unit.incidents.get(stored.incident_id)
+            await self._unit.incidents.update(incident.updated({"taken_by": ACKNOWLEDGER}))
         self._events.append(key, "alert.acknowledged", stored.incident_id, payload)
         return stored.incident_id
 
@@ -277,7 +280,7 @@ class Placement:
         since = in_words(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
         reason = f"{alert.name!r} fires {since} after the end: {meaning}"
         self._events.reopened(incident, alert, reason)
-        reopened = incident.model_copy(update={"status": "open", "ended_at": None})
+        reopened = incident.model_copy(update={"status": "open", "ended_at": None, "held_open": False})
         self._grouping.forget()
         await self._unit.incidents.update(reopened)
         # The next alert looks it up by its end in the database.
@@ -353,9 +356,10 @@ class Placement:
             "sources": _with(incident.sources, alert.source),
             "began_at": min(incident.began_at, alert.starts_at),
         }
-        if SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
+        counts = new is not None or "severity" not in incident.pinned
+        if counts and SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
             changes.append(f"severity {incident.severity} became {alert.severity}")
-            update["severity"] = alert.severity
+            update |= {"severity": alert.severity, "snoozed_until": None}
         if new is not None:
             if alert.service is not None and alert.service not in incident.services:
                 changes.append(f"{alert.service} is affected too")
@@ -364,7 +368,7 @@ class Placement:
                 update["namespace"] = None
             update["scope"] = {**new.about.scope, **incident.scope}
             update["environment"] = incident.environment or new.about.environment
-            if "severity" in update and self._context.run is None:
+            if "severity" in update and self._context.run is None and "title" not in incident.pinned:
                 update["title"] = await self._title(new, incident)
         changed = incident.updated(update)
         if changed is not incident:

@@ -13,6 +13,7 @@ from ..actions.trust import TrustState, load_trust
 from ..domain.ballot import Certificate
 from ..domain.base import Digest, IncidentId
 from ..domain.incident import ClockKind, Incident
+from ..domain.manual import Order
 from ..domain.operator import KillSwitch, World
 from ..domain.plan import Action, ActionName, Plan, Receipt, TrustLevel
 from ..domain.policy import PastAction
@@ -154,6 +155,9 @@ class _Register:
 
     async def issued(self, certificate: Certificate) -> bool:
         return certificate == self.certificate
+
+    async def accepted(self, order: Order) -> bool:
+        return False
 
     async def newest_round(self, incident_id: IncidentId) -> int:
         return self.round

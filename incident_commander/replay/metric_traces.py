@@ -5,8 +5,7 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from ..domain.record import IncidentRecord
-from ..domain.telemetry import MetricSeries, from_epoch
-from .recording import MetricTrace
+from ..domain.telemetry import MetricSeries, MetricTrace, from_epoch
 
 MOST_TRACES = 40
 _DIGITS = 5

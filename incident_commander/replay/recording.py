@@ -8,7 +8,7 @@ import os
 import secrets
 from pathlib import Path
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, ValidationError
 
 from ..domain.ballot import Voter
 from ..domain.base import Digest, UtcDatetime, Value
@@ -17,6 +17,7 @@ from ..domain.incident import Incident
 from ..domain.practice import Answer, Baseline, Courses, PracticeRun
 from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
+from ..domain.telemetry import MetricTrace
 from .run_report import RunReport
 
 RECORDING_FORMAT = 2
@@ -37,17 +38,6 @@ class AssumedFigure(Value):
     value: float
     source: str
     shipped: float | None = None
-
-
-class MetricTrace(Value):
-    """A sampled metric for a chart; `values[i]` was scraped at `start + i * interval_seconds`."""
-
-    service: str
-    metric: str
-    unit: str
-    start: UtcDatetime
-    interval_seconds: float = Field(gt=0)
-    values: tuple[float | None, ...]
 
 
 class Producer(Value):

@@ -7,7 +7,7 @@ recorded vote. They may differ if another version of this program made the recor
 """
 
 import asyncio
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Self
@@ -37,6 +37,9 @@ SIGNALS: tuple[Signal, ...] = ("metrics", "logs", "traces", "changes", "topology
 """The kinds of telemetry that can be withheld from the agents."""
 MOST_METRICS = 4
 """How many single metrics a search withholds in turn; each takes a new diagnosis."""
+
+Refusal = Callable[[VoteReplay, Plan, int], str]
+"""Why a plan that was certified in a round would not run; empty if it would."""
 
 
 class NotReplayable(ValueError):
@@ -198,7 +201,15 @@ def _relevant_metrics(rebuilt: RebuiltIncident) -> tuple[tuple[ServiceName, str]
 
 def _repeat_vote(subject: Subject, suppose: WhatIf) -> tuple[Replayed, Decision]:
     """Repeat the vote under changed conditions, starting at the diagnosis if agents see less."""
-    rebuilt = _rebuilt(subject, suppose.withheld)
+    return vote_on(_rebuilt(subject, suppose.withheld), suppose, _refused_in_practice)
+
+
+def _refused_in_practice(votes: VoteReplay, plan: Plan, round: int) -> str:
+    return asyncio.run(SimulatedGate(votes.rebuilt, votes.verify).refusal(plan, round))
+
+
+def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tuple[Replayed, Decision]:
+    """Vote on an incident that was rebuilt without what `suppose` withholds."""
     installed = rule()
     required = suppose.required or installed.required
     votes = VoteReplay(rebuilt, installed.model_copy(update={"required": required}))
@@ -207,7 +218,7 @@ def _repeat_vote(subject: Subject, suppose: WhatIf) -> tuple[Replayed, Decision]
     # count only.
     won = [_won(held.outcome, rebuilt, required) for held in decision.rounds]
     last = next((number for number, plans in enumerate(won) if plans), len(won) - 1)
-    ending, plan, why = _ended(votes, decision.rounds[last], won[last])
+    ending, plan, why = _ended(votes, decision.rounds[last], won[last], refusal)
     cause = rebuilt.diagnosis.cause
     replayed = Replayed(
         suppose=suppose,
@@ -230,7 +241,9 @@ def _won(outcome: Tally, rebuilt: RebuiltIncident, required: int) -> list[Plan]:
     return [plan for plan in rebuilt.plans if len(outcome.votes.get(plan.digest, ())) >= required]
 
 
-def _ended(votes: VoteReplay, held: RoundHeld, won: Sequence[Plan]) -> tuple[Ending, Plan | None, str]:
+def _ended(
+    votes: VoteReplay, held: RoundHeld, won: Sequence[Plan], refusal: Refusal
+) -> tuple[Ending, Plan | None, str]:
     """How it ends, the plan that was decided on, and the reason."""
     if not won:
         return "no_quorum", None, held.outcome.reason
@@ -241,7 +254,7 @@ def _ended(votes: VoteReplay, held: RoundHeld, won: Sequence[Plan]) -> tuple[End
     by = f"{len(voters)} of {votes.rule.n} voters chose it; {votes.rule.required} are required"
     if plan.action is None:
         return "tells_a_person", plan, by
-    refused = asyncio.run(SimulatedGate(votes.rebuilt, votes.verify).refusal(plan, held.poll.round))
+    refused = refusal(votes, plan, held.poll.round)
     return ("kept_back", plan, f"{by}; but {refused}") if refused else ("acts", plan, by)
 
 

@@ -9,6 +9,7 @@ from ..actions.catalogue import OutOfBounds
 from ..actions.gate import Gate, Refused
 from ..domain.ballot import Certificate
 from ..domain.event import EventKind
+from ..domain.manual import Order
 from ..domain.plan import ApprovalAnswer, Ended, Plan, Receipt
 from ..domain.ports import ActionFailed, OutcomeUnknown
 from .stage_context import StageContext
@@ -56,7 +57,7 @@ async def act(
     context: StageContext,
     gate: Gate,
     plan: Plan,
-    certificate: Certificate,
+    certificate: Certificate | Order,
     idempotency_key: str,
     approval: ApprovalAnswer | None,
 ) -> Acted:
@@ -74,7 +75,7 @@ async def roll_back(
     context: StageContext,
     gate: Gate,
     plan: Plan,
-    certificate: Certificate,
+    certificate: Certificate | Order,
     idempotency_key: str,
     because: str,
 ) -> Acted:

@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 
 from ..domain.base import IncidentId
 from ..domain.event import Event, EventKind, NewEvent
+from ..domain.incident import ACKNOWLEDGER
 from ..store import Database
 from .manual import NotPossible
 
-PAGERDUTY = "Somebody in PagerDuty"
-"""Who has an incident whose alert was acknowledged in PagerDuty, whose events do not name the person."""
+PAGERDUTY = ACKNOWLEDGER
 
 
 def holder(events: Sequence[Event]) -> str:
@@ -54,13 +54,14 @@ async def _hand_over(
     async with database.write() as unit:
         incident = await unit.incidents.get(incident_id)
         events = await unit.ledger.of_incident(incident_id)
-        before = holder(events)
+        before = incident.taken_by
         if before == to:
             return
         if to and incident.status in ("resolved", "closed"):
             raise NotPossible(f"incident {incident_id!r} is {incident.status}; it can no longer be taken")
         # A simulated clock is not read here; it has not moved since the last event.
         now = events[-1].occurred_at if incident.clock == "simulated" and events else datetime.now(UTC)
+        await unit.incidents.update(incident.updated({"taken_by": to}))
         times = sum(event.kind == kind for event in events)
         await unit.ledger.append(
             NewEvent(

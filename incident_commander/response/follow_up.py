@@ -11,6 +11,7 @@ from ..domain.ballot import Round
 from ..domain.base import IncidentId
 from ..domain.event import Event, NewEvent
 from ..domain.incident import Incident, Stage
+from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..store import Database, Unit
 from ..telemetry.sources import Sources
@@ -228,8 +229,11 @@ async def _why_again(unit: Unit, incident: Incident, last: Investigation, now: d
     since = last.began_at or now
     if incident.ended_at is not None:
         return "it was closed", None if last.learned else now
-    if not await unit.alerts.any_firing(incident.id):
+    if not incident.held_open and not await unit.alerts.any_firing(incident.id):
         return "no alert fires any more", now
+    orders = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
+    if (order := IncidentRecord(incident, orders).waiting_order(now)) and orders[0].recorded_at > since:
+        return f"{order.by} ordered an action", now
     recent = await unit.ledger.newest_of(
         incident.id, ("alert.grouped", "investigation.requested", "incident.status_changed"), _LAST_ROUNDS
     )
@@ -237,7 +241,10 @@ async def _why_again(unit: Unit, incident: Incident, last: Investigation, now: d
     opened_at = await _opened_last(unit, incident)
     scheduled = next_at(opened_at, since)
     lasted = text.duration((scheduled - opened_at).total_seconds())
-    reasons = [*(each for each in found if each), (f"alerts still fire after {lasted}", scheduled)]
+    reasons = [
+        *(each for each in found if each),
+        (f"{'it is still open' if incident.held_open else 'alerts still fire'} after {lasted}", scheduled),
+    ]
     return min(reasons, key=lambda each: each[1])
 
 

@@ -233,8 +233,10 @@ class Lifecycle:
             return f"nobody answered within {duration(self._stages.approval_wait.total_seconds())}"
         if record.incident.practice_run is not None:
             return ""
+        if order := record.waiting_order(datetime.now(UTC)):
+            return f"{order.by} ordered an action instead"
         async with self._database.read() as unit:
-            if not await unit.alerts.any_firing(incident_id):
+            if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
                 return "no alert fires any more"
         asked_at = record.of_kind("approval.requested")[-1].recorded_at
         if not is_due(asked_at, datetime.now(UTC) - _LISTEN, datetime.now(UTC)):

@@ -1,18 +1,17 @@
-"""Manual control of real incidents: investigate them again, or close them."""
+"""Manual control of real incidents: investigate them again, close them, or reopen them."""
 
-import secrets
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 
 from ..domain.base import IncidentId, JsonObject
-from ..domain.event import EventKind, NewEvent
 from ..domain.incident import Incident
+from ..domain.manual import Closure
 from ..domain.plan import ApprovalAnswer
-from ..store import Database, Unit
+from ..domain.texts import wording as text
+from ..store import Database
+from .people.events import NotPossible, append, real, unfinished
 
-
-class NotPossible(Exception):
-    """The incident's state does not allow this; the message names the state."""
+__all__ = ["ManualControl", "NotPossible"]
 
 
 class ManualControl:
@@ -34,10 +33,10 @@ class ManualControl:
             NotPossible: It is over, or belongs to a practice run.
         """
         async with self._database.write() as unit:
-            await _unfinished(unit, incident_id)
-            await _append(unit, incident_id, "investigation.requested", by, {"reason": reason})
+            await unfinished(unit, incident_id)
+            await append(unit, incident_id, "investigation.requested", by, {"reason": reason})
 
-    async def close(self, incident_id: IncidentId, by: str, reason: str) -> Incident:
+    async def close(self, incident_id: IncidentId, by: str, reason: str, closure: Closure | None = None) -> Incident:
         """Close an incident, even if its alerts still fire. A running action is still verified.
 
         Raises:
@@ -45,35 +44,36 @@ class ManualControl:
             NotPossible: It is already over, or belongs to a practice run.
         """
         async with self._database.write() as unit:
-            incident = await _unfinished(unit, incident_id)
+            incident = await unfinished(unit, incident_id)
             now = datetime.now(UTC)
             closed = incident.model_copy(update={"status": "closed", "ended_at": now})
             await unit.incidents.update(closed)
-            change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"closed by {by}: {reason}"}
-            await _append(unit, incident_id, "incident.status_changed", by, change)
+            why = "; ".join(part for part in (text.words(closure or ""), reason) if part)
+            change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"closed by {by}: {why}"}
+            if closure is not None:
+                change["closure"] = closure
+            await append(unit, incident_id, "incident.status_changed", by, change)
         if incident.status == "awaiting_approval":
             await self._answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
         return closed
 
+    async def reopen(self, incident_id: IncidentId, by: str, reason: str) -> Incident:
+        """Open an ended incident again. If no alert fires, it stays open until a person closes it.
 
-async def _unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
-    incident = await unit.incidents.get(incident_id)
-    if incident.practice_run is not None:
-        raise NotPossible(f"incident {incident_id!r} belongs to a practice run, which ends by itself")
-    if incident.ended_at is not None:
-        raise NotPossible(f"incident {incident_id!r} ended at {incident.ended_at:%Y-%m-%d %H:%M:%S} UTC")
-    return incident
-
-
-async def _append(unit: Unit, incident_id: IncidentId, kind: EventKind, by: str, payload: JsonObject) -> None:
-    await unit.ledger.append(
-        NewEvent(
-            key=f"{incident_id}/{kind}/{secrets.token_hex(8)}",
-            incident_id=incident_id,
-            kind=kind,
-            actor=by,
-            clock="wall",
-            occurred_at=datetime.now(UTC),
-            payload=payload,
-        )
-    )
+        Raises:
+            UnknownIncident: There is no such incident.
+            NotPossible: It is not over, has no alerts left, or belongs to a practice run.
+        """
+        async with self._database.write() as unit:
+            incident = await real(unit, incident_id)
+            if incident.ended_at is None:
+                raise NotPossible(f"incident {incident_id!r} is not over")
+            alerts = (await unit.alerts.counts([incident_id])).get(incident_id)
+            if alerts is None or not alerts.total:
+                raise NotPossible(f"the alerts of {incident_id!r} are in another incident now; split them from that")
+            reopened = incident.updated({"status": "open", "ended_at": None, "held_open": not alerts.firing})
+            await unit.incidents.update(reopened)
+            change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
+            await append(unit, incident_id, "incident.status_changed", by, change)
+            await append(unit, incident_id, "investigation.requested", by, {"reason": "it was reopened"})
+        return reopened

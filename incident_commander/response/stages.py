@@ -16,6 +16,7 @@ from ..domain.ballot import Certificate, QuorumRule, Round
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis, Prediction
 from ..domain.incident import Incident, IncidentStatus
+from ..domain.manual import Order
 from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.model_hypotheses import NO_ADVICE
 from ..domain.plan import ApprovalAnswer, ApprovalRequest, Plan
@@ -33,9 +34,13 @@ from .ending import how_it_ended
 from .faults import Faults
 from .memory import Remembering, remembered_of
 from .observe import observe, wave_began
+from .people.hints import with_hints
+from .people.orders import order_refusal
+from .people.silences import moment as silences_at
 from .quarantine import Quarantine
 from .same_cause import SameCause
 from .scoring import Scores
+from .snapshots import extend_snapshot, take_snapshot
 from .stage_context import Next, StageContext
 from .trust import Trust
 from .verification import alerts_clear, register_checks, watch_checks, why_unproven
@@ -108,9 +113,10 @@ class Stages:
             await self._ask_ai(context, lambda advisor: advisor.on_causes(case, unaided, seen))
             if context.findings.advice != NO_ADVICE:
                 found = await self._diagnosis(context, replace(case, advice=context.findings.advice)) or unaided
+        await take_snapshot(self.database, context.findings, found, case.observations)
         context.set_verdict(found.verdict)
         await context.note("diagnosis.made", "diagnosis", found)
-        if self.same_cause is None or context.incident.practice_run is not None:
+        if self.same_cause is None or context.incident.practice_run or context.record.waiting_order(case.now):
             return "go_on"
         await context.flush()
         return "stop" if await self.same_cause.merge(context.incident, found) else "go_on"
@@ -143,7 +149,11 @@ class Stages:
         return "go_on"
 
     async def deliberate(self, context: StageContext) -> Next:
-        """Have the agents vote independently on the plans, then count the signed ballots."""
+        """Have the agents vote independently on the plans, then count the signed ballots, unless a person decided."""
+        if order := context.record.waiting_order(context.began_at):
+            await context.note("order.accepted", "response", order.updated({"round": context.round}))
+            await context.set_status("open", f"{order.by} ordered an action")
+            return "go_on"
         case = await self._case(context)
         opened = context.record.rounds[context.round - 1]
         plans = context.record.candidates(opened)
@@ -180,10 +190,14 @@ class Stages:
 
     async def authorise(self, context: StageContext) -> Next:
         """Decide whether the certified plan may run: it must be an action, still be needed and be allowed by policy."""
-        plan, _ = _certified(context)
+        plan, proof = _decided(context)
         if await self._is_over(context):
             return "stop"
-        refused = refusal(plan, context.findings.diagnosis, context.record)
+        if isinstance(proof, Order):
+            decided = await self.gate.decide(context.incident, plan, context.environment, ordered=True)
+            await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
+            return await _escalate(context, why) if (why := order_refusal(decided, proof)) else "go_on"
+        refused = refusal(plan, context.findings.diagnosis, context.record) or await self._held_back(context)
         if refused:
             return await _escalate(context, refused)
         now = await context.environment.clock.now()
@@ -234,7 +248,7 @@ class Stages:
 
     async def execute(self, context: StageContext) -> Next:
         """Register the checks, then run the action once, through the gate."""
-        plan, certificate = _certified(context)
+        plan, certificate = _decided(context)
         if plan.action is None or context.environment.executor is None:
             return await _escalate(context, "there is nothing here that could carry the action out")
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
@@ -259,14 +273,17 @@ class Stages:
             raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
         unproven = why_unproven(await watch_checks(context, receipt))
         if unproven:
-            (plan, certificate), key = _certified(context), f"{receipt.idempotency_key}/undo"
+            (plan, certificate), key = _decided(context), f"{receipt.idempotency_key}/undo"
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
-            lost = await self.trust.failed(context.incident, plan, f"{unproven}, in {context.incident.id}")
+            lost = ""
+            if not isinstance(certificate, Order):
+                lost = await self.trust.failed(context.incident, plan, f"{unproven}, in {context.incident.id}")
             undone = await roll_back(context, self.gate, plan, certificate, key, unproven)
             told = "; ".join(part for part in (unproven, undone.said, lost) if part)
             await context.set_status("escalated", told)
         elif await alerts_clear(context, self.expire):
-            reason = "a certified action ran, its checks are met and no alert fires"
+            decided = "an ordered" if context.record.order else "a certified"
+            reason = f"{decided} action ran, its checks are met and no alert fires"
             await context.set_status("resolved", reason, when_clear=True)
         else:
             await context.set_status("escalated", "the checks are met, but alerts fire on")
@@ -276,6 +293,8 @@ class Stages:
         """Send the closing update. Stops if the incident goes on, since there is nothing to learn from it yet."""
         moments: dict[IncidentStatus, communication.Moment] = {"resolved": "fixed", "closed": "closed"}
         await self._publish(context, moments.get(context.incident.status, "escalated"))
+        if context.incident.ended_at is not None or context.findings.receipt is not None:
+            await extend_snapshot(self.database, context)
         return "stop" if context.incident.ended_at is None else "go_on"
 
     async def give_up(self, context: StageContext, reason: str) -> Next:
@@ -306,7 +325,7 @@ class Stages:
 
     async def other_cause(self, record: IncidentRecord, environment: Environment) -> str:
         """Describe the cause that current evidence points to if it is not the diagnosed one; otherwise empty."""
-        case = await self._case_at(record, environment, await environment.clock.now())
+        case = await self.case_at(record, environment, await environment.clock.now())
         now, then = (await self.analysts.run(diagnosis.examine, case)).value.diagnosis.cause, record.diagnosis
         if now is None or then is None or then.cause is None:
             return ""
@@ -314,10 +333,19 @@ class Stages:
             return ""
         return f"the cause looks different now: {text.words(now.fault)} of {now.service}"
 
+    async def _held_back(self, context: StageContext) -> str:
+        """Why people do not want the agents to act now; empty if nothing speaks against it."""
+        if order := context.record.waiting_order(context.began_at):
+            return f"{order.by} ordered an action instead"
+        async with self.database.read() as unit:
+            now = await silences_at(unit, context.began_at)
+            silenced = await unit.incident_list.is_silenced(context.incident.id, now)
+        return "its alerts are silenced, so the agents do not act" if silenced else ""
+
     async def _is_over(self, context: StageContext) -> bool:
         """End the incident if none of its alerts fires any more. Returns whether it ended."""
         await self.expire()
-        if await context.firing():
+        if context.incident.held_open or await context.firing():
             return False
         status, reason = how_it_ended(context.record)
         await context.set_status(status, reason, when_clear=True)
@@ -341,17 +369,19 @@ class Stages:
 
     async def _case(self, context: StageContext) -> Case:
         """The case as of the start of the stage, so that a repeated stage sees the same data."""
-        case = await self._case_at(context.record, context.environment, context.began_at)
+        case = await self.case_at(context.record, context.environment, context.began_at)
         context.gaps = case.observations.gaps
         return case
 
-    async def _case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
+    async def case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
+        """What the agents see of an incident at a time."""
         incident, found = record.incident, record.newest_investigation
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         observations, impact = await observe(environment, wave_began(incident, alerts), now)
         notices = environment.policy.notices(now)
-        return Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
+        case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
+        return with_hints(case, record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
         done = await ask(context, "diagnosis", case, self.analysts.run(diagnosis.examine, case))
@@ -397,6 +427,12 @@ async def _open_round(
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
     return "again"
+
+
+def _decided(context: StageContext) -> tuple[Plan, Certificate | Order]:
+    """The plan to run, and the certificate or order for it."""
+    order = context.record.order
+    return (order.plan, order) if order else _certified(context)
 
 
 def _certified(context: StageContext) -> tuple[Plan, Certificate]:

@@ -26,6 +26,7 @@ from .dialect import WRITES, DatabaseUnusable, async_engine, unusable
 from .executions import Executions
 from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
+from .incident_list import IncidentList
 from .incidents import Incidents
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey
@@ -61,6 +62,7 @@ class Unit:
         self.ledger = Ledger(session, key, self._touched.add)
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touched.add, self.flush)
+        self.incident_list = IncidentList(session)
         self.practice = PracticeRuns(session)
         self.certificates = Certificates(session)
         self.changes = Changes(session)

@@ -40,14 +40,12 @@ class Incidents:
         """Store a new incident."""
         row = self._rows[incident.id] = IncidentRow(
             id=incident.id,
-            title=incident.title,
             status=incident.status,
-            practice_run=incident.practice_run,
             opened_at=incident.opened_at,
-            ended_at=incident.ended_at,
             recorded_at=datetime.now(UTC),
-            document=incident.model_dump_json(),
+            document="",
         )
+        _fill(row, incident)
         self._session.add(row)
         await self._session.flush()
         self._known[incident.id] = incident
@@ -92,13 +90,7 @@ class Incidents:
         """Write the updated incidents to the database."""
         unsaved, self._unsaved = self._unsaved, {}
         for incident in unsaved.values():
-            row = self._rows[incident.id]
-            row.title = incident.title
-            row.status = incident.status
-            row.practice_run = incident.practice_run
-            row.opened_at = incident.opened_at
-            row.ended_at = incident.ended_at
-            row.document = incident.model_dump_json()
+            _fill(self._rows[incident.id], incident)
         if unsaved:
             await self._session.flush()
 
@@ -159,6 +151,25 @@ class Incidents:
     async def _read(self, query: Select[IncidentRow]) -> tuple[Incident, ...]:
         await self._flush_all()
         return tuple(_incident(row) for row in await self._session.scalars(query))
+
+
+def _fill(row: IncidentRow, incident: Incident) -> None:
+    for name in (
+        "title",
+        "status",
+        "practice_run",
+        "opened_at",
+        "ended_at",
+        "severity",
+        "taken_by",
+        "snoozed_until",
+        "public",
+    ):
+        setattr(row, name, getattr(incident, name))
+    row.environment = (incident.environment or "").lower()
+    row.services = "\n".join(("", *incident.services, "")).lower()
+    row.words = " ".join((incident.id, incident.title, row.environment, incident.taken_by, *incident.services)).lower()
+    row.document = incident.model_dump_json()
 
 
 def _filters(

@@ -20,6 +20,7 @@ from sqlmodel import col
 
 from ..domain.base import Digest, IncidentId
 from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
+from ..domain.manual import Order
 from .chain import (
     GENESIS,
     BrokenEvent,
@@ -223,6 +224,14 @@ class Ledger:
                 first_bad=verified + 1,
                 reason=f"the database cannot read on after event {verified}: {error.orig}",
             )
+
+    def sign_order(self, order: Order) -> Order:
+        """An order with the signature of this installation."""
+        return order.updated({"signature": self._key.sign(order.signed)})
+
+    def has_signed(self, order: Order) -> bool:
+        """Whether this installation signed exactly this order."""
+        return self._key.signed(order.signed, order.signature)
 
     async def continues(self, earlier: "Ledger") -> bool:
         """Whether the ledger is known to end where an earlier transaction left it."""

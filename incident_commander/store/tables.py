@@ -34,9 +34,13 @@ class UtcTime(TypeDecorator[datetime]):
 
 
 class IncidentRow(SQLModel, table=True):
-    """An incident. `ended_at` None means unfinished."""
+    """An incident. `ended_at` None means unfinished.
+
+    `environment`, `services` and `words` are for searches: in lower case, each service between two line breaks.
+    """
 
     __tablename__ = "incidents"
+    __table_args__ = (Index("ix_incidents_ended", "practice_run", "ended_at", "recorded_at"),)
 
     id: str = Field(primary_key=True)
     title: str = Field(default="", sa_column=Column(Text, nullable=False, server_default="", index=True))
@@ -46,6 +50,13 @@ class IncidentRow(SQLModel, table=True):
     ended_at: datetime | None = Field(default=None, sa_column=Column(UtcTime, nullable=True, index=True))
     recorded_at: datetime = Field(sa_column=Column(UtcTime, nullable=False, index=True))
     document: str = Field(sa_column=Column(Text, nullable=False))
+    severity: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
+    environment: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
+    services: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
+    words: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
+    taken_by: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
+    snoozed_until: datetime | None = Field(default=None, sa_column=Column(UtcTime, nullable=True))
+    public: bool | None = Field(default=None, index=True)
 
 
 class AlertRow(SQLModel, table=True):

@@ -21,3 +21,8 @@ class Values(Repository):
         """Store an object under a name, replacing an earlier one."""
         await self._session.merge(ValueRow(name=name, document=_OBJECT.dump_json(value).decode("utf-8")))
         await self._session.flush()
+
+    async def delete(self, name: str) -> None:
+        """Remove the object with that name, if there is one."""
+        if row := await self._session.get(ValueRow, name):
+            await self._session.delete(row)

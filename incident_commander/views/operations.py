@@ -16,12 +16,16 @@ from ..domain.ports import Environments
 from ..domain.practice import ApproverKind, PracticeRun
 from ..domain.provenance import Figure
 from ..domain.record import IncidentRecord
+from ..ingest import Intake
 from ..reasoning.services import ServiceState
 from ..replay.run_report import LedgerState, RunReport, judge_run
+from ..replay.stored_votes import StoredVotes
 from ..response.approvals import Approvals
 from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
+from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
+from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.scoring import compare_run
 from ..response.stage_context import load_record
@@ -52,6 +56,10 @@ class Operations:
     environments: Environments
     lifecycle: Lifecycle
     approvals: Approvals
+    intake: Intake
+    manual: ManualControl
+    orders: Orders
+    stored_votes: StoredVotes
     faults: Faults
     trust: Trust
     quarantine: Quarantine

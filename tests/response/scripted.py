@@ -210,6 +210,7 @@ class Scene:
         """Work through execute and verify, or those named, as the lifecycle does."""
         at = self._stages()
         work: dict[Stage, Callable[[StageContext], Awaitable[Next]]] = {
+            "deliberate": at.deliberate, "authorise": at.authorise,
             "diagnose": at.diagnose, "execute": at.execute, "verify": at.verify, "communicate": at.communicate,
         }  # fmt: skip
         for stage in stages or ("execute", "verify"):

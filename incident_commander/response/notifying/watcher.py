@@ -16,6 +16,7 @@ from ...domain.notification import Delivery, Known, Notification
 from ...domain.record import IncidentRecord
 from ...notify.routing import Recipients, RouteCriteria, Routing
 from ...store import Database, Unit, UnknownIncident
+from ..people.silences import moment
 from .decision import ASKS, ENDED, Decision, Reminders, decide, is_urgent
 from .message import body_of, line_of, page_of, subject_of
 from .publishing import publish
@@ -27,7 +28,7 @@ SHARE_OF_TIME = 0.2
 LONGEST_PAUSE_SECONDS = 3.0
 """The longest pause nevertheless: people are to hear of a critical incident within ten seconds."""
 RETRY_AFTER = timedelta(seconds=10)
-"""Pause after an error while deciding about an incident."""
+"""Pause after an error while deciding about an incident, and while it is snoozed or silenced."""
 RECENT_INCIDENTS = 200
 """How many of the newest incidents are checked after a start, since some may have ended meanwhile."""
 _ALERTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
@@ -35,7 +36,7 @@ _OTHER_EVENTS: tuple[EventKind, ...] = (
     "incident.status_changed", "incident.taken", "incident.released", "alert.acknowledged", "diagnosis.made",
     "predictions.made", "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "approval.requested",
     "approval.answered", "action.requested", "action.received", "action.unknown", "rollback.received",
-    "update.published",
+    "update.published", "order.accepted",
 )  # fmt: skip
 """The events that decisions and messages depend on."""
 NEWEST_ALERTS = 100
@@ -107,6 +108,8 @@ class Watcher:
                 self._practice.add(incident_id)
                 return None
             known = await unit.outbox.known(incident_id)
+            if await _is_quiet(unit, incident, now):
+                return Decision(None, known, now + RETRY_AFTER)
             record = IncidentRecord(incident, await _events(unit, incident_id))
         recipients = self._routing.recipients(_route_criteria(incident), now)
         decision = decide(known, record, now, Reminders(len(recipients.then), recipients.every))
@@ -188,6 +191,15 @@ def _channels(decision: Decision, recipients: Recipients) -> tuple[str, ...]:
         return recipients.then[decision.known.reminders - 1]
     told = decision.known.channels if decision.known.phase in ENDED else ()
     return tuple(dict.fromkeys((*recipients.first, *told)))
+
+
+async def _is_quiet(unit: Unit, incident: Incident, now: datetime) -> bool:
+    """Whether it is snoozed or silenced. Its end is never held back from people who know of it."""
+    if incident.ended_at is not None:
+        return False
+    return (incident.snoozed_until or now) > now or await unit.incident_list.is_silenced(
+        incident.id, await moment(unit, now)
+    )
 
 
 async def _events(unit: Unit, incident_id: IncidentId) -> tuple[Event, ...]:

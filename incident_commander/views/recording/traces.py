@@ -5,8 +5,9 @@ from datetime import datetime, timedelta
 
 from ...domain.base import UtcDatetime, Value
 from ...domain.record import IncidentRecord
+from ...domain.telemetry import MetricTrace
 from ...domain.texts import wording as text
-from ...replay.recording import MetricTrace, Recording
+from ...replay.recording import Recording
 
 _BEFORE, _AFTER = timedelta(minutes=20), timedelta(minutes=5)
 """How much is shown before the first marked moment, and after the end of the incident and the last marked moment."""

@@ -1,0 +1,92 @@
+"""Routes for notes, corrections, snoozing, hints, orders, postmortems and silences."""
+
+from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime
+from typing import Annotated
+
+from fastapi import APIRouter, Depends, Path, Request
+from pydantic import BaseModel
+
+from ..access import Operator
+from ..domain.base import IncidentId
+from ..domain.incident import Incident
+from ..domain.manual import Order, Silence
+from ..response.people import edits, requests
+from ..response.people.hints import hint
+from ..response.people.silences import end_silence, set_silence, silences
+from ..response.stage_context import load_record
+from ..store import Database
+from .body import M, body_of, read_as
+from .incidents import IncidentKey
+from .operators import GUARDED, proof_of
+from .problems import Problem
+from .services import ApiServices
+
+_INCIDENT = "/api/incidents/{incident_id}"
+_REFUSALS: dict[int | str, dict[str, object]] = {
+    **GUARDED,
+    404: {"model": Problem, "description": "There is no such incident."},
+    409: {"model": Problem, "description": "It is not possible now; the error says why."},
+}
+
+
+class Silences(BaseModel):
+    """The silences that are in force or planned."""
+
+    silences: list[Silence]
+
+
+class Postmortem(BaseModel):
+    """A postmortem, empty until the incident is over; `revision` counts its edits."""
+
+    markdown: str
+    revision: int
+
+
+def people_router(services: ApiServices) -> APIRouter:
+    """The routes of what people do with an incident, and `/api/silences`."""
+    router, database = APIRouter(tags=["incidents"], responses=_REFUSALS), services.database
+    Acting = Annotated[Operator, Depends(proof_of(services.access))]
+
+    def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
+        @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=body_of(model))
+        async def changed(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
+            await change(database, IncidentId(incident_id), operator.name, await read_as(model, request))
+            async with database.read() as unit:
+                return await unit.incidents.get(IncidentId(incident_id))
+
+    add("notes", requests.NoteAsked, edits.note)
+    add("edit", requests.EditAsked, edits.edit)
+    add("snooze", requests.SnoozeAsked, edits.snooze)
+    add("hints", requests.HintAsked, hint)
+    add("postmortem", requests.PostmortemAsked, edits.edit_postmortem)
+
+    @router.get(f"{_INCIDENT}/postmortem", summary="The postmortem in Markdown")
+    async def postmortem(incident_id: IncidentKey) -> Postmortem:
+        record = await load_record(database, IncidentId(incident_id))
+        return Postmortem(markdown=record.postmortem, revision=len(record.of_kind("postmortem.edited")))
+
+    @router.post(
+        f"{_INCIDENT}/orders",
+        status_code=202,
+        summary="Run an action without a vote; policy, checks, kill switch and rollback apply",
+        openapi_extra=body_of(requests.OrderAsked),
+    )
+    async def order(incident_id: IncidentKey, request: Request, operator: Acting) -> Order:
+        asked = await read_as(requests.OrderAsked, request)
+        return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked)
+
+    @router.get("/api/silences", summary="The silences that are in force or planned")
+    async def listed() -> Silences:
+        async with database.read() as unit:
+            return Silences(silences=await silences(unit, datetime.now(UTC)))
+
+    @router.post("/api/silences", summary="Silence alerts until a time", openapi_extra=body_of(requests.SilenceAsked))
+    async def silence(request: Request, operator: Acting) -> Silence:
+        return await set_silence(database, operator.name, await read_as(requests.SilenceAsked, request))
+
+    @router.delete("/api/silences/{silence_id}", summary="End a silence now")
+    async def end(silence_id: Annotated[str, Path(max_length=64)], operator: Acting) -> Silence:
+        return await end_silence(database, operator.name, silence_id)
+
+    return router

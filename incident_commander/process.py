@@ -1,0 +1,55 @@
+"""What belongs to the process and not to a service: its log, its lock and the installation's id."""
+
+import contextlib
+import fcntl
+import logging
+import os
+import secrets
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import structlog
+
+
+class AlreadyRunning(Exception):
+    """Another process already runs with this data folder and worker slot; the message says what to do."""
+
+
+def log_to_stderr(level: int = logging.WARNING) -> None:
+    """Send logs to stderr as plain text, so that stdout has only a command's result."""
+    logging.basicConfig(stream=sys.stderr, level=level)
+    structlog.configure(
+        processors=[
+            structlog.processors.add_log_level,
+            structlog.processors.TimeStamper(fmt="iso"),
+            structlog.stdlib.PositionalArgumentsFormatter(),
+            structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback),
+        ],
+        wrapper_class=structlog.make_filtering_bound_logger(level),
+        logger_factory=structlog.PrintLoggerFactory(sys.stderr),
+    )
+
+
+@contextlib.contextmanager
+def single_process(path: Path) -> Iterator[None]:
+    """Hold a file lock while the process runs. The kernel releases it however the process ends."""
+    with path.open("a") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError as error:
+            raise AlreadyRunning(
+                f"another process already uses {path.parent} with worker slot {path.stem.rpartition('-')[2]}; stop it, "
+                "or give this one its own IC_DATA_DIR or IC_WORKER_SLOT"
+            ) from error
+        yield
+
+
+def installation_id(data_dir: Path) -> str:
+    """This installation's id, created at the first start."""
+    path = data_dir / "installation-id"
+    with contextlib.suppress(FileExistsError):
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with os.fdopen(descriptor, "w") as file:
+            file.write(secrets.token_hex(8))
+    return path.read_text().strip()

@@ -1,0 +1,80 @@
+"""Repeats the last vote on a stored incident with one agent or one kind of telemetry left out.
+
+A real incident cannot be rebuilt from a seed, so its telemetry is read again, up to the time of the vote.
+"""
+
+from dataclasses import dataclass, replace
+
+from ..agents import diagnosis
+from ..agents.case import Case
+from ..domain.ballot import VOTERS
+from ..domain.base import IncidentId
+from ..domain.plan import Plan
+from ..domain.ports import Environments
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..response.stage_context import load_record
+from ..response.stages import Stages
+from ..response.workers import Workers
+from .rebuilding import NOTHING, ROUNDS, RebuiltIncident, Withheld, keep_back
+from .vote_again import SIGNALS, NotReplayable, vote_on
+from .voting import VoteReplay
+from .what_if import Replayed, WhatIf
+
+
+@dataclass(frozen=True, slots=True)
+class StoredVotes:
+    """Answers what a decision depended on."""
+
+    stages: Stages
+    environments: Environments
+    workers: Workers
+
+    async def repeat(self, incident_id: IncidentId) -> tuple[list[Replayed], str]:
+        """The unchanged vote and its variants, and how the first differs from the stored one; empty if it does not.
+
+        Raises:
+            UnknownIncident: There is no such incident.
+            NotReplayable: It has had no vote.
+        """
+        whole = await load_record(self.stages.database, incident_id)
+        voted = whole.latest("quorum.reached", "quorum.failed")
+        events = tuple(event for event in whole.events if voted and event.sequence <= voted.sequence)
+        record = IncidentRecord(whole.incident, events)
+        began = record.stage_event("stage.started", "deliberate")
+        if began is None:
+            raise NotReplayable("the agents have not voted on this incident, so there is no vote to repeat")
+        environment = await self.environments.environment(record.incident.practice_run)
+        case = await self.stages.case_at(record, environment, began.occurred_at)
+        found = (await self.workers.run(_variants, _as_of_then(case), record.plans)).value
+        stored = text.plan_text(record.chosen) if record.chosen else ""
+        if stored == ("" if found[0].ending == "no_quorum" else found[0].decision):
+            return found, ""
+        return found, f"The sources answer differently now. At the time the result was: {stored or 'no decision'}."
+
+
+def _as_of_then(case: Case) -> Case:
+    """The case with the alerts that had begun by its time, and firing if they ended only later."""
+    alerts = (
+        alert.updated({"status": "firing"}) if alert.ends_at is None or alert.ends_at > case.now else alert
+        for alert in case.alerts
+        if alert.starts_at <= case.now
+    )
+    return replace(case, alerts=tuple(alerts))
+
+
+def _variants(case: Case, plans: tuple[Plan, ...]) -> list[Replayed]:
+    def rebuilt(withheld: Withheld) -> RebuiltIncident:
+        seen = keep_back(case, withheld)
+        return RebuiltIncident([seen] * ROUNDS, [True] * ROUNDS, diagnosis.examine(seen).diagnosis, plans)
+
+    whole = rebuilt(NOTHING)
+    tried = [(whole, WhatIf()), *((whole, WhatIf(absent=(voter,))) for voter in VOTERS)]
+    tried += [(rebuilt(each), WhatIf(withheld=each)) for each in (Withheld(signals=(signal,)) for signal in SIGNALS)]
+    found = [vote_on(incident, suppose, _unjustified)[0] for incident, suppose in tried]
+    result = found[0].ending, found[0].decision
+    return [each.updated({"flips": (each.ending, each.decision) != result}) for each in found]
+
+
+def _unjustified(votes: VoteReplay, plan: Plan, round: int) -> str:
+    return "" if diagnosis.justifies(votes.rebuilt.diagnosis, plan) else "the cause is too uncertain to act on"

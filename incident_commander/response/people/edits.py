@@ -1,0 +1,48 @@
+"""Notes on real incidents, and corrections of them. Each raises UnknownIncident or NotPossible."""
+
+from ...domain.base import IncidentId
+from ...domain.record import IncidentRecord
+from ...store import Database
+from .events import NotPossible, append, real, unfinished
+from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
+
+
+async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
+    """Write a note on the timeline."""
+    async with database.write() as unit:
+        await real(unit, incident_id)
+        await append(unit, incident_id, "incident.noted", by, {"text": asked.text})
+
+
+async def edit(database: Database, incident_id: IncidentId, by: str, asked: EditAsked) -> None:
+    """Change the title, the severity, or whether the incident is public."""
+    async with database.write() as unit:
+        incident = await real(unit, incident_id)
+        if asked.title and asked.title != incident.title and await unit.incidents.is_titled(asked.title, None):
+            raise NotPossible("another incident has this title; add what tells them apart")
+        for field, value in asked.model_dump(exclude_none=True).items():
+            if (before := getattr(incident, field)) != value:
+                pinned = tuple(sorted({*incident.pinned, field} - {"public"}))
+                incident = incident.updated({field: value, "pinned": pinned})
+                await append(unit, incident_id, "incident.edited", by, {"field": field, "from": before, "to": value})
+        await unit.incidents.update(incident)
+
+
+async def snooze(database: Database, incident_id: IncidentId, by: str, asked: SnoozeAsked) -> None:
+    """Hold back notifications until a time, or until the incident gets worse."""
+    async with database.write() as unit:
+        incident = await unfinished(unit, incident_id)
+        await unit.incidents.update(incident.updated({"snoozed_until": asked.until}))
+        await append(unit, incident_id, "incident.snoozed", by, asked.model_dump(mode="json"))
+
+
+async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
+    """Replace the postmortem; earlier versions stay in the ledger."""
+    async with database.write() as unit:
+        record = IncidentRecord(await real(unit, incident_id), await unit.ledger.of_incident(incident_id))
+        if not record.postmortem:
+            raise NotPossible("there is no postmortem yet; it is written when the incident is over")
+        edits = record.of_kind("postmortem.edited")
+        if edits and asked.revision not in (None, len(edits)):
+            raise NotPossible(f"{edits[-1].actor} has edited it meanwhile; copy your text and reload")
+        await append(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})

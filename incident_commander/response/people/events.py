@@ -1,0 +1,44 @@
+"""What every change by a person needs: an incident in a state that allows it, and an event in the ledger."""
+
+import secrets
+from datetime import UTC, datetime
+
+from ...domain.base import IncidentId, JsonObject
+from ...domain.event import EventKind, NewEvent
+from ...domain.incident import Incident
+from ...store import Unit
+
+
+class NotPossible(Exception):
+    """The incident's state does not allow this; the message names the state."""
+
+
+async def real(unit: Unit, incident_id: IncidentId) -> Incident:
+    """An incident that belongs to no practice run. Raises UnknownIncident or NotPossible."""
+    incident = await unit.incidents.get(incident_id)
+    if incident.practice_run is not None:
+        raise NotPossible(f"incident {incident_id!r} belongs to a practice run, which ends by itself")
+    return incident
+
+
+async def unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
+    """A real incident that is not over. Raises UnknownIncident or NotPossible."""
+    incident = await real(unit, incident_id)
+    if incident.ended_at is not None:
+        raise NotPossible(f"incident {incident_id!r} ended at {incident.ended_at:%Y-%m-%d %H:%M:%S} UTC")
+    return incident
+
+
+async def append(unit: Unit, incident_id: IncidentId, kind: EventKind, by: str, payload: JsonObject) -> None:
+    """Record what a person does now."""
+    await unit.ledger.append(
+        NewEvent(
+            key=f"{incident_id}/{kind}/{secrets.token_hex(8)}",
+            incident_id=incident_id,
+            kind=kind,
+            actor=by,
+            clock="wall",
+            occurred_at=datetime.now(UTC),
+            payload=payload,
+        )
+    )

@@ -1,0 +1,50 @@
+"""Records people's hints to the diagnosis, and applies them to a case."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import get_args
+
+from ...agents.case import Case
+from ...domain.base import IncidentId, ServiceName
+from ...domain.findings import Evidence, FaultKind
+from ...domain.manual import Hint
+from ...domain.memory import Cause, Witness
+from ...domain.provenance import Provenance
+from ...store import Database
+from .events import append, unfinished
+from .requests import HintAsked
+
+_WEIGHTS = {"look_at": 2.0, "rule_out": -8.0}
+"""In nats. As testimony, a hint reorders the causes that telemetry shows, and cannot confirm one."""
+
+
+async def hint(database: Database, incident_id: IncidentId, by: str, asked: HintAsked) -> None:
+    """Give or withdraw a hint to the diagnosis, and investigate again."""
+    given = Hint(kind=asked.kind, subject=asked.subject, by=by)
+    async with database.write() as unit:
+        await unfinished(unit, incident_id)
+        await append(unit, incident_id, "hint.withdrawn" if asked.withdraw else "hint.given", by, given.model_dump())
+        await append(unit, incident_id, "investigation.requested", by, {"reason": "the hints have changed"})
+
+
+def with_hints(case: Case, hints: Sequence[Hint]) -> Case:
+    """The case without the changes to ignore, and with the other hints as testimony."""
+    if not hints:
+        return case
+    ignored = {each.subject for each in hints if each.kind == "ignore_change"}
+    changes = tuple(change for change in case.observations.changes if change.reference not in ignored)
+    testimony = tuple(witness for each in hints if each.kind in _WEIGHTS for witness in _testimony(each, case))
+    return replace(case, observations=replace(case.observations, changes=changes), hints=testimony)
+
+
+def _testimony(given: Hint, case: Case) -> Iterator[Witness]:
+    service = ServiceName(given.subject)
+    evidence = Evidence(
+        signal="hint",
+        what=f"{given.by} says: {given.text}",
+        when=case.now,
+        service=service,
+        weight=_WEIGHTS[given.kind],
+        provenance=Provenance(kind="live", source="an operator"),
+    )
+    return (Witness(cause=Cause(service=service, fault=fault), evidence=evidence) for fault in get_args(FaultKind))

@@ -1,0 +1,109 @@
+"""Takes a person's order to run an action. The next investigation runs it instead of voting."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ...actions.authority import missing_approval
+from ...actions.catalogue import Catalogue
+from ...actions.gate import Gate
+from ...agents.verification import checks_for
+from ...analysis.anomalies.deviations import deviations_seen
+from ...domain.base import Digest, IncidentId, ServiceName
+from ...domain.incident import Incident
+from ...domain.manual import Order
+from ...domain.plan import Action, ApprovalAnswer, Authorisation, Plan
+from ...domain.ports import Environment, Environments
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...store import Database, Unit
+from ..authorisation import policy_refusal
+from ..observe import observe, wave_began
+from .events import NotPossible, append, unfinished
+from .requests import OrderAsked
+
+ORDER_LIFE = timedelta(minutes=10)
+"""An order that has not run by then lapses, as after a long restart: the situation may have changed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Orders:
+    """Checks, signs and records orders.
+
+    Attributes:
+        answer: Sends an answer to an investigation that waits for an approval.
+    """
+
+    database: Database
+    environments: Environments
+    catalogue: Catalogue
+    gate: Gate
+    answer: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]]
+
+    async def give(self, incident_id: IncidentId, by: str, asked: OrderAsked) -> Order:
+        """Order an action in a real incident. What the gate would refuse now is refused at once.
+
+        Raises:
+            UnknownIncident: There is no such incident.
+            OutOfBounds: The catalogue does not allow the arguments.
+            NotPossible: The incident's state, policy or the kill switch forbids it, or it cannot be run or verified.
+        """
+        environment = await self.environments.environment(None)
+        now = await environment.clock.now()
+        async with self.database.read() as unit:
+            record = await _idle(unit, incident_id, now)
+        proposed = record.plan(Digest(asked.plan))
+        if asked.action is not None:
+            action = self.catalogue.action(asked.action, ServiceName(asked.target), asked.arguments)
+        elif proposed is not None and proposed.action is not None:
+            action = proposed.action
+        else:
+            raise NotPossible("no plan with this digest and an action was proposed for this incident")
+        if environment.executor is None or not environment.offers(action):
+            raise NotPossible(f"nothing is set up to run this: {text.action_text(action)}; see IC_RESOURCES_FILE")
+        plan = proposed or await self._plan(record.incident, action, f"Ordered by {by}: {asked.reason}", environment)
+        order = Order(
+            incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE
+        )
+        if refused := order_refusal(await self.gate.decide(record.incident, plan, environment, ordered=True), order):
+            raise NotPossible(refused)
+        async with self.database.write() as unit:
+            record, order = await _idle(unit, incident_id, now), unit.ledger.sign_order(order)
+            await append(unit, incident_id, "order.given", by, order.model_dump(mode="json"))
+        if record.incident.status == "awaiting_approval":
+            reason = f"{by} ordered an action instead"
+            await self.answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
+        return order
+
+    async def _plan(self, incident: Incident, action: Action, rationale: str, environment: Environment) -> Plan:
+        async with self.database.read() as unit:
+            began = wave_began(incident, await unit.alerts.of_incident(incident.id))
+        seen, _ = await observe(environment, began, await environment.clock.now())
+        spec = self.catalogue[action.name]
+        checks = checks_for(
+            action.target, spec, await asyncio.to_thread(deviations_seen, seen), seen, incident.services
+        )
+        if not checks:
+            raise NotPossible(f"no metric would show whether it helped or did harm: {text.action_text(action)}")
+        undo = self.catalogue.undo(action)
+        return Plan(
+            action=action, addresses=None, undo=undo, reversible=spec.reversible, checks=checks, rationale=rationale
+        )
+
+
+def order_refusal(decided: Authorisation, order: Order) -> str:
+    """Why policy does not let an order run; empty if it does."""
+    return policy_refusal(decided, order.plan) or missing_approval(decided, order.approval, order.plan, order.given_at)
+
+
+async def _idle(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
+    """The record of an unfinished incident in which no action is ordered, running or being checked."""
+    record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
+    newest = record.newest_investigation
+    acting = newest.latest("order.accepted", "action.requested") and not newest.stage_event(
+        "stage.started", "communicate"
+    )
+    if acting or record.waiting_order(now):
+        raise NotPossible("another action is about to run, running or being checked; wait for its result")
+    return record

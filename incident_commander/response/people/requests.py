@@ -1,0 +1,122 @@
+"""What a person asks for, validated alike whether it comes from a form or through the API."""
+
+from datetime import UTC, datetime, timedelta
+from typing import Annotated, Self
+
+from pydantic import AfterValidator, Field, StringConstraints, model_validator
+
+from ...access import reason_of
+from ...domain.alert import Severity
+from ...domain.base import UtcDatetime, Value
+from ...domain.manual import HintKind
+from ...domain.plan import ActionName, Argument
+
+LONGEST_NOTE, LONGEST_POSTMORTEM = 4000, 200_000
+LONGEST_QUIET = timedelta(days=366)
+
+
+def _one_line(written: str) -> str:
+    return _text(" ".join(written.split()))
+
+
+def _text(written: str) -> str:
+    text = written.replace("\r\n", "\n").strip()
+    if any(character < " " and character not in "\n\t" for character in text):
+        raise ValueError("it has control characters; write plain text")
+    return text
+
+
+def _filled(text: str) -> str:
+    if not text:
+        raise ValueError("it is empty")
+    return text
+
+
+def _ahead(moment: datetime) -> datetime:
+    if not timedelta() < moment - datetime.now(UTC) <= LONGEST_QUIET:
+        raise ValueError("it must be in the future, and at most a year from now")
+    return moment
+
+
+def _reason(written: str) -> str:
+    return reason_of(written)
+
+
+Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(_one_line)]
+Name = Annotated[Line, AfterValidator(_filled)]
+Reason = Annotated[str, AfterValidator(_reason)]
+Ahead = Annotated[UtcDatetime, AfterValidator(_ahead)]
+
+
+class NoteAsked(Value):
+    """A note for the timeline and the postmortem."""
+
+    text: Annotated[str, StringConstraints(max_length=LONGEST_NOTE), AfterValidator(_text), AfterValidator(_filled)]
+
+
+class EditAsked(Value):
+    """The fields to change. `public`: whether /transparency lists the incident for everybody."""
+
+    title: Name | None = None
+    severity: Severity | None = None
+    public: bool | None = None
+
+
+class SnoozeAsked(Value):
+    """Until when the incident notifies nobody; null ends a snooze."""
+
+    until: Ahead | None
+
+
+class PostmortemAsked(Value):
+    """The edited postmortem; an empty one restores the written one.
+
+    Attributes:
+        revision: How many edits the text is based on. If given, an edit that somebody made since is not overwritten.
+    """
+
+    markdown: Annotated[str, StringConstraints(max_length=LONGEST_POSTMORTEM), AfterValidator(_text)]
+    revision: int | None = None
+
+
+class HintAsked(Value):
+    """A hint to the diagnosis. `subject` is a service, or for `ignore_change` the reference of a change."""
+
+    kind: HintKind
+    subject: Name
+    withdraw: bool = False
+
+
+class SilenceAsked(Value):
+    """The alerts to silence, from now on or, for a maintenance window, from `starts_at`."""
+
+    alert: Line = ""
+    service: Line = ""
+    environment: Line = ""
+    starts_at: UtcDatetime | None = None
+    ends_at: Ahead
+    reason: Reason
+
+    @model_validator(mode="after")
+    def _is_bounded(self) -> Self:
+        if not (self.alert or self.service or self.environment):
+            raise ValueError("name an alert, a service or an environment")
+        if self.starts_at and self.starts_at >= self.ends_at:
+            raise ValueError("it must start before it ends")
+        return self
+
+
+class OrderAsked(Value):
+    """What to run: a proposed plan by its digest, or an action of the catalogue on a target."""
+
+    plan: Line = ""
+    action: ActionName | None = None
+    target: Line = ""
+    arguments: dict[str, Argument] = Field(default={}, max_length=20)
+    reason: Reason
+
+    @model_validator(mode="after")
+    def _is_one(self) -> Self:
+        if bool(self.plan) == bool(self.action) or (self.action and not self.target):
+            raise ValueError("give either a plan, or an action with its target")
+        return self

@@ -1,0 +1,56 @@
+"""Sets and ends silences. Silenced alerts are stored and investigated, but notify nobody and start no action."""
+
+import secrets
+from collections.abc import Iterable
+from datetime import UTC, datetime
+
+from ...domain.event import INSTALLATION
+from ...domain.manual import Silence
+from ...store import Database, Unit
+from ...store.incident_list import Moment
+from .events import NotPossible, append
+from .requests import SilenceAsked
+
+MOST_SILENCES = 200
+_NAME = "silences"
+
+
+async def silences(unit: Unit, now: datetime) -> list[Silence]:
+    """The silences that are in force or planned, oldest first."""
+    stored = (Silence.model_validate(each) for each in (await unit.values.get(_NAME) or {}).values())
+    return [each for each in stored if each.ends_at > now]
+
+
+async def moment(unit: Unit, now: datetime) -> Moment:
+    """A time with the silences in force then."""
+    return Moment(now, [each for each in await silences(unit, now) if each.holds(now)])
+
+
+async def set_silence(database: Database, by: str, asked: SilenceAsked) -> Silence:
+    """Silence alerts. Raises NotPossible if there are too many silences."""
+    now = datetime.now(UTC)
+    added = {"id": f"sil-{secrets.token_hex(6)}", "by": by, "starts_at": asked.starts_at or now}
+    silence = Silence.model_validate(asked.model_dump() | added)
+    async with database.write() as unit:
+        others = await silences(unit, now)
+        if len(others) >= MOST_SILENCES:
+            raise NotPossible(f"there are {MOST_SILENCES} silences, which is the limit; end one first")
+        await _store(unit, [*others, silence])
+        await append(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
+    return silence
+
+
+async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
+    """End a silence now. Raises NotPossible if it is unknown or over."""
+    async with database.write() as unit:
+        known = {each.id: each for each in await silences(unit, datetime.now(UTC))}
+        ended = known.pop(silence_id, None)
+        if ended is None:
+            raise NotPossible(f"there is no silence {silence_id[:40]!r}, or it is over")
+        await _store(unit, known.values())
+        await append(unit, INSTALLATION, "silence.ended", by, ended.model_dump(mode="json"))
+    return ended
+
+
+async def _store(unit: Unit, current: Iterable[Silence]) -> None:
+    await unit.values.put(_NAME, {each.id: each.model_dump(mode="json") for each in current})

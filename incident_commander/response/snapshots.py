@@ -1,0 +1,111 @@
+"""Stores and loads the snapshot of an incident's telemetry."""
+
+from collections.abc import Iterable, Sequence
+
+import numpy as np
+
+from ..analysis.anomalies.deviations import clean
+from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
+from ..analysis.call_graph import call_graph
+from ..domain.base import IncidentId
+from ..domain.findings import Anomaly, Diagnosis
+from ..domain.ports import SourceUnavailable
+from ..domain.record import IncidentRecord
+from ..domain.telemetry import MetricSeries, MetricTrace, Observations, Snapshot, Window, from_epoch
+from ..store import Database, Unit
+from .observe import LONGEST_WAVE
+from .stage_context import StageContext
+
+PLOTS, POINTS = 3, 120
+MOST_CALLS, MOST_CHANGES = 200, 50
+
+
+async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
+    """An incident's snapshot; an empty one before its diagnosis, and for incidents of earlier versions."""
+    return Snapshot.model_validate(await unit.values.get(_name(incident_id)) or {})
+
+
+async def take_snapshot(database: Database, record: IncidentRecord, found: Diagnosis, seen: Observations) -> None:
+    """Store what a diagnosis was made from, in the place of the last one's."""
+    if not (seen.metrics or seen.changes or seen.topology.calls or seen.traces):
+        return
+    involved = {*record.incident.services, *found.blast_radius, found.first_failing}
+    calls = [(caller, callee) for caller, callees in call_graph(seen).callees.items() for callee in callees]
+    calls = sorted((call for call in calls if involved & {*call}), key=lambda call: (-len(involved & {*call}), call))
+    changes = sorted(seen.changes, key=lambda change: change.at, reverse=True)
+    snapshot = Snapshot(
+        window=seen.window,
+        traces=_traces(worth_plotting(record.anomalies, found), seen.metrics),
+        calls=tuple(calls[:MOST_CALLS]),
+        changes=tuple(change.updated({"detail": "", "files": ()}) for change in changes[:MOST_CHANGES]),
+        all_changes=len(changes) <= MOST_CHANGES and not any(gap.signal == "changes" for gap in seen.gaps),
+        provenance=seen.provenance_of("metrics", found.first_failing),
+    )
+    await _store(database, record.incident.id, snapshot)
+
+
+async def extend_snapshot(database: Database, context: StageContext) -> None:
+    """Continue the stored metrics until now, to show what became of them."""
+    async with database.read() as unit:
+        snapshot = await load_snapshot(unit, context.incident.id)
+    if snapshot.window is None or not snapshot.traces:
+        return
+    window = Window(start=snapshot.window.start, end=min(context.began_at, snapshot.window.end + LONGEST_WAVE))
+    try:
+        traces = _traces(snapshot.traces, await context.environment.metrics.metrics(window))
+    except SourceUnavailable as error:
+        context.gaps = error.gaps
+        return
+    if len(traces) == len(snapshot.traces):
+        await _store(database, context.incident.id, snapshot.updated({"traces": traces}))
+
+
+def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> list[Anomaly]:
+    """The best evidence of the leading cause, then the clearest symptom of each affected service."""
+    lead = found.hypotheses[0] if found and found.hypotheses else None
+
+    def rank(anomaly: Anomaly) -> tuple[float, bool, bool, float]:
+        named = f"{anomaly.metric.replace('_', ' ')} of {anomaly.service} "
+        weight = max((each.weight for each in (lead.evidence if lead else ()) if named in each.what), default=0.0)
+        kind = meaning_of(anomaly.metric, anomaly.unit).kind
+        return -weight, kind in NO_TROUBLE, kind not in ("latency", "errors"), -anomaly.score
+
+    ranked = sorted(anomalies, key=rank)
+    others: dict[str, Anomaly] = {}
+    for anomaly in ranked[1:]:
+        others.setdefault(anomaly.service, anomaly)
+    return [*ranked[:1], *others.values()][:PLOTS]
+
+
+def _traces(wanted: Iterable[Anomaly | MetricTrace], metrics: Sequence[MetricSeries]) -> tuple[MetricTrace, ...]:
+    by_name: dict[tuple[str, str], MetricSeries] = {(each.service, each.metric): each for each in metrics}
+    found = (by_name.get((each.service, each.metric)) for each in wanted)
+    return tuple(trace for series in found if series and (trace := _sampled(series)))
+
+
+def _sampled(series: MetricSeries) -> MetricTrace | None:
+    """About POINTS samples at most. Of each interval the one farthest from the median stays, so peaks survive."""
+    times, values = clean(series.timestamps, series.values)
+    if times.size < 2:
+        return None
+    interval = max(float(np.median(np.diff(times))), float(times[-1] - times[0]) / POINTS)
+    order = np.argsort(np.abs(values - np.median(values)))
+    places = np.rint((times - times[0]) / interval).astype(int)
+    by_place = dict(zip(places[order].tolist(), values[order].tolist(), strict=True))
+    return MetricTrace(
+        service=series.service,
+        metric=series.metric,
+        unit=series.unit,
+        start=from_epoch(float(times[0])),
+        interval_seconds=interval,
+        values=tuple(by_place.get(place) for place in range(places[-1] + 1)),
+    )
+
+
+async def _store(database: Database, incident_id: IncidentId, snapshot: Snapshot) -> None:
+    async with database.write() as unit:
+        await unit.values.put(_name(incident_id), snapshot.model_dump(mode="json"))
+
+
+def _name(incident_id: IncidentId) -> str:
+    return f"snapshot/{incident_id}"

@@ -1,0 +1,148 @@
+"""Searches, filters and sorts incidents in the database, in groups by who has to act."""
+
+import json
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal, get_args
+
+from sqlalchemy import ColumnElement, and_, case, exists, false, func, or_, select
+
+from ..domain.alert import SEVERITIES
+from ..domain.base import IncidentId
+from ..domain.incident import Incident
+from ..domain.manual import Silence
+from .repository import Repository
+from .sqlite import SCANS
+from .tables import IncidentRow
+
+Group = Literal["needs_you", "taken", "working", "quiet", "over"]
+GROUPS: tuple[Group, ...] = get_args(Group)
+Sorting = Literal["urgent", "newest", "oldest"]
+
+MOST_WORDS = 8
+_INCIDENT = IncidentRow.metadata.tables["incidents"].c
+_ALERT = IncidentRow.metadata.tables["alerts"].c
+_OPEN = _INCIDENT.ended_at.is_(None)
+_SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
+
+
+@dataclass(frozen=True, slots=True)
+class Filters:
+    """Which incidents are listed. Empty fields allow all.
+
+    Attributes:
+        text: Words that must all be in the id, title, services, environment or holder; `name=value` is a label.
+    """
+
+    practice: bool = False
+    text: str = ""
+    severity: str = ""
+    service: str = ""
+    environment: str = ""
+    since: datetime | None = None
+    only_public: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Moment:
+    """The time, and the silences in force then, which decide an incident's group."""
+
+    now: datetime
+    silences: Sequence[Silence] = ()
+
+
+class IncidentList(Repository):
+    """The list of incidents within one reading transaction."""
+
+    async def counts(self, filters: Filters, moment: Moment, *, over: bool = True) -> dict[Group, int]:
+        """How many incidents each group has; with `over` False the ended ones are not counted."""
+        where = list(_conditions(filters))
+        grouped = select(_group(moment).label("name")).where(_OPEN, *where).subquery()
+        query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
+        options = _options(filters)
+        found = dict.fromkeys(GROUPS, 0)
+        found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
+        if over:
+            ended = select(func.count()).where(~_OPEN, *where)
+            found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
+        return found
+
+    async def page(
+        self, filters: Filters, moment: Moment, group: Group, sorting: Sorting, limit: int, offset: int = 0
+    ) -> list[Incident]:
+        """Some incidents of a group. `urgent` sorts by severity and then by age, and ended ones by their end."""
+        chosen = ~_OPEN if group == "over" else and_(_OPEN, _group(moment) == group)
+        query = select(_INCIDENT.document).where(chosen, *_conditions(filters))
+        if sorting == "urgent":
+            query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _SEVERITY)
+        query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
+        rows = await self._session.scalars(query.limit(limit).offset(offset), execution_options=_options(filters))
+        return [Incident.model_validate_json(document) for document in rows]
+
+    async def group_of(self, incident_id: IncidentId, moment: Moment) -> Group:
+        """The group of an incident that exists."""
+        query = select(_group(moment)).where(_INCIDENT.id == incident_id)
+        group: Group = (await self._session.execute(query)).scalar_one()
+        return group
+
+    async def is_silenced(self, incident_id: IncidentId, moment: Moment) -> bool:
+        """Whether all firing alerts of a real incident are silenced; if none fires, all that it has."""
+        if not moment.silences:
+            return False
+        query = select(_INCIDENT.id).where(_INCIDENT.id == incident_id, _silenced(moment.silences))
+        return (await self._session.execute(query)).first() is not None
+
+
+def _options(filters: Filters) -> dict[str, bool]:
+    return {SCANS: "=" in filters.text}
+
+
+def _group(moment: Moment) -> ColumnElement[Group]:
+    return case(
+        (~_OPEN, "over"),
+        (or_(_INCIDENT.snoozed_until > moment.now, _silenced(moment.silences)), "quiet"),
+        (_INCIDENT.status == "awaiting_approval", "needs_you"),
+        (_INCIDENT.taken_by != "", "taken"),
+        (_INCIDENT.status == "escalated", "needs_you"),
+        else_="working",
+    )
+
+
+def _silenced(silences: Sequence[Silence]) -> ColumnElement[bool]:
+    if not silences:
+        return false()
+    alerts = exists().where(_ALERT.incident_id == _INCIDENT.id)
+    firing, heard = alerts.where(_ALERT.status == "firing"), ~or_(*map(_matches, silences))
+    # Between its last alert and its end an incident must not be announced as new.
+    return and_(_INCIDENT.practice_run.is_(None), ~firing.where(heard), or_(firing, ~alerts.where(heard)))
+
+
+def _matches(silence: Silence) -> ColumnElement[bool]:
+    pairs = (
+        (_ALERT.name, silence.alert),
+        (func.coalesce(_ALERT.service, ""), silence.service),
+        (_INCIDENT.environment, silence.environment.lower()),
+    )
+    return and_(*(func.lower(column) == func.lower(wanted) for column, wanted in pairs if wanted))
+
+
+def _conditions(filters: Filters) -> Iterator[ColumnElement[bool]]:
+    yield _INCIDENT.practice_run.is_not(None) if filters.practice else _INCIDENT.practice_run.is_(None)
+    for word in filters.text.split()[:MOST_WORDS]:
+        name, is_label, value = word.partition("=")
+        if is_label:
+            label = json.dumps({name: value.strip('"')}, ensure_ascii=False, separators=(",", ":"))[1:-1]
+            yield _INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.document.icontains(label, autoescape=True)))
+        else:
+            yield _INCIDENT.words.contains(word.lower(), autoescape=True)
+    if filters.severity:
+        yield _INCIDENT.severity == filters.severity
+    if filters.service:
+        yield _INCIDENT.services.contains(f"\n{filters.service.lower()}\n", autoescape=True)
+    if filters.environment:
+        yield _INCIDENT.environment == filters.environment.lower()
+    if filters.since:
+        yield _INCIDENT.recorded_at >= filters.since
+    if filters.only_public:
+        yield _INCIDENT.public.is_(True)
