@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator
 from .access import require_safe_bind
 from .composition import AlreadyRunning, build, log_to_stderr, running
 from .domain.settings import Settings
+from .process import allow_many_connections
 from .ui.app import app_of, sockets_of
 from .ui.recordings import Recordings
 from .ui.serving import serving
@@ -22,6 +23,7 @@ THREAD_SWITCH_SECONDS = 0.001
 """After each SQLite call the event loop waits so long for a busy thread to give up the GIL; the default is 5 ms."""
 
 log_to_stderr()
+allow_many_connections()
 settings = Settings()
 commander = build(settings)
 app = app_of(commander.api)

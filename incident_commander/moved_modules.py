@@ -59,6 +59,7 @@ MOVED = {
     "analysis.streaming": "analysis.anomalies.streaming",
     "analysis.surge": "analysis.root_cause.load_surges",
     "analysis.suspicion": "analysis.changes.suspicion",
+    "ui.transparency.markdown": "views.markdown",
     "analysis.trace_signs": "analysis.root_cause.trace_signs",
     "analysis.track_record": "analysis.learning.track_record",
     "analysis.trend_line": "analysis.forecast.trend_line",

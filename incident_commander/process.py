@@ -1,15 +1,18 @@
-"""What belongs to the process and not to a service: its log, its lock and the installation's id."""
+"""What belongs to the process and not to a service: its log, its limits, its lock and the installation's id."""
 
 import contextlib
 import fcntl
 import logging
 import os
+import resource
 import secrets
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import structlog
+
+_OPEN_FILES = 10_240
 
 
 class AlreadyRunning(Exception):
@@ -29,6 +32,14 @@ def log_to_stderr(level: int = logging.WARNING) -> None:
         wrapper_class=structlog.make_filtering_bound_logger(level),
         logger_factory=structlog.PrintLoggerFactory(sys.stderr),
     )
+
+
+def allow_many_connections() -> None:
+    """Raise the limit of open files, often 1,024, as far as is useful and allowed: each viewer needs one."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = _OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, _OPEN_FILES)
+    if 0 < soft < wanted:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 @contextlib.contextmanager

@@ -273,7 +273,7 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
     suspect = ranking.hypotheses[0] if ranking.hypotheses else None
     if suspect is not None and suspect.change is not None and any(gap.signal == "metrics" for gap in gaps):
         return f"Did {suspect.change} break {suspect.service}? It came shortly before, and no metric is there to tell."
-    if gaps and not ranking.hypotheses:
+    if gaps and (suspect is None or all(evidence.signal == "alerts" for evidence in suspect.evidence)):
         return "the alert's own query, and what was deployed or changed there last"
     if not ranking.hypotheses:
         return "Which signal made the alert fire, and does it still hold? Nothing read here is abnormal now."

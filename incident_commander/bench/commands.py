@@ -265,6 +265,21 @@ def calibration(
 
 
 @app.command()
+def viewers(
+    viewers: Annotated[int, typer.Option(min=1, max=10_000, help="Number of open lists of incidents.")] = 1000,
+    incidents: Annotated[int, typer.Option(min=100, max=200_000, help="Number of stored incidents.")] = 10_000,
+    as_json: Json = False,
+) -> None:
+    """Measure /ops with many incidents and viewers while alerts arrive: opening, interactions and live updates."""
+    from .served import served
+    from .viewers import opening_figure, store_incidents, viewer_figures
+
+    with served(lambda data_dir: store_incidents(incidents, data_dir)) as product:
+        figures = [*asyncio.run(viewer_figures(product.url, viewers)), opening_figure(product.url)]
+    _print(figures, as_json)
+
+
+@app.command()
 def speed(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure memory, ingest, page, plan, scenario and event loop against their limits; `start` has the other two."""
     from .served import served

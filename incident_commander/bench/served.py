@@ -4,7 +4,7 @@ import contextlib
 import os
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,14 +25,19 @@ class Product:
 
 
 @contextlib.contextmanager
-def served() -> Iterator[Product]:
+def served(prepare: Callable[[Path], None] | None = None) -> Iterator[Product]:
     """Start the product on a free port with temporary data and frontend folders; it stops at the end of the block.
+
+    Args:
+        prepare: Fills the data folder first.
 
     Raises:
         EndedTooSoon, NeverHappened: it did not start; the message contains the end of its log.
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name:
         folder = Path(name)
+        if prepare is not None:
+            prepare(folder / "data")
         port = free_port()
         command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
         env = {**os.environ, "IC_DATA_DIR": str(folder / "data"), "REFLEX_WEB_WORKDIR": str(folder / "web")}

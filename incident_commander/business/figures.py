@@ -3,7 +3,7 @@
 These events are read, with the payload that the response writes:
 
 - `incident.status_changed`: `{"from", "to", "reason"}`
-- `approval.answered`: any: a person, or the modelled operator, was asked
+- `approval.answered`, `order.accepted`: any: a person, or the modelled operator, decided
 - `predictions.made`: `{"predictions": [Prediction], ...}`
 - `predictions.scored`: `{"outcomes": [PredictionOutcome]}`, and optionally `"happened": [Digest]`, the predictions that
   also came true in the incident itself
@@ -29,12 +29,14 @@ from ..domain.texts.wording import counted
 READ: tuple[EventKind, ...] = (
     "incident.status_changed",
     "approval.answered",
+    "order.accepted",
     "predictions.made",
     "predictions.scored",
     "impact.compared",
 )
 """The kinds of event that `figures` reads; it ignores all others."""
 
+_BY_PEOPLE = ("approval.answered", "order.accepted")
 _LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 _SIMULATED = Provenance(
     kind="simulated", source="practice company", reason="computed from the ledger's practice incidents"
@@ -171,7 +173,7 @@ def efficiency(
     alone = [
         incident
         for incident in ended
-        if incident.id in resolved and not any(event.kind == "approval.answered" for event in events[incident.id])
+        if incident.id in resolved and not any(event.kind in _BY_PEOPLE for event in events[incident.id])
     ]
     return Figure(
         name="efficiency",

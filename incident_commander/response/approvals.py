@@ -88,6 +88,13 @@ class Approvals:
             found = [await self._pending(unit, incident) for incident in reversed(waiting)]
         return tuple(each for each in found if each is not None)
 
+    async def of_incident(self, incident: Incident) -> PendingApproval | None:
+        """The request that an incident waits with; None if it does not wait."""
+        if incident.status != "awaiting_approval":
+            return None
+        async with self._database.read() as unit:
+            return await self._pending(unit, incident)
+
     async def answer(
         self,
         incident_id: IncidentId,

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
+from ..actions.catalogue import ActionName, ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.plan import Argument, Plan
 from ..domain.record import IncidentRecord
@@ -40,7 +40,7 @@ class PendingApproval(Value):
     severity: str
     simulated: bool
     plan: Digest
-    action: str
+    action: ActionName
     target: str
     text: str
     rationale: str

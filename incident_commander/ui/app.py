@@ -2,21 +2,25 @@
 
 import reflex as rx
 from reflex.app import default_error_boundary
+from reflex_base.event import EventCallback
 from starlette.applications import Starlette
 
+from ..views.pages.address import INCIDENTS, PATHS
 from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
-from .ops.page import ops
-from .ops.state import PATH, LiveState, OpsState
+from .operator import OperatorState
+from .ops.page import automation, one_incident, ops, practice, system
+from .ops.state import LiveState, OpsState
 from .transparency import address as transparency_address
 from .transparency import state as transparency_state
 from .transparency.live_faults_state import LiveFaultsState
 from .transparency.own_run_state import OwnRunState
 from .transparency.page import transparency
+from .transparency.real_incidents import RealIncidentsState
 from .transparency.what_if_state import WhatIfState
 
 
@@ -25,7 +29,9 @@ def app_of(api: Starlette) -> rx.App:
     app = rx.App(
         api_transformer=api,
         stylesheets=[
+            "/tokens.css",
             "/console.css",
+            "/incidents.css",
             "/controls.css",
             "/memory.css",
             "/ai.css",
@@ -42,30 +48,40 @@ def app_of(api: Starlette) -> rx.App:
         app.sio.eio.cors_allowed_origins = (
             None  # only accept pages of the same origin, whatever the server's host name is
         )
+    bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
         applied,
         route="/",
         title="Incident Commander",
         description="From alert to verified fix: diagnosed with evidence, decided by signed quorum, verified.",
-        on_load=LandingState.enter,
+        on_load=[*bar, LandingState.enter],
     )
     app.add_page(
         demo,
         route=demo_state.PATH,
         title="Demo · Incident Commander",
         description="What an incident would have cost, and what is saved: simulated runs, compared with an engineer's.",
-        on_load=demo_state.DemoState.enter,
+        on_load=[*bar, demo_state.DemoState.enter],
     )
-    app.add_page(
-        ops, route=PATH, title="Operations · Incident Commander", description="Incidents, live.", on_load=OpsState.enter
-    )
+    for build, route, title in (
+        (ops, PATHS["list"], "Incidents"),
+        (one_incident, f"{INCIDENTS}[incident_id]", "Incident"),
+        (automation, PATHS["automation"], "Automation"),
+        (practice, PATHS["practice"], "Practice"),
+        (system, PATHS["system"], "System"),
+    ):
+        app.add_page(
+            build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=[*bar]
+        )
     app.add_page(
         transparency,
         route=transparency_address.PATH,
         title="Transparency · Incident Commander",
         description="Recorded responses: every claim with its evidence, every vote with its reason, all verifiable.",
         on_load=[
+            *bar,
             transparency_state.TransparencyState.enter,
+            RealIncidentsState.enter,
             OwnRunState.enter,
             LiveFaultsState.look,
             WhatIfState.enter,

@@ -1,4 +1,4 @@
-"""Broadcasts live updates of /ops: one state delta is sent to a room of websockets, for all viewers.
+"""Broadcasts live updates of the pages: one state delta is sent to all viewers of an address.
 
 This deliberately bypasses Reflex's states on the server: a thousand viewers need one message, not a thousand states. So
 the vars of `LiveState` are only set in the browser. `StateUpdate`, the field marker, the socket event's name and the
@@ -10,35 +10,35 @@ import contextlib
 import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from typing import Protocol
+from dataclasses import dataclass, field
+from itertools import count
+from typing import Protocol, TypeVar, cast
 
 import reflex as rx
 from pydantic import JsonValue
+from pydantic_core import to_json
 from reflex.state import StateUpdate
 from reflex_base.constants import SocketEvent
 from reflex_base.constants.state import FIELD_MARKER
 
 from ..domain.base import IncidentId, JsonObject
-from ..views.operations import Operations
-from ..views.ops import BoardView, OpsView
+from ..domain.event import INSTALLATION
+from ..views.ops import OpsView
+from ..views.pages.address import Address
+from ..views.pages.reading import Pages
 
 log = logging.getLogger(__name__)
 
-LIVE_ROOM = "live"
-NEWEST = ""
-"""Used instead of an incident's id by viewers who follow the newest incident."""
+T = TypeVar("T")
 
-BOARD = frozenset(BoardView.model_fields)
-"""The fields that are the same for all viewers. The others depend on the incident shown."""
+BY_ROW = frozenset(("incidents", "groups", "timeline", "alerts", "hypotheses", "plots", "updates", "trust"))
+"""The long lists. The browser replaces a var as a whole, so each row is a var of its own; read them with `by_row`."""
 
-ReadOps = Callable[[IncidentId | None], Awaitable[OpsView]]
-"""Reads the data of /ops, with one incident in detail: the newest if the id is None or unknown."""
-
-PUSH_INTERVAL_SECONDS = 0.25
-REST_FACTOR = 3.0
-"""After each push, the pause is at least this many times its duration, so that other work is not held up."""
-REFRESH_INTERVAL_SECONDS = 30.0
-"""Business figures and health are sent at least this often, even if unchanged."""
+PUSH_INTERVAL_SECONDS = 0.2
+REST_FACTOR = 2.0
+"""After each push, the pause is at least this many times as long as reading took, so that other work is not held up."""
+REFRESH_INTERVAL_SECONDS = 15.0
+"""Pages are read again at least this often: health changes, and silences end, without a commit."""
 
 
 class Sockets(Protocol):
@@ -93,121 +93,143 @@ def delta(state: type[rx.State], values: Mapping[str, JsonValue]) -> StateUpdate
     return StateUpdate(delta={state.get_full_name(): {name + FIELD_MARKER: value for name, value in values.items()}})
 
 
-class Broadcaster:
-    """Sends changes to the viewers of /ops, at most four times a second.
+def by_row(rows: list[T]) -> list[T]:
+    """The var of a list in BY_ROW, put together from its rows in the browser."""
+    var = cast(rx.Var[list[T]], rows)
+    state, _, name = str(var).removesuffix(FIELD_MARKER).rpartition(".")
+    joined = f'{var!s}.map((slot) => {state}["{name}." + slot + "{FIELD_MARKER}"])'
+    return cast(list[T], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
 
-    The first change after a pause is sent at once.
-    """
+
+@dataclass(slots=True)
+class _Room:
+    """The viewers of one address, and the values that their browsers have."""
+
+    name: str
+    page: JsonObject = field(default_factory=dict)
+    sent: JsonObject = field(default_factory=dict)
+    stale: bool = True
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
+class Broadcaster:
+    """Sends each viewer what changed on their page, a few times a second at most. The first change is sent at once."""
 
     def __init__(
         self,
         sockets: Sockets,
-        read: ReadOps,
+        pages: Pages,
         push_interval_seconds: float = PUSH_INTERVAL_SECONDS,
         refresh_interval_seconds: float = REFRESH_INTERVAL_SECONDS,
     ) -> None:
+        self.pages = pages
         self._sockets = sockets
-        self._read = read
         self._push_interval = push_interval_seconds
         self._refresh_interval = refresh_interval_seconds
-        self._shown: dict[str, str] = {}
-        self._views: dict[str, JsonObject] = {}
-        self._generation = 0
-        self._sent: dict[str, JsonObject] = {}
+        self._rooms: dict[Address, _Room] = {}
+        self._room_of: dict[str, str] = {}
+        self._bar = _Room("")
         self._changed = asyncio.Event()
-        self._one_at_a_time = asyncio.Lock()
+        self._reading_seconds = 0.0
 
-    async def show(self, sid: str, incident: str = NEWEST) -> str:
-        """Send a full snapshot with this incident to a socket, and subscribe it to updates.
-
-        Returns:
-            The id of the incident that is shown; empty if there is none.
-        """
-        async with self._one_at_a_time:
-            view = await self._view(incident)
-            shown = _incident_id(view)
-            followed = incident if incident and shown == incident else NEWEST
-            before = self._shown.get(sid)
-            leave = () if before is None else (_room(before),)
-            await self._sockets.move(sid, leave, (LIVE_ROOM, _room(followed)))
-            self._shown[sid] = followed
-            await self._sockets.send({**view, "loaded": True, "trouble": "", "followed": followed}, to=sid)
-            return shown
+    async def show(self, sid: str, address: Address, path: str) -> None:
+        """Send a socket the whole page, and from now on its changes instead of those of its last page."""
+        room = self._rooms.setdefault(address, _Room(repr(address)))
+        async with room.lock:
+            if not room.sent:
+                await self._update(address, room)
+            before = self._room_of.get(sid)
+            await self._sockets.move(sid, (before,) if before else (), (room.name,))
+            self._rooms[address], self._room_of[sid] = room, room.name
+            await self._sockets.send({**room.sent, "loaded": True, "path": path}, sid)
 
     def notify(self, touched: frozenset[IncidentId]) -> None:
         """Send the changes of a commit with the next push."""
-        self._forget_views()
+        self._bar.stale = True
+        for address, room in self._rooms.items():
+            room.stale |= address.page != "incident" or not touched.isdisjoint((address.incident, INSTALLATION))
         self._changed.set()
 
     async def run(self) -> None:
         """Push until cancelled."""
+        refresh_at = time.monotonic() + self._refresh_interval
         while True:
-            refresh = False
-            try:
-                async with asyncio.timeout(self._refresh_interval):
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(max(0.001, refresh_at - time.monotonic())):
                     await self._changed.wait()
-            except TimeoutError:
-                refresh = True
-            self._changed.clear()
             began = time.monotonic()
-            try:
-                await self.push(refresh=refresh)
-            except Exception as error:  # one error must not stop the updates for everyone
-                log.exception("the live page could not be computed")
-                await self._sockets.send({"trouble": f"The server could not read the incidents: {error}"}, LIVE_ROOM)
-            await asyncio.sleep(max(self._push_interval, REST_FACTOR * (time.monotonic() - began)))
+            if began >= refresh_at:
+                refresh_at = began + self._refresh_interval
+                self.notify(frozenset((INSTALLATION,)))
+            self._changed.clear()
+            self._reading_seconds = 0.0
+            await self.push()
+            await asyncio.sleep(
+                max(began + self._push_interval - time.monotonic(), REST_FACTOR * self._reading_seconds)
+            )
 
-    async def push(self, refresh: bool = False) -> None:
-        """Send each room what changed since its last push. With `refresh`, send all fields in BOARD."""
-        async with self._one_at_a_time:
-            present = self._sockets.present(LIVE_ROOM)
-            self._shown = {sid: shown for sid, shown in self._shown.items() if sid in present}
-            if not self._shown:
-                self._sent.clear()
-                return
-            if refresh:
-                self._forget_views()
-                self._sent.pop(LIVE_ROOM, None)
-            for place, incident in enumerate(sorted(set(self._shown.values()))):
-                view = await self._view(incident)
-                if place == 0:
-                    await self._send_changes(LIVE_ROOM, {name: view[name] for name in sorted(BOARD)} | {"trouble": ""})
-                await self._send_changes(_room(incident), {n: value for n, value in view.items() if n not in BOARD})
+    async def push(self) -> None:
+        """Send each room what changed, and forget the rooms and sockets that are gone."""
+        self._room_of = {sid: room.name for room in self._rooms.values() for sid in self._sockets.present(room.name)}
+        used = set(self._room_of.values())
+        self._rooms = {key: room for key, room in self._rooms.items() if room.name in used or room.lock.locked()}
+        for address, room in tuple(self._rooms.items()):
+            async with room.lock:
+                await self._update(address, room)
+            await asyncio.sleep(0)  # SQLite is read in the event loop
 
-    async def _send_changes(self, room: str, values: JsonObject) -> None:
-        before = self._sent.get(room, {})
-        changed = {name: value for name, value in values.items() if name not in before or before[name] != value}
-        if changed:
-            await self._sockets.send(changed, room)
-        self._sent[room] = values
+    async def _update(self, address: Address, room: _Room) -> None:
+        began = time.monotonic()
+        try:
+            await _read(self._bar, self.pages.bar)
+            await _read(room, lambda: self.pages.page(address))
+            trouble = ""
+        except Exception as error:  # one page must not stop the updates of the others
+            log.exception("the live page could not be computed")
+            trouble = f"The server could not read the incidents: {error}"
+        self._reading_seconds += time.monotonic() - began
+        values: JsonObject = {**self._bar.page, **room.page, "readable": bool(room.page), "trouble": trouble}
+        changed = {name: value for name, value in values.items() if room.sent.get(name) != value}
+        if changed and room.sent:
+            await self._sockets.send(changed, room.name)
+        room.sent = values
 
-    async def _view(self, incident: str) -> JsonObject:
-        """A view as JSON, cached for all viewers until the next commit."""
-        view = self._views.get(incident)
-        if view is None:
-            generation = self._generation
-            ops_view = await self._read(IncidentId(incident) if incident else None)
-            view = ops_view.model_dump(mode="json")
-            if generation == self._generation:  # else it may be outdated by a commit during the read
-                self._views[incident] = view
-        return view
 
-    def _forget_views(self) -> None:
-        self._views.clear()
-        self._generation += 1
+async def _read(room: _Room, read: Callable[[], Awaitable[OpsView]]) -> None:
+    if not room.stale:
+        return
+    room.stale = False  # before reading, so that a commit meanwhile is not lost
+    try:
+        view = await read()
+    except BaseException:
+        room.stale = True
+        raise
+    values = view.model_dump(mode="json", include=view.model_fields_set)
+    for name in BY_ROW & values.keys():
+        values |= _in_slots(name, values[name], room.page)
+    room.page = values
+
+
+def _in_slots(name: str, rows: list[JsonValue], before: JsonObject) -> JsonObject:
+    """A list as slot numbers and a var for each slot. A row that the browsers have stays in its slot."""
+    known = {to_json(before[f"{name}.{slot}"]): slot for slot in cast(list[int], before.get(name, []))}
+    found = [known.get(to_json(row)) for row in rows]
+    free = (slot for slot in count() if slot not in found)
+    slots: list[JsonValue] = [next(free) if slot is None else slot for slot in found]
+    return {name: slots, **{f"{name}.{slot}": row for slot, row in zip(slots, rows, strict=True)}}
 
 
 @contextlib.asynccontextmanager
-async def broadcasting(sockets: Sockets, operations: Operations) -> AsyncIterator[Broadcaster]:
+async def broadcasting(sockets: Sockets, pages: Pages) -> AsyncIterator[Broadcaster]:
     """Run a broadcaster that is notified of all commits, until the block ends."""
-    broadcaster = Broadcaster(sockets, operations.ops_view)
+    broadcaster = Broadcaster(sockets, pages)
     loop = asyncio.get_running_loop()
 
     def heard(touched: frozenset[IncidentId]) -> None:
         loop.call_soon_threadsafe(broadcaster.notify, touched)
 
-    unsubscribe = operations.database.subscribe(heard)
-    task = asyncio.create_task(broadcaster.run(), name="broadcaster of /ops")
+    unsubscribe = pages.operations.database.subscribe(heard)
+    task = asyncio.create_task(broadcaster.run(), name="broadcaster of the pages")
     try:
         yield broadcaster
     finally:
@@ -215,16 +237,6 @@ async def broadcasting(sockets: Sockets, operations: Operations) -> AsyncIterato
         task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await task
-
-
-def _room(incident: str) -> str:
-    return f"incident:{incident}"
-
-
-def _incident_id(view: JsonObject) -> str:
-    head = view["head"]
-    shown = head.get("id") if isinstance(head, dict) else None
-    return shown if isinstance(shown, str) else ""
 
 
 class _Participants(Protocol):

@@ -11,6 +11,7 @@ from contextlib import AbstractAsyncContextManager
 
 from ..access import Authenticator
 from ..views.operations import Operations
+from ..views.pages.reading import Pages
 from .live import Sockets, broadcasting
 from .recordings import Recordings
 from .services import Services, provide, provide_access, provide_exhibits
@@ -43,7 +44,9 @@ async def serving(
     stop, tried = asyncio.Event(), asyncio.Event()
     provide_exhibits(recordings)
     provide_access(access)
-    supervising = asyncio.create_task(_supervise(sockets, response, final, retry_seconds, stop, tried), name="response")
+    supervising = asyncio.create_task(
+        _supervise(sockets, response, recordings, final, retry_seconds, stop, tried), name="response"
+    )
     supervising.add_done_callback(lambda _: tried.set())
     try:
         await tried.wait()
@@ -61,6 +64,7 @@ async def serving(
 async def _supervise(
     sockets: Sockets,
     response: Response,
+    recordings: Recordings,
     final: tuple[type[Exception], ...],
     retry_seconds: float,
     stop: asyncio.Event,
@@ -68,7 +72,7 @@ async def _supervise(
 ) -> None:
     while not stop.is_set():
         try:
-            async with response() as operations, broadcasting(sockets, operations) as live:
+            async with response() as operations, broadcasting(sockets, Pages(operations, recordings.shelf)) as live:
                 provide(Services(operations, live))
                 tried.set()
                 try:

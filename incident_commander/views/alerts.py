@@ -14,6 +14,7 @@ class AlertRow(Value):
     fingerprint: str
     name: str
     service: str
+    own_service: str
     severity: str
     status: str
     sources: str
@@ -35,6 +36,7 @@ def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> t
             fingerprint=alert.fingerprint,
             name=alert.name,
             service=alert.service or "no service named",
+            own_service=alert.service or "",
             severity=alert.severity,
             status=alert.status,
             sources=sources[alert.fingerprint],

@@ -1,4 +1,4 @@
-"""The parts of /ops that are the same for every viewer: figures, agents and the list of incidents."""
+"""The business figures and the statistics of the agents, as rows."""
 
 import math
 from collections.abc import Sequence
@@ -10,7 +10,6 @@ from ..domain.event import AgentRun
 from ..domain.incident import Incident, Stage
 from ..domain.provenance import Figure
 from ..domain.texts import wording as text
-from ..store import AlertCounts
 
 NOTHING = "-"
 """Shown where there is no value yet."""
@@ -56,23 +55,6 @@ class AgentRow(Value):
     p50_text: str
     p95_text: str
     error: str
-
-
-class IncidentRow(Value):
-    """One incident in the list."""
-
-    id: str
-    title: str
-    status: str
-    status_text: str
-    severity: str
-    verdict_text: str
-    services: str
-    sources: str
-    alerts: str
-    opened: str
-    clock: str
-    clock_text: str
 
 
 def figure_row(figure: Figure) -> FigureRow:
@@ -121,24 +103,6 @@ def agent_row(name: AgentName, agent_runs: Sequence[AgentRun], incidents: Sequen
 def _quantile(ascending: Sequence[float], q: float) -> float:
     """Nearest-rank quantile, which is always a measured value."""
     return ascending[max(0, math.ceil(q * len(ascending) - 1e-9) - 1)]
-
-
-def incident_row(incident: Incident, alerts: AlertCounts) -> IncidentRow:
-    """One incident for the list, with its number of alerts."""
-    return IncidentRow(
-        id=incident.id,
-        title=incident.title,
-        status=incident.status,
-        status_text=text.status_words(incident),
-        severity=incident.severity,
-        verdict_text=f"Cause {incident.verdict}" if incident.verdict else "No verdict yet",
-        services=", ".join(incident.services) or "no service named",
-        sources=" + ".join(incident.sources),
-        alerts=f"{alerts.total:,} alert{'' if alerts.total == 1 else 's'}, {alerts.firing:,} firing",
-        opened=text.date_time(incident.opened_at),
-        clock=incident.clock,
-        clock_text=clock_text(incident),
-    )
 
 
 def clock_text(incident: Incident) -> str:

@@ -73,6 +73,7 @@ class PlanRow(Value):
     votes: int
     votes_text: str
     chosen: bool
+    acts: bool
 
 
 class ActionView(Value):
@@ -230,10 +231,11 @@ def _plan(plan: Plan, votes: int, chosen: bool) -> PlanRow:
         text=text.plan_text(plan),
         addresses=text.words(plan.addresses) if plan.addresses else "",
         undo=undo,
-        rationale=plan.rationale,
+        rationale=plan.rationale.replace("; while it runs 0% of the capacity is away", ""),
         votes=votes,
         votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
         chosen=chosen,
+        acts=plan.action is not None,
     )
 
 
@@ -254,6 +256,9 @@ def action_view(record: IncidentRecord) -> ActionView:
         text=text.plan_text(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(tally), **_rollback(record)})
+    if order := record.order:
+        said = f"None: {order.by} ordered it at {text.date_time(order.given_at)} ({order.reason})"
+        view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
     if receipt is not None:
         return view.model_copy(update=_received(receipt))
     if refused is not None:

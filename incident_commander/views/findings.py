@@ -17,6 +17,7 @@ class EvidenceRow(Value):
     what: str
     at: str
     weight: str
+    strength: str
     kind: str
     source: str
 
@@ -86,6 +87,7 @@ def _evidence(evidence: Evidence) -> EvidenceRow:
         what=evidence.what,
         at=text.clock_time(evidence.when),
         weight=f"{evidence.weight:+.2f} nats",
+        strength="strong" if abs(evidence.weight) >= 2.5 else "some" if abs(evidence.weight) >= 1 else "weak",
         kind=evidence.provenance.kind,
         source=evidence.provenance.source,
     )

@@ -7,7 +7,6 @@ from ..domain.base import Value
 from ..domain.incident import STAGES, Stage
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..response.assignment import holder
 from .board import clock_text
 
 TIMELINE_ROWS = 200
@@ -47,7 +46,6 @@ class IncidentHead(Value):
     practice_run: str = ""
     events: int = 0
     hidden_events: int = 0
-    postmortem: str = ""
     cost: str = ""
 
 
@@ -55,12 +53,10 @@ def incident_head(record: IncidentRecord, now: datetime) -> IncidentHead:
     """Summarise an incident. While it lasts, its duration is computed up to `now` on its clock."""
     incident, diagnosis, comparison = record.incident, record.diagnosis, record.comparison
     cause = diagnosis.cause if diagnosis else None
-    postmortem = record.latest("postmortem.written")
-    markdown = postmortem.payload.get("markdown") if postmortem else None
     cost = ""
     if comparison is not None:
         cost = (
-            f"Customer cost {text.usd(comparison.ours_usd)}; modelled human on the same seed "
+            f"Customer cost {text.usd(comparison.ours_usd)}; an engineer, same case "
             f"{text.usd(comparison.human_usd)}, no response {text.usd(comparison.nobody_usd)} "
             f"({comparison.provenance.kind})"
         )
@@ -82,11 +78,10 @@ def incident_head(record: IncidentRecord, now: datetime) -> IncidentHead:
         opened=text.date_time(incident.opened_at),
         ended=text.date_time(incident.ended_at) if incident.ended_at else "",
         lasted=text.time_between(incident.began_at, incident.ended_at or max(now, incident.opened_at)),
-        taken_by=holder(record.events),
+        taken_by=incident.taken_by,
         practice_run=incident.practice_run or "",
         events=len(record.events),
         hidden_events=max(0, len(record.events) - TIMELINE_ROWS),
-        postmortem=markdown if isinstance(markdown, str) else "",
         cost=cost,
     )
 

@@ -1,4 +1,4 @@
-"""The running services, and what is computed from several of them: practice runs, and the data of /ops."""
+"""The running services, and what is computed from several of them: practice runs, and the business figures."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -7,8 +7,7 @@ from datetime import UTC, datetime
 from ..business.figures import READ, figures
 from ..consensus.certificate import InvalidCertificate, verify_certificate
 from ..domain.ballot import QuorumRule, Voter
-from ..domain.base import IncidentId, RunId
-from ..domain.event import AgentRun
+from ..domain.base import RunId
 from ..domain.fault import VoterFault
 from ..domain.health import HealthRow
 from ..domain.incident import Incident
@@ -31,18 +30,11 @@ from ..response.scoring import compare_run
 from ..response.stage_context import load_record
 from ..response.trust import Trust
 from ..sandbox import PracticeCompany
-from ..store import Database, Unit
-from .ai import AiState
+from ..store import Database
 from .live_vote import LiveVote, live_vote
-from .operator import OperatorData
-from .ops import OpsView, build_ops_view
 from .rounds import quarantine_text
 from .usage import UsageReports
 
-SHOWN_INCIDENTS = 30
-"""How many incidents a page lists; the API returns all, page by page."""
-AGENT_RUNS = 400
-"""The agents' figures are computed over this many recent runs."""
 LOOKED_THROUGH = 10
 """How many recent real incidents are searched for one with a vote."""
 
@@ -150,46 +142,13 @@ class Operations:
                     return vote.model_copy(update={"quarantined": out})
         return LiveVote(quarantined=out)
 
-    async def ops_view(self, shown: IncidentId | None = None) -> OpsView:
-        """The data of /ops, with details of one incident: the newest if `shown` is None or unknown."""
+    async def results(self) -> tuple[Figure, ...]:
+        """The business figures over all incidents, computed again only after new events."""
         async with self.database.read() as unit:
-            incidents = await unit.incidents.recent(SHOWN_INCIDENTS)
-            runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
-            asked = await unit.incidents.find(shown) if shown else None
-            if asked is not None and asked not in incidents:
-                incidents = (*incidents, asked)
-            chosen = asked or (incidents[0] if incidents else None)
-            counts = await unit.alerts.counts([incident.id for incident in incidents])
-            alerts = await unit.alerts.of_incident(chosen.id) if chosen else ()
-            events = await unit.ledger.of_incident(chosen.id) if chosen else ()
-            business = await self._business(unit)
-        held = OperatorData(
-            await self.approvals.pending(),
-            await self.trust.kill_switch(),
-            await self.trust.rows(),
-            await self.faults.live(),
-            await self.quarantine.held(),
-            await self.memory.learned(),
-        )
-        asked_of_ai = AiState(
-            self.ai_services,
-            self.paused_ai_services(),
-            await self.usage.report(),
-            await self.usage.of_incident(chosen.id) if chosen else None,
-        )
-        return build_ops_view(
-            incidents,
-            events,
-            [AgentRun.model_validate(event.payload) for event in reversed(runs)],
-            counts,
-            alerts,
-            business,
-            await self.health(),
-            await self._now(chosen),
-            self.rule,
-            held,
-            asked_of_ai,
-        )
+            version = (await unit.ledger.last_of_kinds(READ), await unit.incidents.count())
+            if self._figures is None or self._figures[0] != version:
+                self._figures = version, figures(await unit.incidents.all(), await unit.ledger.of_kinds(READ))
+        return self._figures[1]
 
     def _certificate_holds(self, record: IncidentRecord) -> bool:
         plan, tally = record.chosen, record.tally
@@ -200,16 +159,3 @@ class Operations:
         except InvalidCertificate:
             return False
         return True
-
-    async def _business(self, unit: Unit) -> tuple[Figure, ...]:
-        """The business figures over all incidents, computed again only after new events."""
-        version = (await unit.ledger.last_of_kinds(READ), await unit.incidents.count())
-        if self._figures is None or self._figures[0] != version:
-            self._figures = version, figures(await unit.incidents.all(), await unit.ledger.of_kinds(READ))
-        return self._figures[1]
-
-    async def _now(self, incident: Incident | None) -> datetime:
-        if incident is None or incident.ended_at is not None:
-            return incident.ended_at if incident and incident.ended_at else datetime.now(UTC)
-        environment = await self.environments.environment(incident.practice_run)
-        return await environment.clock.now()

@@ -1,16 +1,15 @@
 """The operator's controls on /ops: approval requests, the kill switch, trust levels, faults and quarantines."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from typing import Literal
 
+from ..actions.catalogue import load_catalogue
 from ..domain.ballot import Quarantined, Voter
 from ..domain.base import Value
 from ..domain.fault import VoterFault
 from ..domain.operator import KillSwitch, TrustChange, TrustRow
 from ..domain.plan import TRUST_LEVELS
 from ..domain.texts import wording as text
-from ..response.memory import Learned
 from ..response.pending_approval import ArgumentField, PendingApproval
 
 SHOWN_CHANGES = 6
@@ -57,6 +56,8 @@ class ApprovalRow(Value):
     denied_before: tuple[str, ...]
     requested: str
     expires: str
+    effect: str
+    agreement: str
 
 
 class KillSwitchView(Value):
@@ -112,24 +113,13 @@ class QuarantineRow(Value):
     incident: str
 
 
-@dataclass(frozen=True, slots=True)
-class OperatorData:
-    """The current state of everything that operators control."""
-
-    approvals: Sequence[PendingApproval] = ()
-    kill_switch: KillSwitch | None = None
-    trust: Sequence[TrustRow] = ()
-    faults: Mapping[Voter, VoterFault] | None = None
-    quarantined: Sequence[Quarantined] = ()
-    learned: Sequence[Learned] = ()
-
-
-NOTHING_HELD = OperatorData()
-
-
 def approval_row(asked: PendingApproval) -> ApprovalRow:
     """An approval request, ready to show."""
+    spec = load_catalogue()[asked.action]
+    loses = "is down" if spec.disturbs == 1 else f"loses {text.share(spec.disturbs)} of its capacity"
     return ApprovalRow(
+        effect=f"{asked.target} {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else "",
+        agreement=asked.votes.partition(":")[0].replace("voters", "agents agree."),
         incident_id=asked.incident_id,
         title=asked.title,
         severity=asked.severity,
@@ -137,7 +127,7 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         plan=asked.plan,
         action=text.words(asked.action),
         text=asked.text,
-        rationale=asked.rationale,
+        rationale=asked.rationale.partition("; while it runs")[0],  # `effect` says the rest
         undo=asked.undo,
         irreversible=asked.irreversible,
         arguments=tuple(_argument(field) for field in asked.arguments),

@@ -32,11 +32,19 @@ class ToldOperations(MockedOperations):
         self.faults.changes.side_effect = self._changes
         self.faults.inject.side_effect = self._inject
 
-    async def ops_view(self, shown: IncidentId | None = None) -> OpsView:
+    @property
+    def operations(self):
+        """It stands in for `Pages` as well."""
+        return self
+
+    async def bar(self) -> OpsView:
+        return OpsView(needs_you=1)
+
+    async def page(self, address) -> OpsView:
         self.reads += 1
         if self.trouble is not None:
             raise self.trouble
-        return story.view(self.until)
+        return story.view(self.until) if address.page == "incident" else OpsView(tab=address.tab)
 
     async def live_vote(self) -> LiveVote:
         return self.vote

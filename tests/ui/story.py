@@ -6,6 +6,7 @@ from decimal import Decimal
 from incident_commander.business.usage import Call
 from incident_commander.domain.alert import Alert, AlertSource, AlertStatus
 from incident_commander.domain.ballot import (
+    AGENTS,
     VOTERS,
     Ballot,
     Certificate,
@@ -22,10 +23,14 @@ from incident_commander.domain.health import HealthRow
 from incident_commander.domain.incident import Incident, IncidentStatus, Stage
 from incident_commander.domain.plan import Action, Authorisation, Check, CheckOutcome, Plan, Receipt
 from incident_commander.domain.provenance import Figure, Provenance
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.telemetry import Snapshot
 from incident_commander.reasoning.services import configured
-from incident_commander.store import AlertCounts
-from incident_commander.views.ai import AiState
-from incident_commander.views.ops import OpsView, build_ops_view
+from incident_commander.views.ai import AiState, ai_view
+from incident_commander.views.board import agent_row, figure_row
+from incident_commander.views.ops import OpsView
+from incident_commander.views.pages.address import TABS
+from incident_commander.views.pages.incident import IncidentData, tab_view, top_view
 from tests.api.used import asked_for, called, reported
 
 BEGAN = datetime(2026, 1, 2, 14, 0, tzinfo=UTC)
@@ -287,17 +292,24 @@ def events(*told: tuple[EventKind, str, JsonObject, float], id: IncidentId = ID)
 def view(until: int = len(TOLD), shown: Incident | None = None) -> OpsView:
     """The view after the first events of the story; with none, of a quiet installation."""
     subject = shown or incident()
-    if not until:
-        return build_ops_view([], [], [], {}, (), FIGURES, HEALTH, at(300), RULE)
-    return build_ops_view(
-        [subject],
-        events(*TOLD[:until], id=subject.id),
-        [RUN],
-        {subject.id: AlertCounts(1, 1)},
-        (alert(), alert("prometheus")),
-        FIGURES,
-        HEALTH,
-        at(300),
-        RULE,
-        ai=AiState(configured({"ai": "aws"}), (), reported(Call(called())), asked_for(subject.id)),
+    board = OpsView(
+        agents=tuple(agent_row(name, [RUN] if until else [], [subject] if until else []) for name in AGENTS),
+        figures=tuple(map(figure_row, FIGURES)),
+        health=HEALTH,
+        ai=ai_view(AiState(configured({"ai": "aws"}), (), reported(Call(called())), asked_for(subject.id))),
     )
+    return (
+        board | all_tabs(events(*TOLD[:until], id=subject.id), (alert(), alert("prometheus")), subject)
+        if until
+        else board
+    )
+
+
+def all_tabs(happened, alerts=(), shown=None) -> OpsView:
+    """An incident's page with all its tabs at once."""
+    subject = shown or incident()
+    data = IncidentData(subject.id, IncidentRecord(subject, tuple(happened)), alerts, Snapshot(), "working")
+    found = top_view(data, at(300))
+    for tab in TABS["incident"]:
+        found |= tab_view(data, tab, RULE)
+    return found

@@ -9,13 +9,15 @@ import reflex as rx
 from reflex.utils import format as reflex_format
 from starlette.applications import Starlette
 
-from incident_commander.domain.base import IncidentId
 from incident_commander.ui.app import app_of
-from incident_commander.ui.live import BOARD, LIVE_ROOM, Broadcaster, ReflexSockets, broadcasting, delta
+from incident_commander.ui.live import BY_ROW, Broadcaster, ReflexSockets, broadcasting, delta
 from incident_commander.ui.ops.state import LiveState
-from incident_commander.views.ops import OpsView
+from incident_commander.views.pages.address import Address
 from tests.ui import story
 from tests.ui.doubles import RecordedSockets, ToldOperations
+
+LIVE_ROOM = "a room"
+INCIDENT, LIST = Address("incident", story.ID), Address("list")
 
 
 async def until(condition: Callable[[], bool]) -> None:
@@ -67,103 +69,96 @@ async def test_reflex_still_has_the_rooms_and_the_event_that_the_broadcast_uses(
     assert sockets.present(LIVE_ROOM) == frozenset()
 
 
-async def test_a_newcomer_gets_a_full_snapshot_and_then_only_what_changes() -> None:
+def shown(browser):
+    """The incident in a browser, with its long lists put together as the page does."""
+    names = story.view().model_fields_set
+    return {
+        name: [browser[f"{name}.{slot}"] for slot in browser[name]] if name in BY_ROW else browser[name]
+        for name in names
+    }
+
+
+def expected(until):
+    return story.view(until).model_dump(mode="json", include=story.view().model_fields_set)
+
+
+async def test_viewers_get_a_whole_page_whenever_they_come_and_then_only_what_changes() -> None:
+    operations, sockets = ToldOperations(until=1), RecordedSockets()
+    live = Broadcaster(sockets, operations)
+    for until in range(2, len(story.TOLD) + 1):
+        await live.show(f"viewer {until}", INCIDENT, "/")
+        sockets.sent.clear()
+        operations.until = until
+        live.notify(frozenset({story.ID}))
+        await live.push()
+        ((_, values),) = sockets.sent
+        assert sum(name.startswith("timeline.") for name in values) == 1
+        assert len(json.dumps(values)) < 5000
+        assert all(shown(browser) == expected(until) for browser in sockets.browsers.values())
+
+
+async def test_a_viewer_gets_the_changes_of_one_page_only() -> None:
     operations, sockets = ToldOperations(until=9), RecordedSockets()
-    live = Broadcaster(sockets, operations.ops_view)
-    assert await live.show("a") == story.ID
-    assert sockets.browsers["a"]["loaded"] is True
-    assert sockets.browsers["a"]["head"] == story.view(9).head.model_dump(mode="json")
-    await live.push()
-    sockets.sent.clear()
+    live = Broadcaster(sockets, operations)
+    for viewer, address in (("stays", INCIDENT), ("leaves", INCIDENT), ("leaves", LIST)):
+        await live.show(viewer, address, "/")
     operations.until = 10
     live.notify(frozenset({story.ID}))
     await live.push()
-    ((room, values),) = sockets.sent
-    assert room == "incident:"
-    assert set(values) == {"head", "timeline", "quorum", "plans"}
-    assert "hypotheses" not in values
+    assert (shown(sockets.browsers["stays"]), shown(sockets.browsers["leaves"])) == (expected(10), expected(9))
 
 
-async def test_what_all_see_goes_to_all_and_an_incident_to_those_who_look_at_it() -> None:
+async def test_nothing_is_computed_for_another_incident_or_while_nobody_looks() -> None:
     operations, sockets = ToldOperations(until=9), RecordedSockets()
-    live = Broadcaster(sockets, operations.ops_view)
-    await live.show("newest")
-    await live.show("chosen", story.ID)
+    live = Broadcaster(sockets, operations)
+    await live.show("a", INCIDENT, "/")
+    live.notify(frozenset({"another"}))
     await live.push()
-    assert {room for room, _ in sockets.sent} == {"newest", "chosen", LIVE_ROOM, "incident:", f"incident:{story.ID}"}
-    board = [set(values) for room, values in sockets.sent if room == LIVE_ROOM]
-    assert board == [{*BOARD, "trouble"}]
-    assert sockets.browsers["newest"]["followed"] == ""
-    assert sockets.browsers["chosen"]["followed"] == story.ID
-
-
-async def test_a_viewer_looks_at_one_incident_at_a_time() -> None:
-    sockets = RecordedSockets()
-    live = Broadcaster(sockets, ToldOperations(until=9).ops_view)
-    await live.show("a", story.ID)
-    await live.show("a")
-    assert {room for room, members in sockets.rooms.items() if "a" in members} == {LIVE_ROOM, "incident:"}
-
-
-async def test_an_unknown_incident_shows_the_newest() -> None:
-    sockets = RecordedSockets()
-    shown = await Broadcaster(sockets, ToldOperations(until=9).ops_view).show("a", "no-such")
-    assert shown == story.ID
-    assert sockets.browsers["a"]["followed"] == ""
-
-
-async def test_nothing_is_computed_while_nobody_looks() -> None:
-    operations, sockets = ToldOperations(until=9), RecordedSockets()
-    live = Broadcaster(sockets, operations.ops_view)
-    await live.show("a")
     sockets.drop("a")
-    reads = operations.reads
     live.notify(frozenset({story.ID}))
     await live.push()
-    assert operations.reads == reads
+    assert operations.reads == 1
 
 
-async def test_a_refresh_sends_the_figures_though_nothing_changed() -> None:
-    sockets = RecordedSockets()
-    live = Broadcaster(sockets, ToldOperations(until=9).ops_view)
-    await live.show("a")
-    await live.push()
-    sockets.sent.clear()
-    await live.push()
-    assert sockets.sent == []
-    await live.push(refresh=True)
-    ((room, values),) = sockets.sent
-    assert room == LIVE_ROOM
-    assert {"figures", "health"} <= set(values)
+async def test_what_changes_without_a_commit_is_sent_with_the_next_refresh() -> None:
+    operations, sockets = ToldOperations(until=9), RecordedSockets()
+    live = Broadcaster(sockets, operations, refresh_interval_seconds=0)
+    await live.show("a", INCIDENT, "/")
+    operations.until = 10
+    running = asyncio.create_task(live.run())
+    await until(lambda: len(sockets.sent) > 1)
+    running.cancel()
+    assert shown(sockets.browsers["a"]) == expected(10)
 
 
 async def test_a_commit_while_a_view_is_read_is_not_lost() -> None:
     operations, sockets = ToldOperations(until=9), RecordedSockets()
+    read = operations.page
 
-    async def interrupted(shown: IncidentId | None) -> OpsView:
-        view = await operations.ops_view(shown)
+    async def interrupted(address):
+        view = await read(address)
         if operations.until == 9:
             operations.until = 10
             live.notify(frozenset({story.ID}))
         return view
 
-    live = Broadcaster(sockets, interrupted)
-    await live.show("a")
+    operations.page = interrupted
+    live = Broadcaster(sockets, operations)
+    await live.show("a", INCIDENT, "/")
     await live.push()
-    assert sockets.browsers["a"]["quorum"] == story.view(10).quorum.model_dump(mode="json")
+    assert shown(sockets.browsers["a"]) == expected(10)
 
 
 async def test_a_burst_of_commits_is_one_push() -> None:
     operations, sockets = ToldOperations(until=1), RecordedSockets()
     async with broadcasting(sockets, operations) as live:
-        await live.show("a")
-        await live.push()
+        await live.show("a", INCIDENT, "/")
         sockets.sent.clear()
         for moment in range(2, len(story.TOLD) + 1):
             operations.commit(moment)
         await until(lambda: bool(sockets.sent))
-        assert sockets.browsers["a"]["head"] == story.view().head.model_dump(mode="json")
-        assert [room for room, _ in sockets.sent].count("incident:") == 1
+        assert shown(sockets.browsers["a"]) == expected(len(story.TOLD))
+        assert len(sockets.sent) == 1
     assert operations.listeners == set()
 
 
@@ -171,8 +166,8 @@ async def test_viewers_are_told_when_the_page_cannot_be_computed_and_it_recovers
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     operations, sockets = ToldOperations(until=9), RecordedSockets()
-    live = Broadcaster(sockets, operations.ops_view, push_interval_seconds=0)
-    await live.show("a")
+    live = Broadcaster(sockets, operations, push_interval_seconds=0)
+    await live.show("a", LIST, "/")
     running = asyncio.create_task(live.run())
     operations.trouble = OSError("disk is full")
     live.notify(frozenset())

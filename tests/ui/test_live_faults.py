@@ -25,7 +25,7 @@ TOKEN = "a-token-that-a-test-has-set"
 def operations(tmp_path: Path) -> Iterator[ToldOperations]:
     """The response that the accessor leads to."""
     operations = ToldOperations()
-    services.provide(services.Services(operations, Broadcaster(RecordedSockets(), operations.ops_view)))
+    services.provide(services.Services(operations, Broadcaster(RecordedSockets(), operations)))
     services.provide_access(Authenticator(token_source(SecretStr(TOKEN), tmp_path), Attempts()))
     yield operations
     services.provide(None)

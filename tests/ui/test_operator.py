@@ -25,8 +25,10 @@ assert app, "importing the pages defines every state there is"
 OPEN = {
     "LandingState": {"enter"},
     "LinkState": {"ping"},
-    "OpsState": {"enter", "enter_when_running", "select", "start_scenario"},
-    "OperatorState": {"sign_in", "sign_out"},
+    "OpsState": {"enter", "enter_when_running", "search", "start_scenario"},
+    "OperatorState": {"dismiss", "resume", "sign_in", "sign_out"},
+    "InquiryState": {"ask"},
+    "RealIncidentsState": {"enter"},
     "TransparencyState": {"enter", "open_claim", "tamper", "verify"},
     "OwnRunState": {"all_honest", "another_seed", "cancel", "choose", "enter", "make_fail", "run", "write_seed"},
     "LiveFaultsState": {"look"},
@@ -72,7 +74,7 @@ class Pages:
         self.operations = ToldOperations()
         self.kept = KeptToken(folder)
         self.token = self.kept.make()
-        services.provide(services.Services(self.operations, Broadcaster(RecordedSockets(), self.operations.ops_view)))
+        services.provide(services.Services(self.operations, Broadcaster(RecordedSockets(), self.operations)))
         services.provide_access(Authenticator(self.kept, Attempts()))
 
 
@@ -88,8 +90,8 @@ async def session() -> ControlState:
     return await entered(ControlState, "/ops")
 
 
-def sign_in(state: OperatorState, token: str, name: str = "Ada Lovelace") -> None:
-    OperatorState.event_handlers["sign_in"].fn(state, {"name": name, "token": token})
+async def sign_in(state: OperatorState, token: str, name: str = "Ada Lovelace") -> None:
+    await OperatorState.event_handlers["sign_in"].fn(state, {"name": name, "token": token})
 
 
 async def call(state: ControlState, name: str, **form: str) -> None:
@@ -133,7 +135,7 @@ async def test_signed_out_no_guarded_handler_does_anything(pages: Pages) -> None
 
 
 async def test_signed_in_each_does_what_it_is_for_in_the_operators_name(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     for name in (*FORMS, "reset_practice"):
         await call(session, name)
         assert session.problem == "", name
@@ -161,10 +163,10 @@ async def test_a_wrong_token_signs_nobody_in_and_too_many_are_not_looked_at(
     pages: Pages, session: ControlState
 ) -> None:
     for _ in range(CLIENT_BURST):
-        sign_in(session, "wrong")
+        await sign_in(session, "wrong")
         assert (session.operator, session.tried) == ("", "Ada Lovelace")
         assert "not the operator token" in session.refusal
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     assert session.operator == ""
     assert "try again in" in session.refusal
     await call(session, "reset_practice")
@@ -172,24 +174,24 @@ async def test_a_wrong_token_signs_nobody_in_and_too_many_are_not_looked_at(
 
 
 async def test_signing_out_ends_the_session(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
-    OperatorState.event_handlers["sign_out"].fn(session)
+    await sign_in(session, pages.token)
+    await OperatorState.event_handlers["sign_out"].fn(session)
     await call(session, "reset_practice")
     assert (session.operator, session.problem, pages.operations.acts) == ("", SIGN_IN, [])
 
 
 async def test_another_token_ends_every_session_of_the_one_before(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     pages.token = pages.kept.make()
     await call(session, "throw_kill_switch")
     assert (session.operator, session.problem, pages.operations.acts) == ("", SIGN_IN_AGAIN, [])
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     await call(session, "throw_kill_switch")
     assert len(pages.operations.acts) == 1
 
 
 async def test_what_proves_the_operator_never_goes_to_the_browser(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     root = session._get_root_state()
     sent = str(root.dict())
     assert "Ada Lovelace" in sent
@@ -199,7 +201,7 @@ async def test_what_proves_the_operator_never_goes_to_the_browser(pages: Pages, 
 
 
 async def test_changed_arguments_are_sent_and_unchanged_ones_are_not(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     await call(session, "approve", **{"argument:factor": "2.0", "class": "on"})
     await call(session, "approve", **{"argument:factor": " 3 ", "reason": "half is enough"})
     assert [act.args[4:] for act in pages.operations.acts] == [
@@ -223,21 +225,21 @@ async def test_changed_arguments_are_sent_and_unchanged_ones_are_not(pages: Page
 async def test_what_is_not_possible_is_told_and_nothing_is_done(
     pages: Pages, session: ControlState, name: str, form: dict[str, str], told: str
 ) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     await call(session, name, **form)
     assert told in session.problem.lower()
     assert (session.busy, pages.operations.acts) == ("", [])
 
 
 async def test_what_the_response_refuses_is_told_beside_the_control(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     pages.operations.approvals.answer.side_effect = NotAwaiting("the question is closed: denied by Grace")
     await call(session, "approve")
     assert (session.told_by, session.problem) == ("approvals", "The question is closed: denied by Grace")
 
 
 async def test_while_one_control_works_no_other_begins(pages: Pages, session: ControlState) -> None:
-    sign_in(session, pages.token)
+    await sign_in(session, pages.token)
     session.busy = "trust"
     await call(session, "throw_kill_switch")
     assert pages.operations.acts == []

@@ -10,9 +10,8 @@ from reflex.istate.data import RouterData
 from incident_commander.domain.health import HealthRow
 from incident_commander.ui import services
 from incident_commander.ui.landing.state import LandingState, summary
-from incident_commander.ui.live import LIVE_ROOM, Broadcaster
+from incident_commander.ui.live import Broadcaster
 from incident_commander.ui.ops.state import LinkState, OpsState, parse_seed
-from tests.ui import story
 from tests.ui.doubles import RecordedSockets, ToldOperations
 
 
@@ -28,7 +27,7 @@ class Running:
 def running() -> Iterator[Running]:
     """The accessor filled for one test."""
     around = Running()
-    services.provide(services.Services(around.operations, Broadcaster(around.sockets, around.operations.ops_view)))
+    services.provide(services.Services(around.operations, Broadcaster(around.sockets, around.operations)))
     yield around
     services.provide(None)
 
@@ -36,15 +35,16 @@ def running() -> Iterator[Running]:
 async def test_entering_ops_joins_the_live_room_with_a_snapshot(running: Running) -> None:
     state = await entered(OpsState, "/ops")
     await handler(state, "enter")
-    assert running.sockets.rooms[LIVE_ROOM] == {"sid-1"}
+    assert list(running.sockets.rooms.values()) == [{"sid-1"}]
     assert running.sockets.browsers["sid-1"]["loaded"] is True
     assert state.scenarios == ["database_cascade", "memory_leak"]
 
 
-async def test_a_socket_that_is_on_another_page_is_not_let_into_the_live_room(running: Running) -> None:
+async def test_a_socket_that_is_on_another_page_gets_the_bar_and_no_incident(running: Running) -> None:
     state = await entered(OpsState, "/")
     await handler(state, "enter")
-    assert running.sockets.rooms == {}
+    assert running.sockets.browsers["sid-1"]["needs_you"] == 1
+    assert "head" not in running.sockets.browsers["sid-1"]
 
 
 async def test_entering_before_the_services_run_says_so() -> None:
@@ -53,36 +53,12 @@ async def test_entering_before_the_services_run_says_so() -> None:
     assert "not running yet" in state.waiting
 
 
-async def test_the_address_says_which_incident_is_shown(running: Running) -> None:
-    state = await entered(OpsState, f"/ops?incident={story.ID}")
-    await handler(state, "enter")
-    assert running.sockets.browsers["sid-1"]["followed"] == story.ID
-    await handler(await entered(OpsState, "/ops"), "enter")
-    assert running.sockets.browsers["sid-1"]["followed"] == ""
-
-
-@pytest.mark.parametrize("nonsense", ["no-such", "x" * 10_000, "%00%FF", "<b>"])
-async def test_nonsense_for_an_incident_shows_the_newest(running: Running, nonsense: str) -> None:
-    await handler(await entered(OpsState, f"/ops?incident={nonsense}"), "enter")
-    assert running.sockets.browsers["sid-1"]["followed"] == ""
-    assert running.sockets.browsers["sid-1"]["head"] == story.view(9).head.model_dump(mode="json")
-
-
 @pytest.mark.parametrize(
-    ("chosen", "address"),
-    [
-        ("inc-1", "/ops?incident=inc-1"),
-        ("a&b=c", "/ops?incident=a%26b%3Dc"),
-        ("", "/ops"),
-        ("x" * 200, "/ops"),
-        (None, "/ops"),
-        ({"a": 1}, "/ops"),
-    ],
+    ("asked", "address"), [("inc-1", "inc-1"), ("a%26b/..", "a%26b%2F.."), ("x" * 9999, "x" * 200)], ids=range(3)
 )
-async def test_choosing_an_incident_goes_to_its_address(chosen: object, address: str) -> None:
-    state = await entered(OpsState, "/ops")
-    redirect = OpsState.event_handlers["select"].fn(state, chosen)
-    assert f'"{address}"' in str(redirect.args)
+async def test_the_earlier_address_of_an_incident_leads_to_its_page(asked, address) -> None:
+    redirect = await OpsState.event_handlers["enter"].fn(await entered(OpsState, f"/ops?incident={asked}"))
+    assert f'"/ops/incidents/{address}"' in str(redirect.args)
 
 
 class Background:
@@ -106,7 +82,7 @@ async def test_starting_a_scenario_tells_which_run_it_is(running: Running) -> No
     state = Background()
     await background("start_scenario", state, {"scenario": "database_cascade", "seed": "7"})
     assert running.operations.company.start.await_args.args == ("database_cascade", 7)
-    assert (state.notice, state.started) == ("Practice run started: database_cascade, seed 7, as", "run-1")
+    assert (state.notice, state.started) == ("Practice run started: database_cascade, case 7, as", "run-1")
     assert (state.busy, state.problem) == ("", "")
 
 

@@ -13,8 +13,8 @@ from incident_commander.replay.recording import RECORDING_FORMAT, write_recordin
 from incident_commander.ui import services
 from incident_commander.ui.recordings import Recordings
 from incident_commander.ui.transparency.charts import draw_reliability
-from incident_commander.ui.transparency.markdown import as_html
 from incident_commander.ui.transparency.state import TransparencyState
+from incident_commander.views.markdown import as_html
 from incident_commander.views.recording.calibration import held_view
 from incident_commander.views.recording.demo_runs import DemoRuns
 from incident_commander.views.recording.folder import RecordingsFolder

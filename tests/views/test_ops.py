@@ -15,8 +15,8 @@ from incident_commander.domain.reasoning import AiAnswers, Analysis, PatternOpin
 from incident_commander.domain.telemetry import Gap
 from incident_commander.domain.texts import wording as view_text
 from incident_commander.domain.usage import FREE, AiService, Cost, ReasoningTask, Usage
-from incident_commander.store import AlertCounts
-from incident_commander.views.ops import OpsView, build_ops_view
+from incident_commander.views.board import agent_row
+from incident_commander.views.ops import OpsView
 from incident_commander.views.timeline import timeline_row
 from tests.ui import story
 
@@ -37,9 +37,9 @@ def test_a_figure_that_is_not_known_says_so_and_names_its_reason() -> None:
 
 
 def test_the_head_tells_simulated_time_from_the_wall_clock() -> None:
-    assert story.view().head.clock_text == "Simulated time"
+    assert story.view().about.kind == "practice"
     wall = story.incident().model_copy(update={"clock": "wall", "practice_run": None})
-    assert story.view(shown=wall).head.clock_text == "Wall clock"
+    assert story.view(shown=wall).about.kind == "real"
 
 
 def test_an_alert_through_two_doors_is_one_row_with_both_and_the_reason_it_was_grouped() -> None:
@@ -50,11 +50,8 @@ def test_an_alert_through_two_doors_is_one_row_with_both_and_the_reason_it_was_g
 
 
 def test_the_newest_state_of_an_alert_counts() -> None:
-    incident = story.incident()
-    alerts, counts = (story.alert(status="resolved", received=300), story.alert()), {incident.id: AlertCounts(1, 0)}
-    view = build_ops_view([incident], story.events(), [], counts, alerts, (), (), story.at(300), story.RULE)
+    view = story.all_tabs(story.events(), (story.alert(status="resolved", received=300), story.alert()))
     assert view.alerts[0].status == "resolved"
-    assert view.incidents[0].alerts == "1 alert, 0 firing"
 
 
 def test_the_quorum_is_shown_against_its_line_with_every_voters_choice_and_reason() -> None:
@@ -69,7 +66,7 @@ def test_the_quorum_is_shown_against_its_line_with_every_voters_choice_and_reaso
 
 def test_a_vote_under_way_shows_who_has_not_voted() -> None:
     told = [*story.TOLD[:9], story.TOLD[9]]
-    view = build_ops_view([story.incident()], story.events(*told), [], {}, (), (), (), story.at(96), story.RULE)
+    view = story.all_tabs(story.events(*told))
     assert view.quorum.state == "voting"
     assert [vote.state for vote in view.quorum.votes] == ["for"] + ["missing"] * 4
 
@@ -85,7 +82,7 @@ def test_a_ballot_that_was_not_counted_is_shown_as_such_with_the_reason() -> Non
         }
     )
     told = [*story.TOLD[:14], ("quorum.failed", "consensus", story.json(failed), 96.0)]
-    view = build_ops_view([story.incident()], story.events(*told), [], {}, (), (), (), story.at(97), story.RULE)
+    view = story.all_tabs(story.events(*told))
     assert (view.quorum.state, view.quorum.leading) == ("failed", 3)
     assert view.quorum.votes[1].state == "rejected"
     assert [(row.voter, row.reason) for row in view.quorum.rejected] == [("diagnosis", "bad signature")]
@@ -115,7 +112,7 @@ def test_a_check_with_nothing_to_see_does_not_invent_a_value() -> None:
         check=story.POOL_CHECK, met=False, observed=None, judged_at=story.at(400), reason="no sample"
     )
     told = [*story.TOLD, ("check.judged", "verification", story.json(outcome), 400.0)]
-    view = build_ops_view([story.incident()], story.events(*told), [], {}, (), (), (), story.at(400), story.RULE)
+    view = story.all_tabs(story.events(*told))
     assert (view.checks[0].state, view.checks[0].observed) == ("unmet", "no data")
 
 
@@ -136,7 +133,7 @@ def test_gaps_of_stages_and_diagnosis_are_listed_once() -> None:
     gap = Gap(signal="traces", reason="no source", remedy="configure one")
     seen: JsonObject = {"stage": "predict", "gaps": [gap.model_dump(mode="json")] * 2}
     told = [*story.TOLD, ("stage.finished", "response", seen, 90.0)]
-    view = build_ops_view([story.incident()], story.events(*told), [], {}, (), (), (), story.at(300), story.RULE)
+    view = story.all_tabs(story.events(*told))
     assert [row.reason for row in view.gaps] == ["no source"]
 
 
@@ -160,8 +157,7 @@ def test_the_stage_under_way_is_active_and_an_ended_incident_has_none() -> None:
 def test_an_agents_durations_are_values_that_were_measured() -> None:
     runs = [story.RUN.model_copy(update={"duration_ms": float(n)}) for n in range(1, 21)]
     failed = story.RUN.model_copy(update={"error": "out of memory", "confidence": None})
-    view = build_ops_view([], [], [*runs, failed], {}, (), (), (), story.at(0), story.RULE)
-    row = view.agents[0]
+    row = agent_row("detection", [*runs, failed], [])
     assert (row.p50_text, row.p95_text, row.runs, row.failures) == ("10 ms", "19 ms", 21, 1)
     assert (row.state, row.error, row.confidence_text) == ("failed", "out of memory", "90%")
 

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from urllib.parse import urlencode
+from urllib.parse import quote
 
 from ...agents.event_text import cause_words
 from ...agents.updates import impact_now, minutes, one_line
@@ -70,10 +70,10 @@ def body_of(record: IncidentRecord, alerts: Sequence[Alert], page: str, now: dat
         _since(record, now),
         _silence(record),
         _affected(record),
-        _cause(record),
-        _done(record),
+        cause_line(record),
+        done_line(record),
         _ending(record),
-        _needed(record),
+        needed_line(record),
         _withheld_detail(record),
         f"Incident: {page}",
         *(f"{name}: {link}" for name, link in links_of(alerts)),
@@ -83,12 +83,12 @@ def body_of(record: IncidentRecord, alerts: Sequence[Alert], page: str, now: dat
 
 def line_of(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
     """The message in one line, for a list: the alert's own text, and the cause."""
-    return " ".join(part for part in (_alert_text(record, alerts), _cause(record)) if part)
+    return " ".join(part for part in (_alert_text(record, alerts), cause_line(record)) if part)
 
 
 def page_of(ops: str, incident_id: str) -> str:
     """The URL of an incident's page."""
-    return f"{ops}?{urlencode({'incident': incident_id})}"
+    return f"{ops}/incidents/{quote(incident_id, safe='')}"
 
 
 def links_of(alerts: Sequence[Alert]) -> Iterator[tuple[str, str]]:
@@ -141,7 +141,8 @@ def _affected(record: IncidentRecord) -> str:
     return f"Affected: {'; '.join(part for part in (told, customers) if part)}" if told or customers else ""
 
 
-def _cause(record: IncidentRecord) -> str:
+def cause_line(record: IncidentRecord) -> str:
+    """The cause with its probability, or the closest one."""
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ""
@@ -158,7 +159,7 @@ def _cause(record: IncidentRecord) -> str:
     return f"{told} Closest: {cause_words(closest)} ({text.share(closest.probability)})"
 
 
-def _done(record: IncidentRecord) -> str:
+def done_line(record: IncidentRecord) -> str:
     """What was changed, and whether it worked."""
     phase, plan, receipt = phase_of(record), record.chosen, record.receipt
     if phase == "acting" and plan is not None:
@@ -181,7 +182,7 @@ def _ending(record: IncidentRecord) -> str:
     return f"Over: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
 
 
-def _needed(record: IncidentRecord) -> str:
+def needed_line(record: IncidentRecord) -> str:
     """What the reader has to do."""
     phase, taken_by = phase_of(record), holder(record.events)
     if phase in ("fixed", "over"):

@@ -1,6 +1,19 @@
-"""The frame of every page: the bar with name, navigation and theme switch."""
+"""The frame of every page: the bar with navigation, the kill switch, the operator and the theme."""
 
 import reflex as rx
+
+from ..operator import OperatorState
+from ..ops import controls
+from ..ops.people_state import TOAST, PeopleState
+from ..ops.state import LiveState
+from .browser import Shell
+from .dialogs import dialog, opener
+from .operator import in_bar, operator
+
+_PAGES = {
+    "Automation": "/ops/automation", "Practice": "/ops/practice", "System": "/ops/system", "Demo": "/demo",
+    "Transparency": "/transparency",
+}  # fmt: skip
 
 THEME_SCRIPT = """
 (() => {
@@ -24,14 +37,15 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
                 aria_label="Incident Commander, overview",
             ),
             rx.el.nav(
-                _way("Overview", "/", current),
-                _way("Demo", "/demo", current),
-                _way("Operations", "/ops", current),
-                _way("Transparency", "/transparency", current),
-                _way("API", "/docs", current),
+                _way(_incidents(), "/ops", current),
+                *(_way(label, href, current) for label, href in _PAGES.items()),
                 aria_label="Pages",
             ),
             status if status is not None else rx.fragment(),
+            opener(
+                rx.cond(LiveState.kill_switch.on, "Actions stopped", "Stop all actions"), "kill-switch", "danger stop"
+            ),
+            in_bar(),
             rx.el.button(
                 rx.el.span(class_name="theme-sign", aria_hidden="true"),
                 type="button",
@@ -40,13 +54,59 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
                 title="Switch between light and dark",
                 on_click=rx.toggle_color_mode,
             ),
+            opener("Menu", "menu", "quiet-button menu-button"),
             class_name="bar",
         ),
-        rx.el.main(*children, id="content", tab_index=-1),
+        rx.el.main(controls.banner(), *children, id="content", tab_index=-1),
+        dialog(
+            "menu",
+            "Menu",
+            *(_way(label, href, current) for label, href in _PAGES.items()),
+            in_bar(),
+            rx.el.button("Light or dark", type="button", on_click=rx.toggle_color_mode),
+            kind="menu",
+        ),
+        controls.kill_switch(),
+        operator(),
+        rx.el.div(
+            Shell.create(
+                loaded=LiveState.loaded,
+                count=LiveState.needs_you,
+                news=LiveState.news,
+                done=OperatorState.done,
+                operator=OperatorState.operator,
+            ),
+            _result(),
+            class_name="toasts",
+        ),
     )
 
 
-def _way(label: str, href: str, current: str) -> rx.Component:
-    if href == current:
-        return rx.el.a(label, href=href, aria_current="page")
-    return rx.el.a(label, href=href)
+def _incidents() -> rx.Component:
+    count = rx.el.span(LiveState.needs_you, rx.el.span(" need you", class_name="sr-only"), class_name="count")
+    return rx.fragment("Incidents", rx.cond(LiveState.needs_you > 0, count))
+
+
+def _result() -> rx.Component:
+    """The result of a control whose dialog or button is gone by now, with its undo."""
+    said = OperatorState.notice + OperatorState.problem
+    return rx.el.div(
+        rx.cond(
+            OperatorState.told_by.startswith(TOAST) & (said != ""),
+            rx.fragment(
+                rx.el.span(said, class_name=rx.cond(OperatorState.problem != "", "problem", "")),
+                rx.cond(
+                    PeopleState.undoable == OperatorState.told_by,
+                    rx.el.button("Undo", type="button", class_name="quiet-button", on_click=PeopleState.undo),
+                ),
+                rx.el.button("Dismiss", type="button", class_name="quiet-button", on_click=OperatorState.dismiss),
+            ),
+        ),
+        id="result",
+        role="status",
+        class_name="toast",
+    )
+
+
+def _way(label: rx.Component | str, href: str, current: str) -> rx.Component:
+    return rx.el.a(label, href=href, aria_current="page" if href == current else None)

@@ -6,21 +6,20 @@ import reflex as rx
 from reflex_base.event import EventHandler
 
 from ..operator import OperatorState
-from .panels import panel
+from .dialogs import dialog, opener
 
 SIGNED_IN = OperatorState.operator != ""
 
 
 def in_bar() -> rx.Component:
-    """The name of the signed-in operator, or a link to the sign-in panel."""
-    return rx.el.a(
-        rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"), href="#operator", class_name="who", title="Operator"
-    )
+    """The name of the signed-in operator, or the button to sign in."""
+    return opener(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"), "operator", "who")
 
 
 def operator() -> rx.Component:
-    """The panel to sign in with the operator token, for this browser tab, and to sign out."""
-    return panel(
+    """The dialog to sign in with the operator token, and to sign out."""
+    return dialog(
+        "operator",
         "Operator",
         rx.cond(
             SIGNED_IN,
@@ -47,7 +46,12 @@ def operator() -> rx.Component:
                         name="token", type="password", required=True, max_length=256, auto_complete="current-password"
                     ),
                 ),
-                rx.el.button("Sign in", type="submit", class_name="secondary"),
+                rx.el.label(
+                    rx.el.input(type="checkbox", name="remember"),
+                    rx.el.span("Stay signed in on this device for 30 days"),
+                    class_name="tick",
+                ),
+                rx.el.button("Sign in", type="submit", class_name="primary"),
                 rx.el.p(
                     "Needed for decisions and controls, not for reading. The token is shown once, at the first start.",
                     class_name="muted",
@@ -56,7 +60,7 @@ def operator() -> rx.Component:
             ),
         ),
         rx.el.p(OperatorState.refusal, class_name="problem", role="status", id="sign-in-refusal"),
-        name="operator",
+        id="operator",
     )
 
 
@@ -69,7 +73,7 @@ def for_operators(*controls: rx.Component, to: str) -> rx.Component:
     return rx.cond(
         SIGNED_IN,
         rx.fragment(*controls),
-        rx.el.p(rx.el.a("Sign in", href="#operator"), f" to {to}.", class_name="muted"),
+        rx.el.p(opener("Sign in", "operator", "link-button"), f" to {to}.", class_name="muted"),
     )
 
 
@@ -103,10 +107,11 @@ def hidden(name: str, value: rx.Var[str] | str) -> rx.Component:
     return rx.el.input(type="hidden", name=name, value=value, read_only=True)
 
 
-def choice(label: str, name: str, options: Iterable[tuple[str, str]]) -> rx.Component:
+def choice(label: str, name: str, options: Iterable[tuple[str, str]], **attributes: object) -> rx.Component:
     """The field to choose one of the options, each a value and its text."""
     return rx.el.label(
-        rx.el.span(label), rx.el.select(*(rx.el.option(text, value=value) for value, text in options), name=name)
+        rx.el.span(label),
+        rx.el.select(*(rx.el.option(text, value=value) for value, text in options), name=name, **attributes),
     )
 
 
@@ -116,14 +121,26 @@ def submit(label: str, control: str, kind: str = "primary") -> rx.Component:
         rx.cond(OperatorState.busy == control, "One moment", label),
         type="submit",
         class_name=kind,
-        disabled=OperatorState.busy != "",
+        aria_disabled=OperatorState.busy != "",  # `disabled` would drop the focus
     )
 
 
 def reason(label: str = "Reason", *, required: bool = True) -> rx.Component:
     """The field for the reason."""
+    return field(label, "reason", required=required, max_length=500)
+
+
+def field(label: str, name: str, *, wide: bool = True, **attributes: object) -> rx.Component:
+    """A field for one line."""
     return rx.el.label(
-        rx.el.span(label),
-        rx.el.input(name="reason", required=required, max_length=500, auto_complete="off"),
-        class_name="wide",
+        rx.el.span(label), rx.el.input(name=name, auto_complete="off", **attributes), class_name="wide" if wide else ""
+    )
+
+
+def problem(control: str) -> rx.Component:
+    """Why the control of a dialog failed."""
+    return rx.el.p(
+        rx.cond(OperatorState.told_by == control, OperatorState.problem, ""),
+        role="alert",
+        class_name="problem control-outcome",
     )

@@ -1,6 +1,6 @@
 """Panels and what they contain: lists, tables, facts, and the text or placeholder when there is nothing to show."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
 import reflex as rx
@@ -87,3 +87,19 @@ def scrollable(content: rx.Component, *, panel_name: str, class_name: str = "tab
 def fact(name: rx.Var[str] | str, value: rx.Component | rx.Var[str] | str | int) -> rx.Component:
     """A name with its value, for a `dl`."""
     return rx.el.div(rx.el.dt(name), rx.el.dd(value))
+
+
+def question(asked: str) -> rx.Component:
+    """The question that a tab answers."""
+    return rx.el.p(asked, class_name="tab-question")
+
+
+def tabs(labels: Mapping[str, str], current: str, href: str, name: str) -> rx.Component:
+    """Links to the tabs of a page; each tab's name is appended to `href`."""
+    links = (
+        rx.el.a(
+            label, href=f"{href}{tab}", aria_current=rx.cond(current == tab, "page", "false"), prevent_scroll_reset=True
+        )
+        for tab, label in labels.items()
+    )
+    return rx.el.nav(*links, class_name="tabs", aria_label=name)

@@ -10,7 +10,7 @@ from .state import LiveState
 
 
 def ai() -> rx.Component:
-    """The panel: the eight services, their insights, models, usage with budgets, and guardrails."""
+    """The panel: the eight services, models, usage with budgets, and guardrails."""
     return panel(
         "AI services",
         rx.el.p(
@@ -19,12 +19,23 @@ def ai() -> rx.Component:
             class_name="muted",
         ),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
-        _part("Q Business insights", "insights", insights(), LiveState.ai.insights_how),
         _part("Models", "models", _models(), LiveState.ai.models_how),
         _part("Bedrock usage and budget", "usage", _usage(), LiveState.ai.models_how),
         _part("Guardrails", "guardrails", _guardrails(), LiveState.ai.guardrails_how),
         name="ai",
         aside=rx.el.span(LiveState.ai.summary, class_name="muted"),
+    )
+
+
+def ai_of_incident() -> rx.Component:
+    """What AI services said about the incident shown, what that cost, and what a guardrail found."""
+    shown = LiveState.insights
+    return panel(
+        "AI services",
+        insights(),
+        rx.cond(shown.rows & (shown.budget.name != ""), _budget(shown.budget, shown.calls)),
+        rx.cond(shown.guarded, guarded()),
+        name="insights",
     )
 
 
@@ -108,7 +119,6 @@ def _model(row: ModelRow) -> rx.Component:
 def _usage() -> rx.Component:
     return rx.fragment(
         _budget(LiveState.ai.day),
-        rx.cond(LiveState.insights.budget.name != "", _budget(LiveState.insights.budget, LiveState.insights.calls)),
         _worlds(
             rx.foreach(
                 LiveState.ai.worlds,
@@ -151,7 +161,6 @@ def _guardrails() -> rx.Component:
             LiveState.ai.worlds,
             lambda view: rx.cond(view.interventions != "", rx.el.p(rx.el.strong(view.label), ": ", view.interventions)),
         ),
-        guarded(),
     )
 
 

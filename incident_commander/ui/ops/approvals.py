@@ -1,98 +1,99 @@
-"""The approval requests with everything needed to decide, and the forms to answer them."""
+"""The decision that an incident waits for, and the dialogs with everything needed to make it."""
 
 import reflex as rx
 
 from ...views.operator import ApprovalRow, ArgumentRow
-from ..components.badges import chip
-from ..components.operator import control_form, for_operators, hidden, outcome, reason, submit
-from ..components.panels import fact, rows
-from .board import select
-from .controls_state import ARGUMENT, ControlState
+from ..components.dialogs import dialog, opener
+from ..components.operator import control_form, for_operators, hidden, problem, reason, submit
+from ..components.panels import expandable, fact, rows
+from .controls_state import APPROVALS, ARGUMENT, ControlState
+from .people import IS_REAL
 from .state import LiveState
-
-CONTROL = "approvals"
 
 
 def approvals() -> rx.Component:
-    """The section at the top of the page with open approval requests and the result of the last answer."""
-    return rx.el.section(
-        rx.cond(
-            LiveState.approvals,
-            rx.el.div(
-                rx.el.h2("Needs your approval", id="approvals-title"),
-                rx.el.ul(rx.foreach(LiveState.approvals, _approval), class_name="approvals"),
-            ),
-        ),
-        outcome(CONTROL),
-        id=CONTROL,
-        aria_label="Approvals",
-    )
+    """The request of the incident shown. Another plan replaces its dialogs too, so none is approved unread."""
+    return rx.foreach(LiveState.approvals, _approval)
 
 
 def _approval(row: ApprovalRow) -> rx.Component:
-    return rx.el.li(
+    return rx.el.section(
+        rx.el.div(rx.el.h2(row.text), _summary(row)),
         rx.el.div(
-            chip(row.severity, row.severity, "severity"),
-            rx.cond(row.simulated, chip("Practice, simulated", "simulated", "clock")),
-            rx.cond(row.irreversible, chip("Cannot be undone", "unmet", "status")),
-            rx.el.button(row.title, type="button", class_name="quiet-button", on_click=select(row.incident_id)),
-            class_name="row-line",
+            opener("Deny", "deny", "danger"),
+            rx.cond(IS_REAL, opener("I'll do it", "by-hand")),
+            opener("Approve", "approve", "primary"),
+            class_name="buttons",
         ),
-        rx.el.h3(row.text, class_name="approval-what"),
-        rx.el.p(row.rationale),
-        rx.el.dl(
-            fact("Why you are asked", row.reason),
-            fact("Votes", row.votes),
-            fact("Affected services", row.blast_radius),
-            rx.cond(row.undo != "", fact("Undo", row.undo)),
-            rx.cond(row.approvers != "", fact("Who may approve", row.approvers)),
-            fact("Answer by", rx.el.span(row.expires, " UTC")),
-            fact("Plan id", rx.el.code(row.plan)),
-            class_name="facts",
+        _approve(row),
+        _deny(row, "deny", "Deny", reason("Reason to deny")),
+        _deny(
+            row,
+            "by-hand",
+            "Do it by hand",
+            rx.el.p("The agents will not run this plan, and the incident is yours."),
+            hidden("take", "yes"),
+            hidden("reason", "I do it by hand"),
         ),
-        rows(row.checks, rx.el.li, heading=rx.el.h4("Checks after the action"), class_name=None),
-        rows(row.denied_before, rx.el.li, heading=rx.el.h4("Denied before"), class_name="problem"),
-        for_operators(_answers(row), to="answer"),
         key=row.plan,
-        class_name="panel approval",
+        class_name="approval",
+        aria_label="Your decision",
         data_plan=row.plan,
         data_incident=row.incident_id,
     )
 
 
-def _answers(row: ApprovalRow) -> rx.Component:
-    return rx.el.div(
+def _summary(row: ApprovalRow) -> rx.Component:
+    undo = rx.cond(row.irreversible, rx.el.strong("Cannot be undone."), rx.el.span("Can be undone."))
+    return rx.el.p(row.effect, " ", undo, " ", row.agreement)
+
+
+def _approve(row: ApprovalRow) -> rx.Component:
+    return dialog(
+        "approve",
+        "Approve this plan",
+        rx.el.h3(row.text, class_name="approval-what", tab_index=-1, data_first=""),
+        _summary(row),
+        rx.el.dl(
+            fact("Why", row.rationale),
+            fact("Also affected", row.blast_radius),
+            rx.cond(row.undo != "", fact("Undo", row.undo)),
+            rx.cond(row.approvers != "", fact("Who may approve", row.approvers)),
+            fact("Checks after the action", rows(row.checks, rx.el.li, class_name=None)),
+            rx.cond(row.denied_before, fact("Denied before", rows(row.denied_before, rx.el.li, class_name="problem"))),
+            class_name="facts stacked",
+        ),
+        expandable(
+            "Why you are asked, and the fingerprint of this plan",
+            rx.el.p(row.reason),
+            rx.el.p(row.votes, ". Answer by ", row.expires, " UTC."),
+            rx.el.code(row.plan),
+        ),
         control_form(
             _about(row),
-            rx.cond(
-                row.arguments,
-                rx.el.details(
-                    rx.el.summary("Change the arguments first"),
-                    rx.el.p("The agents vote again on a changed plan.", class_name="muted"),
-                    rx.foreach(row.arguments, _argument),
-                ),
+            expandable(
+                "Change the arguments, or add a reason",
+                rx.cond(row.arguments, rx.el.p("The agents vote again on a changed plan.", class_name="muted")),
+                rx.foreach(row.arguments, _argument),
+                reason("Reason to approve (optional)", required=False),
             ),
-            reason("Reason to approve (optional)", required=False),
             rx.el.label(
                 rx.el.input(type="checkbox", name="class"),
                 rx.el.span("Also approve every later plan to ", row.action, " for this incident"),
                 class_name="tick wide",
             ),
-            submit("Approve", CONTROL),
+            problem(APPROVALS),
+            for_operators(submit("Approve", APPROVALS), to="answer"),
             on_submit=ControlState.approve,
             reset=False,
-            aria_label="Approve",
         ),
-        control_form(
-            _about(row),
-            reason("Reason to deny"),
-            submit("Deny", CONTROL, "danger"),
-            on_submit=ControlState.deny,
-            reset=False,
-            aria_label="Deny",
-        ),
-        class_name="answers",
     )
+
+
+def _deny(row: ApprovalRow, name: str, title: str, *fields: rx.Component) -> rx.Component:
+    answer = for_operators(submit(title, APPROVALS, "danger"), to="answer")
+    form = control_form(_about(row), *fields, answer, on_submit=ControlState.deny, reset=False)
+    return dialog(name, title, rx.el.p(row.text), form, problem(APPROVALS))
 
 
 def _about(row: ApprovalRow) -> rx.Component:

@@ -1,31 +1,34 @@
-"""The panels of /ops that do not depend on the incident shown: figures, incidents, agents, health, practice."""
+"""The panels of /ops that do not depend on the incident shown: figures, silences, agents, health, practice."""
 
 import reflex as rx
-from reflex_base.event import EventSpec
 
 from ...domain.health import HealthRow
-from ...views.board import AgentRow, FigureRow, IncidentRow
+from ...views.board import AgentRow, FigureRow
+from ...views.ops import SilenceRow
 from ..components.badges import chip, provenance
+from ..components.dialogs import opener
 from ..components.operator import for_operators, outcome
 from ..components.panels import empty, panel, placeholder, rows, scrollable, table
 from .controls_state import ControlState
+from .people import command, silence
 from .state import LiveState, OpsState
 
 
 def figures() -> rx.Component:
-    """The business figures, each with its provenance."""
-    return rx.el.section(
-        rx.cond(
-            LiveState.figures,
-            rx.el.dl(rx.foreach(LiveState.figures, _figure), class_name="figures"),
-            rx.cond(
-                LiveState.loaded,
-                empty("No figures yet: they are computed from the ledger's incidents."),
-                placeholder(5),
-            ),
-        ),
-        id="figures",
-        aria_label="Business figures",
+    """The business figures of real and of practice incidents, each with its provenance."""
+    parts = (
+        ("Real incidents", "figures", LiveState.figures),
+        ("Practice", "practice-figures", LiveState.practice_figures),
+    )
+    return rx.fragment(
+        *(
+            panel(
+                title,
+                rx.cond(shown, rx.el.dl(rx.foreach(shown, _figure), class_name="figures"), empty("None yet.")),
+                name=name,
+            )
+            for title, name, shown in parts
+        )
     )
 
 
@@ -38,53 +41,26 @@ def _figure(row: FigureRow) -> rx.Component:
     )
 
 
-def incidents() -> rx.Component:
-    """The recent incidents, newest first. Clicking one shows it."""
+def silences() -> rx.Component:
+    """The silences and maintenance windows that are in force or planned."""
     return panel(
-        "Incidents",
-        rows(
-            LiveState.incidents,
-            _incident,
-            rx.cond(LiveState.loaded, empty("No incident yet."), placeholder(3)),
-            class_name="incidents",
-        ),
-        name="incidents",
-        aside=rx.cond(
-            LiveState.followed != "",
-            rx.el.button("Follow the newest", type="button", class_name="quiet-button", on_click=select("")),
-            rx.el.span("Following the newest", class_name="muted"),
-        ),
+        "Silences and maintenance windows",
+        rows(LiveState.silences, _silence, empty("Nothing is silenced.")),
+        silence(),
+        name="silences",
+        aside=opener("New silence", "silence"),
     )
 
 
-def select(incident: str) -> EventSpec:
-    """The event that shows an incident; an empty id follows the newest."""
-    return OpsState.select(incident)  # type: ignore[misc]  # mypy cannot read the type of a handler with arguments
-
-
-def _incident(row: IncidentRow) -> rx.Component:
+def _silence(row: SilenceRow) -> rx.Component:
     return rx.el.li(
-        rx.el.button(
-            rx.el.span(
-                chip(row.severity, row.severity, "severity"),
-                rx.el.span(row.title, class_name="incident-title"),
-                class_name="incident-line",
-            ),
-            rx.el.span(
-                chip(row.status_text, row.status, "status"),
-                rx.el.span(row.alerts),
-                rx.el.span(row.sources),
-                class_name="incident-meta",
-            ),
-            rx.el.span(
-                rx.el.time(row.opened, " UTC"),
-                rx.cond(row.clock == "simulated", chip(row.clock_text, "simulated", "clock")),
-                class_name="incident-meta",
-            ),
-            type="button",
-            aria_pressed=rx.cond(row.id == LiveState.head.id, "true", "false"),
-            on_click=select(row.id),
-        )
+        rx.el.div(
+            rx.cond(row.planned, chip("Planned"), chip("In force", "degraded", "status")),
+            rx.el.strong(row.subject),
+            command("End", "end-silence", silence=row.id),
+            class_name="row-line",
+        ),
+        rx.el.p(rx.el.span(row.period), rx.el.span(row.by, ": ", row.reason), class_name="row-meta"),
     )
 
 
@@ -178,7 +154,7 @@ def practice() -> rx.Component:
                 ),
             ),
             rx.el.label(
-                rx.el.span("Seed"),
+                rx.el.span("Case number"),
                 rx.el.input(
                     name="seed", id="seed", input_mode="numeric", placeholder="any", auto_complete="off", max_length=10
                 ),
@@ -207,6 +183,7 @@ def practice() -> rx.Component:
             role="status",
             class_name="practice-notice",
         ),
+        rx.el.p(rx.el.a("Make agents fail", href="/transparency?fail=own")),
         rx.el.details(
             rx.el.summary("Reset the practice data"),
             rx.el.p("This ends all practice runs. Incidents and the ledger are not changed."),
@@ -228,4 +205,4 @@ def practice() -> rx.Component:
 
 
 def _scenario(name: str) -> rx.Component:
-    return rx.el.option(name, value=name)
+    return rx.el.option(name.replace("_", " "), value=name)

@@ -8,10 +8,14 @@ from ...domain.plan import TRUST_LEVELS, ActionName
 from ...domain.texts.wording import sentence
 from ...views.operator import FaultRow, QuarantineRow, TrustCell, TrustChangeRow, TrustClassRow
 from ..components.badges import chip
-from ..components.operator import choice, control_form, for_operators, hidden, outcome, reason, submit
+from ..components.dialogs import dialog, opener
+from ..components.operator import choice, control_form, for_operators, hidden, outcome, problem, reason, submit
 from ..components.panels import empty, panel, rows
-from .controls_state import ControlState
+from ..live import by_row
+from .controls_state import KILL_SWITCH, ControlState
 from .state import LiveState
+
+_LEVELS = dict(zip(TRUST_LEVELS, ("watch", "advise", "ask me", "alone"), strict=True))
 
 
 def banner() -> rx.Component:
@@ -27,7 +31,7 @@ def banner() -> rx.Component:
                 ),
                 rx.el.span(switch.reason),
                 " ",
-                rx.el.a("Switch it off", href="#kill-switch"),
+                opener("Switch it off", "kill-switch", "link-button"),
                 class_name="kill-banner",
                 id="kill-banner",
             ),
@@ -40,7 +44,8 @@ def banner() -> rx.Component:
 def kill_switch() -> rx.Component:
     """The state of the kill switch, who switched it and why, and the form to switch it."""
     switch = LiveState.kill_switch
-    return panel(
+    return dialog(
+        "kill-switch",
         "Kill switch",
         rx.el.p(
             rx.cond(
@@ -67,9 +72,8 @@ def kill_switch() -> rx.Component:
             ),
             to="switch it",
         ),
-        outcome("kill-switch"),
-        name="kill-switch",
-        aside=rx.cond(switch.on, chip("On", "unmet", "status"), chip("Off", "met", "status")),
+        problem(KILL_SWITCH),
+        id="kill-switch",
     )
 
 
@@ -77,8 +81,9 @@ def _throw(turn: str, label: str, kind: str) -> rx.Component:
     return control_form(
         hidden("turn", turn),
         reason(),
-        submit(label, "kill-switch", kind),
+        submit(label, KILL_SWITCH, kind),
         on_submit=ControlState.throw_kill_switch,
+        reset=False,
         key=turn,
     )
 
@@ -92,13 +97,13 @@ def trust() -> rx.Component:
             "step. One action that made things worse, or was rolled back, lowers it at once.",
             class_name="muted",
         ),
-        rows(LiveState.trust, _class, empty("Loading."), class_name="trust"),
+        rows(by_row(LiveState.trust), _class, empty("Loading."), class_name="trust"),
         for_operators(
             rx.el.details(
                 rx.el.summary("Set a level"),
                 control_form(
                     choice("Class", "action", [(name, sentence(name)) for name in get_args(ActionName)]),
-                    choice("Level", "level", [(level, level) for level in TRUST_LEVELS]),
+                    choice("Level", "level", [(level, f"{word} ({level})") for level, word in _LEVELS.items()]),
                     choice("Where", "world", [("live", "real incidents"), ("practice", "practice runs")]),
                     reason(),
                     submit("Set the level", "trust", "secondary"),
@@ -139,7 +144,11 @@ def _class(row: TrustClassRow) -> rx.Component:
 
 
 def _level(cell: TrustCell) -> rx.Component:
-    return chip(cell.level, cell.level, "trust-level")
+    steps = (
+        rx.cond(cell.level == level, chip(word, level, "trust-level"), rx.el.span(word, aria_hidden="true"))
+        for level, word in _LEVELS.items()
+    )
+    return rx.el.span(*steps, class_name="trust-steps")
 
 
 def _change(row: TrustChangeRow) -> rx.Component:

@@ -10,10 +10,13 @@ from ...domain.ballot import VOTERS, Voter
 from ...domain.base import Digest, IncidentId
 from ...domain.operator import WORLDS, World
 from ...domain.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
+from ...response.assignment import take
 from ...response.pending_approval import PendingApproval
 from ...views.operations import Operations
 from ..operator import OperatorState, act
+from .people_state import TOAST
 
+APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
 LEVELS: dict[str, TrustLevel] = {level: level for level in TRUST_LEVELS}
@@ -42,19 +45,21 @@ class ControlState(OperatorState):
             await operations.approvals.answer(incident, plan, "approved", by, reason, scope, arguments or None)
             return f"Approved by {by}." + (" The agents vote again on the changed plan." if arguments else "")
 
-        await act(self, "approvals", work)
+        await act(self, APPROVALS, work)
 
     @rx.event(background=True)
     async def deny(self, form: Form) -> None:
-        """Deny a plan, with a reason."""
+        """Deny a plan, with a reason; with `take`, because the operator does it by hand."""
 
         async def work(operations: Operations, by: str) -> str:
             reason = reason_of(_field(form, "reason"))
             incident, plan = IncidentId(_field(form, "incident")), Digest(_field(form, "plan"))
             await operations.approvals.answer(incident, plan, "denied", by, reason)
-            return f"Denied by {by}. The incident is escalated."
+            if _field(form, "take"):
+                await take(operations.database, incident, by, by)
+            return f"Denied by {by}. The agents leave it to a person."
 
-        await act(self, "approvals", work)
+        await act(self, APPROVALS, work)
 
     @rx.event(background=True)
     async def throw_kill_switch(self, form: Form) -> None:
@@ -65,7 +70,7 @@ class ControlState(OperatorState):
             switch = await operations.trust.throw_kill_switch(on, by, reason_of(_field(form, "reason")))
             return "The kill switch is on." if switch.on else "The kill switch is off."
 
-        await act(self, "kill-switch", work)
+        await act(self, KILL_SWITCH, work)
 
     @rx.event(background=True)
     async def set_trust(self, form: Form) -> None:

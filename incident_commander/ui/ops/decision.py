@@ -5,9 +5,12 @@ import reflex as rx
 from ...views.decision import CheckRow, PlanRow, UpdateRow, VoteRow
 from ...views.findings import PredictionRow
 from ..components.badges import chip, provenance
-from ..components.panels import empty, fact, panel, rows
+from ..components.dialogs import opener
+from ..components.panels import empty, expandable, fact, panel, rows
 from ..components.votes import quorum_bar, rejected
+from ..live import by_row
 from .controls import advice
+from .people import IS_OPEN
 from .state import LiveState
 
 
@@ -71,10 +74,10 @@ def action() -> rx.Component:
                     rx.cond(done.policy != "", fact("Policy", done.policy)),
                     rx.cond(done.approval != "", fact("Approval", done.approval)),
                     rx.cond(done.certificate_text != "", fact("Certificate", done.certificate_text)),
-                    rx.cond(done.certificate != "", fact("Plan id", rx.el.code(done.certificate))),
                     rx.cond(done.rollback_state != "", fact(done.rollback_state, done.rollback)),
                     class_name="facts stacked",
                 ),
+                rx.cond(done.certificate != "", expandable("Fingerprint of this plan", rx.el.code(done.certificate))),
             ),
             empty("No action yet. An action needs 4 of 5 votes, and the policy must allow it."),
         ),
@@ -101,7 +104,10 @@ def _check(row: CheckRow) -> rx.Component:
 def plans() -> rx.Component:
     """The candidate plans with their votes."""
     return panel(
-        "Candidate plans", rows(LiveState.plans, _plan, empty("No plan yet."), class_name="rows plans"), name="plans"
+        "Plans",
+        rows(LiveState.plans, _plan, empty("No plan yet."), class_name="rows plans"),
+        name="plans",
+        aside=rx.cond(IS_OPEN, opener("Run another action", "order", "quiet-button", target=LiveState.about.service)),
     )
 
 
@@ -109,7 +115,7 @@ def _plan(row: PlanRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.strong(row.text),
-            rx.cond(row.chosen, chip("certified", "met", "status")),
+            rx.cond(row.chosen, chip("chosen", "met", "status")),
             rx.el.span(row.votes_text, class_name="muted"),
             class_name="row-line",
         ),
@@ -119,6 +125,7 @@ def _plan(row: PlanRow) -> rx.Component:
             rx.cond(row.undo != "", rx.el.span(row.undo)),
             class_name="row-meta",
         ),
+        rx.cond(IS_OPEN & row.acts, opener("Run this plan", "plan", "quiet-button", plan=row.digest, shown=row.text)),
         data_chosen=row.chosen,
     )
 
@@ -148,18 +155,10 @@ def _prediction(row: PredictionRow) -> rx.Component:
 
 
 def updates() -> rx.Component:
-    """The updates sent to people, and the postmortem."""
+    """The updates sent to people."""
     return panel(
         "Updates",
-        rows(LiveState.updates, _update, empty("No update sent yet.")),
-        rx.cond(
-            LiveState.head.postmortem != "",
-            rx.el.details(
-                rx.el.summary("Postmortem"),
-                rx.el.div(LiveState.head.postmortem, class_name="document", tab_index=0),
-                id="postmortem",
-            ),
-        ),
+        rows(by_row(LiveState.updates), _update, empty("No update sent yet.")),
         name="updates",
     )
 
@@ -168,7 +167,7 @@ def _update(row: UpdateRow) -> rx.Component:
     return rx.el.li(
         rx.el.details(
             rx.el.summary(rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, class_name="muted")),
-            rx.el.div(row.body, class_name="document"),
+            rx.el.div(row.body, class_name="document", tab_index=0),
         ),
         rx.el.p(row.delivered, class_name="row-meta", data_bad=row.failed),
     )

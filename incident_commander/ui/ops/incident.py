@@ -1,49 +1,25 @@
-"""The panels on the incident shown: status, alerts, root cause, missing telemetry and timeline."""
+"""The panels on the incident shown: stages, alerts, root cause, changes, hints, missing telemetry and timeline."""
 
 import reflex as rx
 
 from ...views.alerts import AlertRow
 from ...views.findings import EvidenceRow, GapRow, HypothesisRow
 from ...views.incident import StageRow
+from ...views.ops import ChangeRow, HintRow
 from ..components.badges import chip, provenance
-from ..components.panels import empty, fact, panel, rows
+from ..components.dialogs import opener
+from ..components.panels import empty, panel, rows
 from ..components.timeline import event
+from ..live import by_row
+from .people import IS_OPEN, IS_REAL, command
 from .state import LiveState
 
 
-def head() -> rx.Component:
-    """Title, status, verdict, clock, cause and the ten stages."""
-    shown = LiveState.head
-    return rx.el.section(
-        rx.el.div(
-            chip(shown.severity, shown.severity, "severity"),
-            chip(shown.status_text, shown.status, "status"),
-            chip(shown.clock_text, shown.clock, "clock"),
-            rx.el.code(shown.id, class_name="identifier"),
-            class_name="head-marks",
-        ),
-        rx.el.h1(shown.title, id="incident-title"),
-        rx.el.dl(
-            fact("Verdict", rx.el.span(shown.verdict_text, class_name="verdict", data_state=shown.verdict)),
-            rx.cond(shown.cause != "", fact("Cause", shown.cause)),
-            rx.cond(shown.first_failing != "", fact("First failing", shown.first_failing)),
-            rx.cond(shown.blast_radius != "", fact("Affected", shown.blast_radius)),
-            rx.cond(shown.taken_by != "", fact("Assigned to", shown.taken_by)),
-            fact("Began", rx.el.span(shown.began, " UTC")),
-            rx.cond(shown.ended != "", fact("Ended", rx.el.span(shown.ended, " UTC"))),
-            fact(rx.cond(shown.ended != "", "Lasted", "Lasting"), shown.lasted),
-            rx.cond(shown.practice_run != "", fact("Practice run", rx.el.code(shown.practice_run))),
-            rx.cond(shown.cost != "", fact("Cost", shown.cost)),
-            class_name="facts",
-        ),
-        rx.cond(
-            shown.next_question != "",
-            rx.el.p(rx.el.strong("Next question: "), shown.next_question, class_name="next-question"),
-        ),
+def stages() -> rx.Component:
+    """The ten stages of the newest investigation."""
+    return rx.el.div(
         rx.el.ol(rx.foreach(LiveState.stages, _stage), class_name="stages", aria_label="Stages of the response"),
-        id="incident",
         class_name="panel head",
-        aria_labelledby="incident-title",
     )
 
 
@@ -57,7 +33,11 @@ def _stage(row: StageRow) -> rx.Component:
 
 def alerts() -> rx.Component:
     """The alerts of this incident, with their sources and why they were grouped."""
-    return panel("Alerts", rows(LiveState.alerts, _alert, empty("This incident has no alerts.")), name="alerts")
+    return panel(
+        "Alerts",
+        rows(by_row(LiveState.alerts), _alert, empty("No alerts are stored with this incident.")),
+        name="alerts",
+    )
 
 
 def _alert(row: AlertRow) -> rx.Component:
@@ -76,6 +56,21 @@ def _alert(row: AlertRow) -> rx.Component:
             class_name="row-meta",
         ),
         rx.cond(row.reason != "", rx.el.p("Grouped: ", row.reason, class_name="muted")),
+        rx.cond(
+            IS_OPEN,
+            rx.el.div(
+                opener(
+                    "Silence",
+                    "silence",
+                    "quiet-button",
+                    alert=row.name,
+                    service=row.own_service,
+                    environment=LiveState.head.environment,
+                ),
+                opener("Move or split off", "move", "quiet-button", fingerprint=row.fingerprint, shown=row.name),
+                class_name="buttons",
+            ),
+        ),
     )
 
 
@@ -84,14 +79,19 @@ def hypotheses() -> rx.Component:
     return panel(
         "Root cause",
         rows(
-            LiveState.hypotheses,
+            by_row(LiveState.hypotheses),
             _hypothesis,
             empty("No cause yet: the diagnosis has not finished, or found none."),
             ordered=True,
             class_name="hypotheses",
         ),
+        rx.cond(
+            LiveState.hypotheses,
+            rx.el.p("The rest: nothing is wrong, or a cause that was not seen.", class_name="row-meta"),
+        ),
+        rows(LiveState.hints, _hint, heading=rx.el.h3("Hints")),
         name="hypotheses",
-        aside=rx.el.span(LiveState.head.verdict_text, class_name="verdict", data_state=LiveState.head.verdict),
+        aside=rx.el.span(LiveState.about.verdict, class_name="verdict", data_state=LiveState.about.verdict),
     )
 
 
@@ -114,6 +114,7 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
                 row.against,
                 rx.el.div(rx.el.h3("Against"), rx.el.ul(rx.foreach(row.against, _evidence)), class_name="evidence"),
             ),
+            open=row.rank == 1,
         ),
         data_leading=row.leading,
     )
@@ -125,18 +126,41 @@ def _evidence(row: EvidenceRow) -> rx.Component:
         rx.el.p(
             rx.el.span(row.signal),
             rx.el.time(row.at),
-            rx.el.span(row.weight, class_name="number"),
+            rx.el.span(row.strength, " evidence", title=row.weight),
             provenance(row.kind, row.source),
             class_name="row-meta",
         ),
     )
 
 
+def _hint(row: HintRow) -> rx.Component:
+    withdraw = command("Withdraw", "hint", kind=row.kind, subject=row.subject, withdraw="yes")
+    return rx.el.li(rx.el.span(row.by, ": ", row.text), rx.cond(IS_OPEN, withdraw), class_name="row-line")
+
+
+def changes() -> rx.Component:
+    """The deploys and other changes that the diagnosis read."""
+    return panel(
+        "Changes", rows(LiveState.changes, _change, empty("None is stored with this incident.")), name="changes"
+    )
+
+
+def _change(row: ChangeRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(
+            rx.el.strong(row.title),
+            rx.el.code(row.reference),
+            rx.el.time(row.at, class_name="muted"),
+            rx.cond(IS_OPEN, command("Ignore", "hint", kind="ignore_change", subject=row.reference)),
+            class_name="row-line",
+        ),
+        rx.el.p(row.summary),
+    )
+
+
 def gaps() -> rx.Component:
     """The telemetry that could not be read."""
-    return panel(
-        "Missing telemetry", rows(LiveState.gaps, _gap, empty("None: every configured source answered.")), name="gaps"
-    )
+    return panel("Not seen", rows(LiveState.gaps, _gap, empty("None: every configured source answered.")), name="gaps")
 
 
 def _gap(row: GapRow) -> rx.Component:
@@ -150,24 +174,22 @@ def timeline() -> rx.Component:
     """The ledger's events of this incident, newest first."""
     return panel(
         "Timeline",
+        rx.el.label(rx.el.input(type="checkbox"), rx.el.span("Show every step of the agents"), class_name="tick"),
         rows(
-            LiveState.timeline,
+            by_row(LiveState.timeline),
             event,
             empty("Nothing has happened yet."),
             ordered=True,
             class_name="timeline",
-            tab_index=0,
-            aria_labelledby="timeline-title",
         ),
         rx.cond(
-            LiveState.head.hidden_events > 0,
+            LiveState.about.kind != "recording",
             rx.el.p(
-                LiveState.head.hidden_events,
-                " earlier events: ",
-                rx.el.a("whole timeline", href=f"/api/incidents/{LiveState.head.id}/timeline"),
+                "The newest events, in UTC. ",
+                rx.el.a("All as JSON", href=f"/api/incidents/{LiveState.head.id}/timeline", reload_document=True),
                 class_name="muted",
             ),
         ),
         name="timeline",
-        aside=rx.el.span(LiveState.head.events, " events, UTC", class_name="muted"),
+        aside=rx.cond(IS_REAL, opener("Write a note", "note", "quiet-button")),
     )

@@ -1,102 +1,197 @@
-"""Builds the page /ops."""
+"""Builds the pages under /ops."""
 
 import reflex as rx
 
+from ...ingest.sources import ENDPOINTS
+from ...views.pages.address import PATHS, TABS
+from ..components.badges import chip
+from ..components.browser import IfCurrent
 from ..components.chrome import page
 from ..components.commands import first_alert
-from ..components.operator import in_bar, operator
-from . import board, controls, decision, incident
-from .ai import ai
+from ..components.dialogs import opener
+from ..components.operator import SIGNED_IN
+from ..components.panels import columns, empty, panel, placeholder, question, tabs
+from ..operator import OperatorState
+from . import board, controls, decision, incident, people, review
+from .ai import ai, ai_of_incident
 from .approvals import approvals
 from .connection import connection
+from .incident_list import incident_list, when
 from .memory import memory
+from .now import now
 from .state import LiveState, OpsState
 
 
 def ops() -> rx.Component:
-    """The live console: general panels on the sides, the incident shown in the middle."""
-    return page(
-        controls.banner(),
+    """The real incidents."""
+    quiet = _message(
+        rx.el.h2("All quiet"),
+        rx.el.p(
+            "There are no incidents. ",
+            rx.el.a("Start a practice scenario", href=PATHS["practice"]),
+            ", ",
+            rx.el.a("connect your alerts", href=PATHS["system"]),
+            ", or send one by hand:",
+        ),
+        first_alert(OpsState.origin),
+    )
+    notify = rx.el.button("Notify me here", type="button", class_name="quiet-button", data_notify="")
+    return _page(PATHS["list"], _title("Incidents", notify), incident_list(PATHS["list"], quiet))
+
+
+def one_incident() -> rx.Component:
+    """One live, practice or recorded incident."""
+    shown = rx.el.div(
+        _head(),
         approvals(),
-        board.figures(),
+        tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident"),
+        rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab),
+        rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs())),
+        class_name="incident-page",
+    )
+    unknown = _message(
+        rx.el.h1("There is no such incident"),
+        rx.el.p("The link may be incomplete, or from another installation: ", LiveState.missing, "."),
+        rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
+    )
+    return _page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
+
+
+def automation() -> rx.Component:
+    """How far the agents may go, and how well they do."""
+    state = rx.cond(
+        LiveState.kill_switch.on, chip("Actions stopped", "unmet", "status"), chip("Actions may run", "met", "status")
+    )
+    return _page(
+        PATHS["automation"],
+        _title("Automation", state),
+        controls.faults(),
+        controls.quarantined(),
+        tabs(TABS["automation"], LiveState.tab, "?tab=", "Parts of the automation"),
+        rx.match(
+            LiveState.tab,
+            ("silences", board.silences()),
+            ("agents", board.agents()),
+            ("memory", memory()),
+            ("ai", ai()),
+            ("results", board.figures()),
+            controls.trust(),
+        ),
+    )
+
+
+def practice() -> rx.Component:
+    """The practice company and its incidents."""
+    listed = incident_list(
+        PATHS["practice"], empty("No practice incident yet. Start a scenario; nothing real is touched.")
+    )
+    return _page(PATHS["practice"], _title("Practice"), rx.el.div(board.practice(), listed, class_name="side-and-main"))
+
+
+def system() -> rx.Component:
+    """The health of the installation, where alerts go, and who is signed in."""
+    sources = panel(
+        "Where to send alerts",
+        rx.el.ul(
+            *(
+                rx.el.li(rx.el.code(OpsState.origin, each.path), rx.el.p(each.takes, class_name="muted"))
+                for each in ENDPOINTS
+            ),
+            class_name="rows",
+        ),
+        name="sources",
+        aside=rx.el.a("All routes", href="/docs", reload_document=True, class_name="quiet-button"),
+    )
+    operators = panel(
+        "Operators",
+        rx.el.p(
+            "Operators share one token. ", rx.el.code("incident-commander operator-token --new"), " signs them all out."
+        ),
+        name="operators",
+        aside=opener(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"), "operator", "quiet-button"),
+    )
+    return _page(PATHS["system"], _title("System"), columns([board.health()], [sources, operators]))
+
+
+def _head() -> rx.Component:
+    head, about = LiveState.head, LiveState.about
+    return rx.el.header(
         rx.el.div(
-            rx.el.div(
-                board.incidents(),
-                operator(),
-                controls.kill_switch(),
-                controls.faults(),
-                controls.quarantined(),
-                board.practice(),
-                board.health(),
-                class_name="side",
-            ),
+            chip(head.severity, head.severity, "severity"),
+            chip(rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state), head.group, "status"),
             rx.cond(
-                LiveState.head.id != "",
-                rx.el.div(
-                    incident.head(),
-                    rx.el.div(
-                        incident.hypotheses(),
-                        decision.ballots(),
-                        decision.action(),
-                        decision.plans(),
-                        incident.alerts(),
-                        decision.predictions(),
-                        decision.updates(),
-                        incident.gaps(),
-                        class_name="details",
-                    ),
-                    class_name="shown",
-                ),
-                rx.el.div(_nothing_shown(), class_name="shown"),
+                about.kind != "real",
+                chip(rx.cond(about.kind == "practice", "Practice", "Recorded practice"), "simulated", "clock"),
             ),
-            rx.el.div(
-                board.agents(),
-                rx.cond(LiveState.head.id != "", incident.timeline()),
-                controls.trust(),
-                memory(),
-                ai(),
-                class_name="side far",
-            ),
-            class_name="console",
+            rx.cond(head.environment != "", chip(head.environment)),
+            when(head),
+            class_name="head-marks",
         ),
-        current="/ops",
-        status=rx.fragment(connection(), in_bar()),
+        rx.el.h1(head.title, id="incident-title"),
+        rx.el.div(
+            rx.el.button("Copy link", type="button", class_name="secondary", data_copy=""),
+            rx.cond(people.IS_REAL, opener("More", "more")),
+            rx.cond(
+                people.IS_OPEN & ~head.asks,
+                rx.cond(
+                    SIGNED_IN & (head.taken_by == OperatorState.operator),
+                    opener("Close", "close", "primary"),
+                    people.command("I have it", "take", "primary"),
+                ),
+            ),
+            class_name="buttons",
+        ),
+        id="incident",
     )
 
 
-def _nothing_shown() -> rx.Component:
-    return rx.el.section(
-        rx.cond(
-            LiveState.loaded,
-            rx.fragment(
-                rx.el.h1("All quiet"),
-                rx.el.p("There are no incidents. To create one:"),
-                rx.el.ul(
-                    rx.el.li("start a scenario of the ", rx.el.a("practice company", href="#practice"), ", or"),
-                    rx.el.li(
-                        "point Prometheus or Alertmanager here, as the ", rx.el.a("overview", href="/"), " shows, or"
-                    ),
-                    rx.el.li("send an alert by hand:"),
-                ),
-                first_alert(OpsState.origin),
-            ),
-            rx.cond(
-                OpsState.waiting != "",
-                rx.fragment(
-                    rx.el.h1("The incident response is not running"),
-                    rx.el.p(OpsState.waiting, class_name="problem", role="alert"),
-                    rx.el.p(
-                        "Until it runs, alerts are refused and their senders are asked to repeat them. This page "
-                        "updates itself when it runs. The ",
-                        rx.el.a("demo", href="/demo"),
-                        " and the ",
-                        rx.el.a("recordings", href="/transparency"),
-                        " work without it.",
-                    ),
-                ),
-                rx.fragment(rx.el.h1("Operations"), rx.el.p("Connecting to the server and loading the incidents.")),
+def _tab() -> rx.Component:
+    shown = {
+        "evidence": (
+            "What points to this cause, and what was not seen?",
+            columns(
+                [incident.hypotheses(), decision.predictions(), ai_of_incident()],
+                [incident.alerts(), incident.changes(), incident.gaps()],
             ),
         ),
-        id="nothing-shown",
-        class_name="panel nothing",
+        "decision": (
+            "What was decided, by whom, and did it work?",
+            rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), incident.stages()),
+        ),
+        "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
+        "postmortem": ("What do we learn from it?", review.postmortem()),
+        "what-if": ("What did the decision depend on?", review.what_if()),
+    }
+    cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
+    return rx.fragment(rx.match(LiveState.tab, *cases, now()))
+
+
+def _page(current: str, *content: object) -> rx.Component:
+    """A page that is loading, cannot be read, or shows its content; the bar says if that is stale."""
+    not_running = _message(
+        rx.el.h1("The incident response is not running"),
+        rx.el.p(OpsState.waiting, class_name="problem", role="alert"),
+        rx.el.p(
+            "Until it runs, alerts are refused and their senders are asked to repeat them. This page "
+            "updates itself when it runs. The ",
+            rx.el.a("demo", href="/demo"),
+            " and the ",
+            rx.el.a("recordings", href="/transparency"),
+            " work without it.",
+        ),
     )
+    unreadable = _message(rx.el.h1("This page cannot be shown"), rx.el.p(LiveState.trouble, class_name="problem"))
+    shown = IfCurrent.create(
+        rx.el.div(rx.cond(LiveState.readable, rx.fragment(*content), unreadable), class_name="console", data_ready=""),
+        rx.el.div(rx.cond(OpsState.waiting != "", not_running, placeholder(8)), class_name="console"),
+        path=LiveState.path,
+    )
+    return page(shown, current=current, status=connection())
+
+
+def _title(title: str, *aside: rx.Component) -> rx.Component:
+    return rx.el.header(rx.el.h1(title), *aside, class_name="page-title")
+
+
+def _message(*content: rx.Component) -> rx.Component:
+    return rx.el.section(*content, id="nothing-shown", class_name="panel nothing")

@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-from urllib.parse import urlencode
 
 import reflex as rx
 from reflex_base.event import EventSpec
@@ -11,21 +10,26 @@ from ...domain.health import HealthRow
 from ...domain.practice import ApproverKind
 from ...views.ai import AiView
 from ...views.alerts import AlertRow
-from ...views.board import AgentRow, FigureRow, IncidentRow
+from ...views.board import AgentRow, FigureRow
+from ...views.charts import ChartView
 from ...views.decision import ActionView, CheckRow, PlanRow, QuorumView, UpdateRow
 from ...views.findings import GapRow, HypothesisRow, PredictionRow
-from ...views.incident import IncidentHead, StageRow
+from ...views.incident import StageRow
 from ...views.insights import InsightsView
 from ...views.memory import MemoryView
 from ...views.operator import ApprovalRow, FaultRow, KillSwitchView, QuarantineRow, TrustClassRow
+from ...views.ops import AboutView, ChangeRow, HintRow, PostmortemView, SilenceRow
+from ...views.pages.address import Address, incident_href
+from ...views.pages.attention import News
+from ...views.pages.incident_list import GroupRow, IncidentRow, ListView
+from ...views.pages.now import AnswersView
+from ...views.pages.topology import TopologyView
 from ...views.timeline import TimelineRow
-from ..live import NEWEST
 from ..services import NotRunning, running
 
 log = logging.getLogger(__name__)
 
 SEED_LIMIT = 2**32
-LONGEST_ID = 128
 PATH = "/ops"
 LONGEST_WAIT_SECONDS = 3600
 """How long a page that was opened before the incident response had started waits for it."""
@@ -37,28 +41,48 @@ class LiveState(rx.State):
     Attributes:
         loaded: Whether a snapshot was received since this socket connected.
         trouble: Why the server could not read the incidents; else empty.
-        followed: The incident that this viewer chose; empty for the newest.
+        path: The page that the data is for; `readable`: whether it could be read at all.
     """
 
     loaded: bool = False
     trouble: str = ""
-    followed: str = NEWEST
+    path: str = ""
+    readable: bool = False
+
+    needs_you: int = 0
+    news: News = News()
+    kill_switch: KillSwitchView = KillSwitchView()
+    tab: str = ""
+
+    listing: ListView = ListView()
+    groups: list[GroupRow] = []
     incidents: list[IncidentRow] = []
+
     agents: list[AgentRow] = []
     figures: list[FigureRow] = []
+    practice_figures: list[FigureRow] = []
     health: list[HealthRow] = []
-    approvals: list[ApprovalRow] = []
-    kill_switch: KillSwitchView = KillSwitchView()
     trust: list[TrustClassRow] = []
+    silences: list[SilenceRow] = []
     faults: list[FaultRow] = []
     quarantined: list[QuarantineRow] = []
     memory: list[MemoryView] = []
     ai: AiView = AiView()
-    head: IncidentHead = IncidentHead()
+
+    missing: str = ""
+    head: IncidentRow = IncidentRow()
+    about: AboutView = AboutView()
+    approvals: list[ApprovalRow] = []
+    answers: AnswersView = AnswersView()
+    plots: list[ChartView] = []
+    topology: TopologyView = TopologyView()
+    unseen: str = ""
     stages: list[StageRow] = []
     alerts: list[AlertRow] = []
     timeline: list[TimelineRow] = []
     hypotheses: list[HypothesisRow] = []
+    hints: list[HintRow] = []
+    changes: list[ChangeRow] = []
     quorum: QuorumView = QuorumView()
     plans: list[PlanRow] = []
     action: ActionView = ActionView()
@@ -67,6 +91,7 @@ class LiveState(rx.State):
     updates: list[UpdateRow] = []
     gaps: list[GapRow] = []
     insights: InsightsView = InsightsView()
+    postmortem: PostmortemView = PostmortemView()
 
 
 class LinkState(rx.State):
@@ -94,10 +119,12 @@ class OpsState(rx.State):
 
     @rx.event()
     async def enter(self) -> EventSpec | None:
-        """Subscribe to live updates, on load and after every reconnect. Does nothing on other pages."""
-        if self.router.url.path.rstrip("/") != PATH:
-            return None
-        self.busy, self.origin = "", self.router.url.origin
+        """Subscribe to the updates of the page, on load, after a reconnect and when the address changes."""
+        url = self.router.url
+        address = Address.of(url.path, url.query_parameters)
+        if address.page == "list" and (incident := url.query_parameters.get("incident")):
+            return rx.redirect(incident_href(incident), replace=True)
+        self.busy, self.origin = "", url.origin
         try:
             services = running()
         except NotRunning as error:
@@ -105,8 +132,7 @@ class OpsState(rx.State):
             return OpsState.enter_when_running
         self.waiting = ""
         self.scenarios = list(services.operations.scenario_names())
-        asked = self.router.url.query_parameters.get("incident", NEWEST)
-        await services.live.show(self.router.session.session_id, asked if len(asked) <= LONGEST_ID else NEWEST)
+        await services.live.show(self.router.session.session_id, address, url.path)
         return None
 
     @rx.event(background=True)
@@ -122,10 +148,10 @@ class OpsState(rx.State):
         return None
 
     @rx.event()
-    def select(self, incident: str) -> EventSpec:
-        """Show one incident by a URL that can be bookmarked; an empty id follows the newest."""
-        known = isinstance(incident, str) and 0 < len(incident) <= LONGEST_ID
-        return rx.redirect(f"{PATH}?{urlencode({'incident': incident})}" if known else PATH)
+    def search(self, form: dict[str, str]) -> EventSpec | None:
+        """Go to the address of the list with these filters."""
+        address = Address.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
+        return rx.redirect(address.href) if address.page in ("list", "practice") else None
 
     @rx.event(background=True)
     async def start_scenario(self, form: dict[str, str]) -> None:
@@ -145,7 +171,7 @@ class OpsState(rx.State):
         notice = started = problem = ""
         try:
             run = await running().operations.start_scenario(scenario, seed, approver=approver)
-            notice, started = f"Practice run started: {run.scenario}, seed {run.seed}, as", run.id
+            notice, started = f"Practice run started: {run.scenario}, case {run.seed}, as", run.id
         except Exception as error:  # show any error to the viewer, and enable the control again
             log.exception("scenario=<%s>, seed=<%s> | practice run did not start", scenario, seed)
             problem = f"The practice run did not start: {error}"

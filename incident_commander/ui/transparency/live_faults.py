@@ -5,7 +5,7 @@ import reflex as rx
 from ...domain.ballot import VOTERS
 from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
-from ..components.operator import choice, control_form, for_operators, operator, outcome, reason, submit
+from ..components.operator import choice, control_form, for_operators, outcome, reason, submit
 from ..components.panels import columns, empty, panel, rows
 from .agents import CHOICES, HONEST, AgentRow
 from .live_faults_state import CONTROL, ChangeRow, LiveFaultsState
@@ -33,7 +33,7 @@ def live_faults() -> rx.Component:
                 role="alert",
                 id="live-off",
             ),
-            columns([_standing(), operator(), _change(), _changes()], [_vote()]),
+            columns([_standing(), _change(), _changes()], [_vote()]),
         ),
     )
 
@@ -76,7 +76,7 @@ def _vote() -> rx.Component:
             vote.incident != "",
             rx.fragment(
                 rx.el.p(
-                    rx.el.a(vote.title, href=f"/ops?incident={vote.incident}"),
+                    rx.el.a(vote.title, href=f"/ops/incidents/{vote.incident}"),
                     chip(vote.status_text, vote.status, "status"),
                     rx.el.span(vote.began, class_name="muted"),
                     class_name="row-line",

@@ -2,11 +2,12 @@
 
 import reflex as rx
 
+from ...views.pages.address import INCIDENTS, RECORDING
 from ...views.recording.producers import ProducerRow
 from ..components.badges import chip, provenance
 from ..components.chrome import page
-from ..components.panels import empty, expandable, fact, placeholder
-from .address import PATH, TABS, YOURS, Place, Tab, tab_label
+from ..components.panels import empty, expandable, fact, placeholder, question, tabs
+from .address import PATH, TABS, YOURS, Place, tab_label
 from .analytics import analytics
 from .communication import communication
 from .confidence import confidence
@@ -14,6 +15,7 @@ from .decisions import decisions
 from .live_faults import live_faults
 from .own_run import own_run
 from .own_run_state import OwnRunState
+from .real_incidents import real_incidents
 from .reasoning import reasoning
 from .services import services
 from .state import CardRow, TransparencyState
@@ -56,13 +58,14 @@ def _recordings() -> rx.Component:
     return rx.el.aside(
         rx.el.h2("Inject faults"),
         rx.el.ul(_trial("own", "In your own run"), _trial("live", "In the live agents"), class_name="trial-ways"),
-        rx.el.h2("Recordings"),
+        rx.el.h2("Incidents and recordings"),
+        rx.el.ul(real_incidents(), _own_card(), rx.foreach(TransparencyState.cards, _card), class_name="recordings"),
         rx.cond(
             TransparencyState.cards,
-            rx.el.ul(_own_card(), rx.foreach(TransparencyState.cards, _card), class_name="recordings"),
+            rx.fragment(),
             rx.cond(
                 TransparencyState.loaded,
-                empty("None. Create them with ", rx.el.code("incident-commander record-scenarios"), "."),
+                empty("No recordings. Create them with ", rx.el.code("incident-commander record-scenarios"), "."),
                 placeholder(6),
             ),
         ),
@@ -171,6 +174,12 @@ def _label() -> rx.Component:
             fact("Compared with the true cause", rx.el.span(head.judgement, data_right=head.right)),
             class_name="facts",
         ),
+        rx.cond(
+            (head.incident != "") & (head.name != YOURS),
+            rx.el.p(
+                rx.el.a("See it as the engineer on call", href=f"{INCIDENTS}{RECORDING}{head.name}"), class_name="more"
+            ),
+        ),
         expandable(
             "What produced these statements", rx.el.ul(rx.foreach(head.producers, _producer), class_name="producers")
         ),
@@ -193,30 +202,23 @@ def _producer(row: ProducerRow) -> rx.Component:
 
 
 def _tabs() -> rx.Component:
-    return rx.el.nav(*(_tab(tab) for tab in TABS), class_name="tabs", aria_label="Parts of the recording")
-
-
-def _tab(tab: Tab) -> rx.Component:
-    return rx.el.a(
-        tab_label(tab),
-        href=f"{PATH}?recording={TransparencyState.name}&tab={tab}",
-        aria_current=rx.cond(TransparencyState.tab == tab, "page", "false"),
-        prevent_scroll_reset=True,
-    )
+    href = f"{PATH}?recording={TransparencyState.name}&tab="
+    return tabs({tab: tab_label(tab) for tab in TABS}, TransparencyState.tab, href, "Parts of the recording")
 
 
 def _shown() -> rx.Component:
+    shown = {
+        "reasoning": ("How did it get from the alert to the fix?", reasoning()),
+        "decisions": ("Why this plan and no other, and can I verify the vote?", decisions()),
+        "confidence": ("How sure was it, and do its probabilities hold?", confidence()),
+        "communication": ("What did it say to people?", communication()),
+        "services": ("Which AI services were asked, and what did they change?", services()),
+        "analytics": ("What did it cost, and where did the time go?", analytics()),
+        "what-if": ("What would have changed the decision?", what_if()),
+    }
+    cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
     return rx.el.div(
-        rx.match(
-            TransparencyState.tab,
-            ("decisions", decisions()),
-            ("confidence", confidence()),
-            ("communication", communication()),
-            ("services", services()),
-            ("analytics", analytics()),
-            ("what-if", what_if()),
-            reasoning(),
-        ),
+        rx.match(TransparencyState.tab, *cases),
         class_name="tab",
         data_tab=TransparencyState.tab,
     )

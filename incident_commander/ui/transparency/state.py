@@ -9,6 +9,7 @@ import reflex as rx
 from ...domain.base import Value
 from ...domain.texts.wording import date_time, sentence
 from ...replay.recording import Recording, UnreadableRecording
+from ...views.markdown import as_html
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
 from ...views.recording.communication import CommunicationView, communication_view
@@ -26,7 +27,6 @@ from ..demo.view import label
 from ..services import NotRunning, recordings
 from .address import PATH, TABS, YOURS, Place
 from .charts import draw_impact, draw_reliability, draw_trace
-from .markdown import as_html
 from .own_run_state import own_recording
 
 log = logging.getLogger(__name__)

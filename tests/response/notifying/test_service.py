@@ -107,7 +107,7 @@ async def test_an_incident_is_told_once_and_its_timeline_says_to_whom(home: Home
     assert titles(receiver) == ["HIGH, needs you: Errors of inc-1", "HIGH, over: Errors of inc-1"]
     assert update.delivered_to == (receiver.url.replace("http", "json"),)
     assert "Cause: overload of checkout (82% sure)" in update.body
-    assert "https://ic.example/ops?incident=inc-1" in update.body
+    assert "https://ic.example/ops/incidents/inc-1" in update.body
 
 
 async def test_what_has_gathered_comes_as_one_message_after_what_is_urgent(tmp_path: Path, receiver: Receiver) -> None:

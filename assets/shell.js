@@ -1,0 +1,144 @@
+// What only the browser can do for every page: dialogs, focus, the clipboard, local time, and announcements.
+import { createElement as h, useEffect, useRef, useState } from "react";
+import { Link, useLocation } from "react-router";
+
+const dialogs = (selector = "") => [...document.querySelectorAll(`dialog[open]${selector}`)];
+let announced = null; // the newest news that this tab has seen, on any page
+
+function open(button) {
+  const dialog = document.querySelector(`dialog[data-dialog="${button.dataset.opens}"]`);
+  if (!dialog) return;
+  button.closest("dialog.menu")?.close();
+  for (const [name, value] of Object.entries(JSON.parse(button.dataset.fill ?? "{}"))) {
+    for (const field of dialog.querySelectorAll(`[name="${name}"]`)) field.value = value;
+  }
+  dialog.showModal();
+  dialog.querySelector("[data-first], input:not([type=hidden], [readonly]), textarea, select")?.focus();
+}
+
+async function copy(button, say) {
+  try {
+    await navigator.clipboard.writeText(button.dataset.copy || location.href);
+    say("Copied.");
+  } catch {
+    say("The browser did not allow copying.");
+  }
+}
+
+async function allowNotifications(say) {
+  const granted = (await window.Notification?.requestPermission()) === "granted";
+  say(granted ? "This browser notifies you while a tab is open." : "The browser did not allow notifications.");
+}
+
+function clicked(event, say) {
+  const button = event.target.closest("button, a");
+  if (!button) return;
+  // A dialog opens under the finger: the second half of a double tap must not confirm it.
+  if (event.detail > 1 && button.closest("dialog")) {
+    event.preventDefault();
+    return event.stopImmediatePropagation();
+  }
+  if (button.dataset.opens) return open(button);
+  if ("closes" in button.dataset || button.closest("dialog.menu")) button.closest("dialog").close();
+  if ("copy" in button.dataset) copy(button, say);
+  if ("notify" in button.dataset) allowNotifications(say);
+}
+
+// A control often disappears with its effect. The focus then goes to the content instead of nowhere.
+function keepFocus() {
+  let last = null;
+  const note = ({ target }) => (last = target);
+  const observer = new MutationObserver(() => {
+    if (last && !last.checkVisibility?.() && document.activeElement === document.body) {
+      (dialogs().pop()?.querySelector("button") ?? document.getElementById("content")).focus({ preventScroll: true });
+    }
+  });
+  document.addEventListener("focusin", note);
+  observer.observe(document.body, { childList: true, subtree: true, attributeFilter: ["open"] });
+  return () => (observer.disconnect(), document.removeEventListener("focusin", note));
+}
+
+export function Shell({ loaded, count, news, done, operator }) {
+  const [shown, show] = useState(null);
+  const { pathname } = useLocation();
+  const doneBefore = useRef(done);
+
+  useEffect(keepFocus, []);
+  useEffect(() => {
+    const listen = (event) => clicked(event, (text) => show({ text }));
+    document.addEventListener("click", listen, true);
+    return () => document.removeEventListener("click", listen, true);
+  }, []);
+  useEffect(() => {
+    if (done > doneBefore.current) {
+      for (const dialog of dialogs()) {
+        dialog.querySelectorAll("form").forEach((form) => form.reset());
+        dialog.close();
+      }
+    }
+    doneBefore.current = done;
+  }, [done]);
+  useEffect(() => {
+    if (operator) dialogs('[data-dialog="operator"]').forEach((dialog) => dialog.close());
+  }, [operator]);
+  useEffect(() => {
+    document.title = (count ? `(${count}) ` : "") + document.title.replace(/^\(\d+\) /, "");
+  }, [count, pathname]);
+  useEffect(() => {
+    if (!loaded) return;
+    if (announced !== null && news.sequence > announced) {
+      show(news);
+      if (window.Notification?.permission === "granted" && !document.hasFocus()) notify(news);
+    } else if (shown?.sequence > news.sequence) show(null);
+    announced = Math.max(announced ?? 0, news.sequence);
+  }, [loaded, news.sequence]);
+
+  const here = shown?.href === pathname;
+  return h(
+    "div",
+    { id: "news", role: "alert", className: here ? "sr-only" : "toast" },
+    shown && (shown.href && !here ? h(Link, { to: shown.href }, shown.text) : h("span", null, shown.text)),
+    shown && !here && h("button", { type: "button", className: "quiet-button", onClick: () => show(null) }, "Dismiss"),
+  );
+}
+
+function notify({ text, href, sequence }) {
+  try {
+    new Notification(text, { tag: String(sequence) }).onclick = () => window.open(href);
+  } catch (error) {
+    console.warn("This browser shows no notifications of pages.", error);
+  }
+}
+
+// Shows its first child if the data is that of the address in the browser, and the second until then.
+export function IfCurrent({ path, children }) {
+  const trimmed = (text) => text.replace(/\/$/, "");
+  return children[trimmed(useLocation().pathname) === trimmed(path) ? 0 : 1];
+}
+
+// The time since a moment, counted here so that the server sends nothing while it passes.
+export function Age({ since }) {
+  const [, tick] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => tick(Date.now()), 10000);
+    return () => clearInterval(timer);
+  }, []);
+  const minutes = Math.floor((Date.now() - Date.parse(since)) / 60000);
+  const hours = Math.floor(minutes / 60);
+  const short = minutes < 1 ? "<1 min" : `${minutes} min`;
+  const long = hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+  return h("time", { dateTime: since }, hours < 1 ? short : long);
+}
+
+// A moment in the reader's time zone and in UTC.
+export function LocalTime({ at }) {
+  if (!at) return null;
+  const moment = new Date(at);
+  const day = moment.toDateString() === new Date().toDateString() ? {} : { day: "numeric", month: "short" };
+  const local = moment.toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit" });
+  return h(
+    "time",
+    { dateTime: at },
+    moment.getTimezoneOffset() ? `${local} (${at.slice(11, 16)} UTC)` : `${local} UTC`,
+  );
+}

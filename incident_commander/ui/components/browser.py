@@ -1,0 +1,45 @@
+"""The components of assets/shell.js, which do what only the browser can."""
+
+import reflex as rx
+
+from ...views.pages.attention import News
+
+
+class _InBrowser(rx.Component):
+    library = "$/public/shell.js"
+
+
+class Shell(_InBrowser):
+    """Opens and closes dialogs, announces news, and puts `count` in the tab's title."""
+
+    tag = "Shell"
+
+    loaded: rx.Var[bool]
+    count: rx.Var[int]
+    news: rx.Var[News]
+    done: rx.Var[int]
+    operator: rx.Var[str]
+
+
+class IfCurrent(_InBrowser):
+    """Shows its first child if the browser is at `path`, and otherwise its second."""
+
+    tag = "IfCurrent"
+
+    path: rx.Var[str]
+
+
+class Age(_InBrowser):
+    """The time since a moment in ISO 8601."""
+
+    tag = "Age"
+
+    since: rx.Var[str]
+
+
+class LocalTime(_InBrowser):
+    """A moment in ISO 8601, shown in the reader's time zone and in UTC."""
+
+    tag = "LocalTime"
+
+    at: rx.Var[str]

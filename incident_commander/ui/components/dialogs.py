@@ -1,0 +1,33 @@
+"""Modal dialogs. The browser opens them without asking the server, and closes them when their control succeeds."""
+
+import reflex as rx
+
+
+def dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
+    """A dialog. One of the kind `menu` closes when anything in it is pressed."""
+    return rx.el.dialog(
+        rx.el.div(
+            rx.el.h2(title),
+            rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes=""),
+            class_name="panel-head",
+        ),
+        *children,
+        data_dialog=name,
+        aria_label=title,
+        class_name=kind,
+        **attributes,
+    )
+
+
+def opener(
+    label: rx.Component | rx.Var[str] | str, name: str, style: str = "secondary", /, **fill: object
+) -> rx.Component:
+    """A button that opens a dialog, after setting its fields to `fill`."""
+    return rx.el.button(
+        label,
+        type="button",
+        class_name=style,
+        aria_haspopup="dialog",
+        data_opens=name,
+        data_fill=rx.Var.create(fill).to_string(),
+    )

@@ -1,0 +1,138 @@
+"""Carries out what an operator has entered in a form about an incident, and says how to undo it."""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
+from typing import NamedTuple
+
+from pydantic import TypeAdapter
+
+from ...access import reason_of
+from ...actions.catalogue import load_catalogue
+from ...domain.base import Fingerprint, IncidentId
+from ...domain.manual import Closure
+from ...domain.plan import Argument
+from ...domain.texts import wording as text
+from ...ingest import merge, move, split
+from ...response.assignment import release, take
+from ...response.people import edits, requests
+from ...response.people.hints import hint
+from ...response.people.silences import end_silence, set_silence
+from ...views.operations import Operations
+
+Form = dict[str, str]
+DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
+"""The choices for a snooze or silence in minutes, the default first."""
+
+
+class Done(NamedTuple):
+    """What to tell the operator, and the fields of the command that takes it back; None if nothing does."""
+
+    notice: str
+    undo: Form | None = None
+
+
+async def carry_out(operations: Operations, by: str, fields: Mapping[str, object]) -> Done:
+    """Run the command in the field `do`. Raises ValueError for a wrong field, and whatever the command raises."""
+    form = defaultdict(str, {name: str(value) for name, value in fields.items() if value is not None})
+    database, key = operations.database, IncidentId(form["incident"])
+    match form["do"]:
+        case "silence":
+            silence = await set_silence(database, by, _silence(form))
+            said = f"{silence.subject}: silenced until {silence.ends_at:%d %b %H:%M} UTC."
+            return Done(said, {"do": "end-silence", "silence": silence.id})
+        case "end-silence":
+            return Done(f"{(await end_silence(database, by, form['silence'])).subject}: no longer silenced.")
+        case "take" | "hand-over":
+            return await _assign(operations, key, by, by if form["do"] == "take" else form["to"])
+        case "note":
+            await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
+            return Done("The note is on the timeline.")
+        case "edit":
+            asked = requests.EditAsked.model_validate(
+                {name: form.get(name) for name in ("title", "severity", "public")}
+            )
+            async with database.read() as unit:
+                before = await unit.incidents.get(key)
+            await edits.edit(database, key, by, asked)
+            return Done("Saved.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)})
+        case "snooze":
+            until = _after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
+            await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
+            return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("No longer snoozed.")
+        case "close":
+            closure = TypeAdapter[Closure | None](Closure | None).validate_python(form["closure"] or None)
+            await operations.manual.close(key, by, reason_of(form["reason"], required=closure is None), closure)
+            return Done("Closed.", {"do": "reopen", "reason": "it was closed by mistake"})
+        case "reopen":
+            await operations.manual.reopen(key, by, reason_of(form["reason"]))
+            return Done("Open again.", {"do": "close", "reason": "it was reopened by mistake"})
+        case "investigate":
+            await operations.manual.investigate(key, by, "on the incident's page")
+            return Done("The agents investigate again.")
+        case "hint":
+            given = {"kind": form["kind"], "subject": form["subject"], "withdraw": bool(form["withdraw"])}
+            await hint(database, key, by, requests.HintAsked.model_validate(given))
+            return Done("The agents investigate again.", {"withdraw": "" if form["withdraw"] else "yes"})
+        case "postmortem":
+            edited = {"markdown": form["markdown"], "revision": form["revision"]}
+            await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
+            return Done("The postmortem is saved.")
+        case "order" | "plan":
+            order = await operations.orders.give(key, by, _order(form))
+            return Done(f"Ordered: {text.plan_text(order.plan)}.")
+        case "merge" | "move":
+            return await _regroup(operations, key, by, form)
+    raise ValueError(f"there is no command {form['do'][:40]!r}")
+
+
+async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> Done:
+    async with operations.database.read() as unit:
+        undo = {"do": "hand-over", "to": (await unit.incidents.get(key)).taken_by}
+    if not (name := TypeAdapter(requests.Line).validate_python(to)):
+        await release(operations.database, key, by)
+        return Done("Nobody has it now.", undo)
+    await take(operations.database, key, name, by)
+    return Done("You have it." if name == by else f"{name} has it.", undo)
+
+
+async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
+    database, context, reason = operations.database, await operations.intake.live_context(), reason_of(form["reason"])
+    other = IncidentId(form["other"].strip().partition("?")[0].rstrip("/").rpartition("/")[2])  # an id, or a link
+    if form["do"] == "merge":
+        await merge(database, context, key, other, by, reason, learn=True)
+        return Done(f"The alerts of {other} are in this incident now.")
+    alert = Fingerprint(form["fingerprint"])
+    if other:
+        return Done(f"Moved to {(await move(database, context, key, alert, other, by, reason)).title}.")
+    new = await split(database, context, key, [alert], by, reason)
+    return Done(f"Split off as {new.title}.", {"do": "merge", "other": new.id, "reason": "it was split by mistake"})
+
+
+def _after(duration: str, start: datetime) -> datetime:
+    if duration not in DURATIONS:
+        raise ValueError(f"choose one of {', '.join(DURATIONS)}")
+    return start + timedelta(minutes=DURATIONS[duration])
+
+
+def _silence(form: Form) -> requests.SilenceAsked:
+    start, end = (
+        datetime.fromisoformat(form[name]).replace(tzinfo=UTC) if form[name] else None for name in ("from", "until")
+    )
+    period = {"starts_at": start, "ends_at": end or _after(form["lasts"], start or datetime.now(UTC))}
+    return requests.SilenceAsked.model_validate(
+        {name: form[name] for name in ("alert", "service", "environment", "reason")} | period
+    )
+
+
+def _order(form: Form) -> requests.OrderAsked:
+    asked = requests.OrderAsked.model_validate(
+        {name: form[name] for name in ("plan", "action", "target", "reason") if form[name]}
+    )
+    known = load_catalogue()[asked.action].arguments if asked.action else {}
+    arguments: dict[str, Argument] = {}
+    for pair in filter(str.strip, form["arguments"].split(",")):
+        name, _, value = (part.strip() for part in pair.partition("="))
+        is_number = name in known and known[name].type == "number"
+        arguments[name] = TypeAdapter(float).validate_python(value) if is_number else value
+    return asked.updated({"arguments": arguments})

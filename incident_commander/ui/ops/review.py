@@ -1,0 +1,68 @@
+"""The tabs for looking back on an incident: Postmortem and What if."""
+
+import reflex as rx
+
+from ..components.badges import chip
+from ..components.dialogs import opener
+from ..components.operator import control_form, for_operators, hidden, outcome, submit
+from ..components.panels import empty, panel, rows
+from .people import IS_REAL
+from .people_state import InquiryState, VariantRow
+from .state import LiveState
+
+
+def postmortem() -> rx.Component:
+    """The postmortem, to read, edit, copy and download."""
+    shown = LiveState.postmortem
+    download = rx.download(data=shown.markdown, filename=LiveState.head.id + "-postmortem.md")
+    buttons = rx.el.div(
+        rx.cond(IS_REAL, opener("Edit", "postmortem", "quiet-button", revision=shown.revision)),
+        rx.el.button("Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
+        rx.el.button("Download", type="button", class_name="quiet-button", on_click=download),
+        class_name="buttons",
+    )
+    return panel(
+        "Postmortem",
+        rx.cond(
+            shown.html != "",
+            rx.el.div(rx.html(shown.html), class_name="prose"),
+            empty("It is written when the incident is over."),
+        ),
+        name="postmortem",
+        aside=rx.cond(shown.html != "", buttons),
+    )
+
+
+def what_if() -> rx.Component:
+    """The last vote again, with one agent or one kind of telemetry left out at a time."""
+    about = LiveState.about
+    form = control_form(
+        hidden("incident", about.name), submit("Vote again", "what-if"), on_submit=InquiryState.repeat_vote
+    )
+    return panel(
+        "Leave one thing out",
+        rx.el.p(
+            "The agents vote again on the same plans, with the telemetry up to their last vote. Nothing is run.",
+            class_name="muted",
+        ),
+        rx.cond(
+            about.kind == "recording",
+            rx.el.p(rx.el.a("Try it on this recording", href=f"/transparency?recording={about.recording}&tab=what-if")),
+            for_operators(form, to="repeat the vote"),
+        ),
+        outcome("what-if"),
+        rx.cond(InquiryState.repeated == about.name, rows(InquiryState.variants, _variant, class_name="rows variants")),
+        name="left-out",
+    )
+
+
+def _variant(row: VariantRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(
+            rx.el.strong(row.title),
+            rx.el.span(row.decision),
+            rx.cond(row.flips, chip("changes the decision", "degraded", "status")),
+            class_name="row-line",
+        ),
+        rx.el.p(row.cause, "; ", row.why, class_name="row-meta"),
+    )

@@ -1,0 +1,226 @@
+"""Draws line charts as SVG paths, so that the browser needs no chart library."""
+
+import math
+from collections.abc import Sequence
+from typing import Literal
+
+import numpy as np
+
+from ..domain.base import Value
+from ..domain.telemetry import FloatArray
+from ..domain.texts import wording as text
+
+Tone = Literal["ours", "human", "nobody", "plain", "limit", "usual"]
+"""The style of a curve; the stylesheet defines the colour and dashes of each."""
+
+WIDTH, HEIGHT = 1000.0, 400.0
+TOLERANCE = 0.6
+"""How far a simplified path may differ from its samples, in units of the drawing."""
+_MINUTES = (1, 2, 5, 10, 15, 20, 30, 60, 120, 240, 480, 1440)
+_NO_SPAN = 1e-300
+"""Ranges smaller than this are treated as a single value, since no tick step can be computed for them."""
+_MOST_TICKS = 7
+_MARK_ROOM = 18.0
+"""How much of the width the label of a mark needs, in percent."""
+
+
+class Series(Value):
+    """The data of one curve; `values[i]` is the value `i * interval_seconds` after the start, None a missing one."""
+
+    name: str
+    tone: Tone
+    values: tuple[float | None, ...]
+
+
+class Tick(Value):
+    """A mark on an axis, `at` percent of its length from the left or from the bottom."""
+
+    at: float
+    text: str
+
+
+class Mark(Value):
+    """A labelled moment on the time axis, `at` percent from the left. Labels that are close together use more rows."""
+
+    at: float
+    text: str
+    tone: Tone = "plain"
+    row: int = 0
+
+
+class Curve(Value):
+    """A curve as SVG paths; `area` is the area between it and the axis."""
+
+    name: str
+    tone: Tone
+    path: str
+    area: str
+
+
+class Row(Value):
+    """The values of all curves at one time, as text."""
+
+    time: str
+    cells: tuple[str, ...]
+
+
+class ChartView(Value):
+    """A chart, ready to be shown.
+
+    Attributes:
+        name: The prefix of its element ids in the page.
+        summary: What it shows, as text for screen readers.
+        axis: The name of the horizontal axis, used as the heading of the table's first column.
+    """
+
+    name: str = "chart"
+    title: str = ""
+    summary: str = ""
+    axis: str = "After"
+    curves: tuple[Curve, ...] = ()
+    bands: tuple[Curve, ...] = ()
+    time_ticks: tuple[Tick, ...] = ()
+    value_ticks: tuple[Tick, ...] = ()
+    marks: tuple[Mark, ...] = ()
+    rows: tuple[Row, ...] = ()
+
+
+def draw(
+    name: str,
+    title: str,
+    summary: str,
+    series: Sequence[Series],
+    *,
+    interval_seconds: float,
+    unit: str,
+    marks: Sequence[tuple[float, str, Tone]] = (),
+    from_zero: bool = True,
+    least_top: float = 0.0,
+    usual: tuple[float, float] | None = None,
+) -> ChartView:
+    """Draw curves over one time axis that begins at 0.
+
+    Args:
+        unit: Of the values: `USD`, `ratio`, `ms`, ...
+        marks: Moments to label: seconds after the start, text, tone.
+        from_zero: Whether the value axis begins at 0; otherwise at the lowest value.
+        least_top: The minimum for the end of the value axis, so that tiny values do not look large.
+        usual: A range of values to shade.
+    """
+    most = max((len(each.values) for each in series), default=0)
+    seconds = max(interval_seconds, (most - 1) * interval_seconds)
+    known = [value for each in series for value in each.values if value is not None] + [*(usual or ())]
+    low = min([0.0, *known]) if from_zero or not known else min(known)
+    ticks = value_ticks(low, max([*known, least_top] if from_zero else known, default=least_top))
+    bottom, top = ticks[0], ticks[-1]
+    band = (_band(usual, unit, bottom, top),) if usual else ()
+    return ChartView(
+        bands=band,
+        name=name,
+        title=title,
+        summary=summary,
+        curves=tuple(_curve(each, interval_seconds, seconds, bottom, top) for each in series),
+        time_ticks=tuple(Tick(at=_percent(at, seconds), text=_after(at)) for at in time_ticks(seconds)),
+        value_ticks=tuple(
+            Tick(at=_percent(value - bottom, top - bottom), text=text.quantity(value, unit).removesuffix(".00"))
+            for value in ticks
+        ),
+        marks=_marks(marks, seconds),
+        rows=tuple(_row(series, at, interval_seconds, unit) for at in time_ticks(seconds)),
+    )
+
+
+def value_ticks(low: float, high: float) -> tuple[float, ...]:
+    """Three to six round values, evenly spaced, the first at most `low` and the last at least `high`."""
+    span = high - low
+    if span < _NO_SPAN:
+        return (low, low + 1.0)
+    rough = span / 4
+    step = 10.0 ** math.floor(math.log10(rough))
+    step *= next(factor for factor in (1, 2, 2.5, 5, 10) if factor * step >= rough * 0.999)
+    first = math.floor(low / step + 1e-9)
+    last = math.ceil(high / step - 1e-9)
+    return tuple(place * step for place in range(first, last + 1))
+
+
+def time_ticks(seconds: float) -> tuple[float, ...]:
+    """Round times from 0 to the end, in seconds, at most seven steps."""
+    step = next((60.0 * each for each in _MINUTES if seconds / (60 * each) <= _MOST_TICKS), seconds / _MOST_TICKS)
+    return tuple(place * step for place in range(math.floor(seconds / step + 1e-9) + 1))
+
+
+def _curve(series: Series, interval: float, seconds: float, bottom: float, top: float) -> Curve:
+    lines, areas = [], []
+    for start, values in _stretches(series.values):
+        times = (start + np.arange(len(values), dtype=np.float64)) * interval
+        x = times / seconds * WIDTH
+        y = HEIGHT - (np.asarray(values, dtype=np.float64) - bottom) / (top - bottom) * HEIGHT
+        points = [f"{x[i]:.1f} {y[i]:.1f}" for i in _kept(x, y)]
+        lines.append("M" + "L".join(points))
+        areas.append(f"M{x[0]:.1f} {HEIGHT:g}L{'L'.join(points)}L{x[-1]:.1f} {HEIGHT:g}Z")
+    return Curve(name=series.name, tone=series.tone, path="".join(lines), area="".join(areas))
+
+
+def _band(usual: tuple[float, float], unit: str, bottom: float, top: float) -> Curve:
+    low, high = (HEIGHT - (value - bottom) / (top - bottom) * HEIGHT for value in usual)
+    name = "usual " + " to ".join(dict.fromkeys(text.quantity(value, unit) for value in usual))
+    return Curve(name=name, tone="usual", path="", area=f"M0 {low + 5:.0f}H{WIDTH:g}V{high - 5:.0f}H0Z")
+
+
+def _stretches(values: Sequence[float | None]) -> list[tuple[int, list[float]]]:
+    """The stretches without missing values, each with the index where it begins."""
+    found: list[tuple[int, list[float]]] = []
+    broken = True
+    for place, value in enumerate(values):
+        if value is None:
+            broken = True
+        elif broken:
+            found.append((place, [value]))
+            broken = False
+        else:
+            found[-1][1].append(value)
+    return found
+
+
+def _kept(x: FloatArray, y: FloatArray) -> list[int]:
+    """The points needed to draw all of them within `TOLERANCE` (Ramer 1972; Douglas and Peucker 1973)."""
+    kept = {0, len(x) - 1}
+    spans = [(0, len(x) - 1)]
+    while spans:
+        first, last = spans.pop()
+        if last - first < 2:
+            continue
+        inner = slice(first + 1, last)
+        away = np.abs(y[inner] - np.interp(x[inner], [x[first], x[last]], [y[first], y[last]]))
+        worst = first + 1 + int(np.argmax(away))
+        if away[worst - first - 1] > TOLERANCE:
+            kept.add(worst)
+            spans += [(first, worst), (worst, last)]
+    return sorted(kept)
+
+
+def _marks(marks: Sequence[tuple[float, str, Tone]], seconds: float) -> tuple[Mark, ...]:
+    placed: list[Mark] = []
+    for at, words, tone in sorted((mark for mark in marks if 0 <= mark[0] <= seconds), key=lambda mark: mark[0]):
+        place = _percent(at, seconds)
+        close = placed and place - placed[-1].at < _MARK_ROOM
+        placed.append(Mark(at=place, text=words, tone=tone, row=placed[-1].row + 1 if close else 0))
+    return tuple(placed)
+
+
+def _row(series: Sequence[Series], at: float, interval: float, unit: str) -> Row:
+    place = round(at / interval)
+    values = (each.values[place] if place < len(each.values) else None for each in series)
+    return Row(
+        time=_after(at),
+        cells=tuple("no value" if value is None else text.quantity(value, unit) for value in values),
+    )
+
+
+def _percent(part: float, whole: float) -> float:
+    return round(100 * part / whole, 3)
+
+
+def _after(seconds: float) -> str:
+    """A time as an axis label: `0`, `15 min`, `1 h 30 min`."""
+    return text.duration(seconds) if seconds else "0"

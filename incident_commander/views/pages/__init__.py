@@ -1,0 +1,1 @@
+"""What each page under /ops shows, read by its address."""

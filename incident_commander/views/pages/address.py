@@ -1,0 +1,87 @@
+"""The addresses of the pages under /ops. Everything that selects what a page shows is in its address."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from typing import Literal, Self, get_args
+from urllib.parse import quote, unquote, urlencode
+
+from ...domain.alert import SEVERITIES
+from ...store.incident_list import GROUPS, Sorting
+
+Page = Literal["list", "incident", "automation", "practice", "system", "other"]
+
+PATHS: dict[Page, str] = {
+    "list": "/ops", "automation": "/ops/automation", "practice": "/ops/practice", "system": "/ops/system",
+}  # fmt: skip
+INCIDENTS = "/ops/incidents/"
+RECORDING = "recording-"
+"""Precedes a recording's name in the place of an incident's id."""
+
+TABS: dict[Page, dict[str, str]] = {
+    "incident": {
+        "now": "Now", "evidence": "Evidence", "decision": "Decision", "timeline": "Timeline",
+        "postmortem": "Postmortem", "what-if": "What if",
+    },
+    "automation": {
+        "trust": "Trust", "silences": "Silences", "agents": "Agents", "memory": "Memory", "ai": "AI services",
+        "results": "Results",
+    },
+}  # fmt: skip
+PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
+LONGEST = 200
+_TEXTS = ("q", "service", "environment")
+_CHOICES = {"status": GROUPS, "severity": SEVERITIES, "since": tuple(PERIODS), "sort": get_args(Sorting)}
+
+
+@dataclass(frozen=True, slots=True)
+class Address:
+    """A page with its parameters. Viewers of equal addresses see the same."""
+
+    page: Page
+    incident: str = ""
+    tab: str = ""
+    parameters: tuple[tuple[str, str], ...] = ()
+
+    @classmethod
+    def of(cls, path: str, query: Mapping[str, str]) -> Self:
+        """Read an address. Parameters that the page does not know, and impossible values, are dropped."""
+        path = path.rstrip("/")
+        incident = _printable(unquote(path.removeprefix(INCIDENTS))) if path.startswith(INCIDENTS) else ""
+        page: Page = next((page for page, known in PATHS.items() if known == path), "other")
+        if path.startswith(INCIDENTS):
+            page = "incident"
+        tabs = TABS.get(page, {})
+        tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
+        return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
+
+    def get(self, name: str) -> str:
+        """A parameter of a list; empty if it is not set."""
+        return dict(self.parameters).get(name, "")
+
+    def changed(self, **parameters: str) -> Self:
+        """The same list with other parameters, on its first page unless they name one."""
+        return replace(self, parameters=_filters({**dict(self.parameters), "page": "", **parameters}))
+
+    @property
+    def href(self) -> str:
+        """The path and query of a list."""
+        return PATHS[self.page] + (f"?{urlencode(self.parameters)}" if self.parameters else "")
+
+
+def incident_href(incident: str, tab: str = "") -> str:
+    """The address of an incident's page."""
+    return INCIDENTS + quote(_printable(incident), safe="") + (f"?tab={tab}" if tab else "")
+
+
+def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    found = {name: _printable(query.get(name, "")) for name in _TEXTS}
+    found |= {name: value for name, known in _CHOICES.items() if (value := query.get(name, "").lower()) in known}
+    number = query.get("page", "")
+    if "status" in found and number.isdecimal() and len(number) < 7 and int(number) > 1:
+        found["page"] = str(int(number))
+    return tuple((name, value) for name, value in found.items() if value)
+
+
+def _printable(written: str) -> str:
+    return " ".join("".join(each if each.isprintable() else " " for each in written[:LONGEST]).split())

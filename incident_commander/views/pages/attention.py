@@ -1,0 +1,35 @@
+"""What every page announces: the newest incident, or the newest request for an approval."""
+
+from ...domain.base import Value
+from ...store import Unit
+from ...store.incident_list import Moment
+from .address import incident_href
+
+_LOOKED_THROUGH = 5
+
+
+class News(Value):
+    """An announcement. A browser shows it if `sequence` is higher than that of any it has seen."""
+
+    sequence: int = 0
+    text: str = ""
+    href: str = ""
+
+
+async def newest_news(unit: Unit, moment: Moment) -> News:
+    """The last thing that is worth interrupting somebody for, and still is."""
+    events = (
+        *await unit.ledger.recent("incident.opened", _LOOKED_THROUGH),
+        *await unit.ledger.recent("approval.requested", _LOOKED_THROUGH),
+    )
+    for event in sorted(events, key=lambda each: -each.sequence):
+        incident, asks = await unit.incidents.get(event.incident_id), event.kind == "approval.requested"
+        if incident.ended_at or (incident.status != "awaiting_approval" if asks else incident.practice_run):
+            continue
+        if await unit.incident_list.group_of(incident.id, moment) != "quiet":
+            what = "Approval needed" if asks else f"New {incident.severity} incident"
+            where = " in practice" if incident.practice_run else ""
+            return News(
+                sequence=event.sequence, text=f"{what}{where}: {incident.title}", href=incident_href(incident.id)
+            )
+    return News()

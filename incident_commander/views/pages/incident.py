@@ -1,0 +1,139 @@
+"""The page of one incident, live, practice or recorded: its top, and one tab."""
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Self
+
+from ...domain.alert import Alert
+from ...domain.ballot import QuorumRule
+from ...domain.provenance import Provenance
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import Snapshot
+from ...domain.texts import wording as text
+from ...replay.recording import Recording, UnreadableRecording
+from ...response.snapshots import worth_plotting
+from ...sandbox.topology import load_company
+from ...store.incident_list import Group
+from ..alerts import alert_rows
+from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
+from ..findings import gap_rows, hypothesis_rows, prediction_rows
+from ..incident import TIMELINE_ROWS, stage_rows
+from ..markdown import as_html
+from ..ops import AboutView, ChangeRow, HintRow, OpsView, PostmortemView
+from ..timeline import TimelineRow, timeline_row
+from .address import RECORDING
+from .incident_list import incident_row
+from .now import answers_view
+from .plots import plots
+from .topology import topology_view
+
+_LATEST = 5
+
+
+@dataclass(frozen=True, slots=True)
+class IncidentData:
+    """What an incident's page is computed from; `name` is the incident's in addresses."""
+
+    name: str
+    record: IncidentRecord
+    alerts: tuple[Alert, ...]
+    snapshot: Snapshot
+    group: Group
+
+    @classmethod
+    def of_recording(cls, name: str, recording: Recording) -> Self:
+        """The incident of a recording. Raises UnreadableRecording if it has none."""
+        record = recording.record
+        if record is None:
+            raise UnreadableRecording("there was no alert in this run, so it has no incident")
+        traces = {(trace.service, trace.metric): trace for trace in recording.traces}
+        plotted = worth_plotting(
+            (each for each in record.anomalies if (each.service, each.metric) in traces), record.diagnosis
+        )
+        snapshot = Snapshot(
+            traces=tuple(traces[each.service, each.metric] for each in plotted),
+            calls=load_company().topology().calls,
+            provenance=Provenance(kind="simulated", source="practice company"),
+        )
+        return cls(name, record, (), snapshot, "over")
+
+
+def top_view(data: IncidentData, now: datetime) -> OpsView:
+    """What is above the tabs, and what its controls need."""
+    incident, source = data.record.incident, data.snapshot.provenance
+    until = incident.snoozed_until
+    about = AboutView(
+        name=data.name,
+        kind="recording" if data.name.startswith(RECORDING) else "practice" if incident.practice_run else "real",
+        recording=data.name.removeprefix(RECORDING),
+        service=next(iter(incident.services), ""),
+        verdict=incident.verdict or "",
+        public=incident.public,
+        snoozed=f"{until:%d %b %H:%M} UTC" if until and until > now and data.group == "quiet" else "",
+        source_kind=source.kind if source else "",
+        source=source.source if source else "",
+    )
+    return OpsView(head=incident_row(incident, data.group), about=about)
+
+
+def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
+    """What one tab shows."""
+    record = data.record
+    match tab:
+        case "now":
+            lead = [row for row in hypothesis_rows(record)[:1] if row.leading]
+            return OpsView(
+                answers=answers_view(record, data.alerts),
+                plots=plots(record, data.snapshot),
+                topology=topology_view(record, data.snapshot.calls),
+                hypotheses=tuple(
+                    row.updated({"evidence": row.evidence[:3], "against": row.against[:2]}) for row in lead
+                ),
+                predictions=() if record.incident.ended_at else prediction_rows(record)[:2],
+                unseen=", ".join(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps))
+                if record.diagnosis
+                else "",
+                timeline=tuple(row for row in _timeline(record) if row.tone not in ("quiet", "plain"))[:_LATEST],
+            )
+        case "evidence":
+            return OpsView(
+                hypotheses=hypothesis_rows(record),
+                alerts=alert_rows(record.groupings, data.alerts),
+                predictions=prediction_rows(record),
+                gaps=gap_rows(record),
+                hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
+                changes=tuple(
+                    ChangeRow(
+                        reference=each.reference,
+                        title=f"{each.kind.capitalize()} of {each.service or 'no known service'}",
+                        summary=each.summary[:300],
+                        at=text.clock_time(each.at),
+                    )
+                    for each in data.snapshot.changes
+                ),
+            )
+        case "decision":
+            return OpsView(
+                stages=stage_rows(record),
+                quorum=quorum_view(record, rule),
+                plans=plan_rows(record),
+                action=action_view(record),
+                checks=check_rows(record),
+            )
+        case "timeline":
+            return OpsView(timeline=_timeline(record), updates=update_rows(record))
+        case "postmortem":
+            revision = len(record.of_kind("postmortem.edited"))
+            return OpsView(
+                postmortem=PostmortemView(
+                    markdown=record.postmortem, html=as_html(record.postmortem), revision=revision
+                )
+            )
+        case _:
+            return OpsView()
+
+
+def _timeline(record: IncidentRecord) -> tuple[TimelineRow, ...]:
+    """The newest events, and all notes however old they are; the newest first."""
+    notes = [event for event in record.events[:-TIMELINE_ROWS] if event.kind == "incident.noted"]
+    return tuple(timeline_row(event, record.all_plans) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:])))

@@ -1,0 +1,58 @@
+"""Plots the metrics that went wrong, each with its usual range, the first alert and the actions."""
+
+from datetime import datetime, timedelta
+
+import numpy as np
+
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import MetricTrace, Snapshot
+from ...domain.texts import wording as text
+from ..charts import ChartView, Series, Tone, draw, time_ticks
+
+_BEFORE_SECONDS = 1200
+_FEWEST = 5
+"""The fewest samples before the trouble from which a usual range is drawn."""
+
+
+def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
+    """A chart of each stored metric, the most telling first."""
+    traces = [trace for trace in snapshot.traces if any(value is not None for value in trace.values)]
+    return tuple(_plot(f"plot-{number}", trace, record) for number, trace in enumerate(traces))
+
+
+def _plot(name: str, trace: MetricTrace, record: IncidentRecord) -> ChartView:
+    def after(moment: datetime) -> float:
+        return (moment - trace.start).total_seconds()
+
+    onsets = (each.onset for each in record.anomalies if (each.service, each.metric) == (trace.service, trace.metric))
+    calm = max(0, int(after(min((record.began_at, *onsets))) / trace.interval_seconds))
+    before = [value for value in trace.values[:calm] if value is not None]
+    first = max(0, min(calm, len(trace.values)) - int(_BEFORE_SECONDS / trace.interval_seconds))
+    if any(value is not None for value in trace.values[first:]):
+        start = trace.start + timedelta(seconds=first * trace.interval_seconds)
+        trace = trace.updated({"start": start, "values": trace.values[first:]})
+    known = [value for value in trace.values if value is not None]
+    marks: list[tuple[float, str, Tone]] = [(after(record.began_at), "alert", "plain")]
+    marks += [(after(event.occurred_at), "action", "ours") for event in record.of_kind("action.requested")[-1:]]
+    low, high, last = (text.quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
+    chart = draw(
+        name,
+        f"{trace.service} {text.metric_text(trace.metric)}",
+        f"Lowest {low}, highest {high}, last {last}",
+        (Series(name="Value", tone="ours", values=trace.values),),
+        interval_seconds=trace.interval_seconds,
+        unit=trace.unit,
+        marks=marks,
+        from_zero=False,
+        usual=(float(np.quantile(before, 0.05)), float(np.quantile(before, 0.95))) if len(before) >= _FEWEST else None,
+    )
+    seconds = max(1, len(trace.values) - 1) * trace.interval_seconds
+    clocks = [f"{trace.start + timedelta(seconds=at):%H:%M}" for at in time_ticks(seconds)]
+    return chart.updated(
+        {
+            "axis": "UTC",
+            "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
+            "time_ticks": tuple(tick.updated({"text": at}) for tick, at in zip(chart.time_ticks, clocks, strict=True)),
+            "rows": tuple(row.updated({"time": at}) for row, at in zip(chart.rows, clocks, strict=True)),
+        }
+    )

@@ -1,0 +1,145 @@
+"""Reads what a page shows from the running services."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+from ...actions.kill_switch import kill_switch
+from ...domain.ballot import AGENTS
+from ...domain.base import IncidentId
+from ...domain.event import AgentRun
+from ...domain.manual import Silence
+from ...domain.record import IncidentRecord
+from ...replay.recording import UnreadableRecording
+from ...response.people.silences import moment, silences
+from ...response.snapshots import load_snapshot
+from ...store import UnknownIncident
+from ...store.incident_list import GROUPS, Filters
+from ..ai import AiState, ai_view
+from ..board import agent_row, figure_row
+from ..insights import insights_view
+from ..memory import memory_views
+from ..operations import Operations
+from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
+from ..ops import OpsView, SilenceRow
+from ..recording.folder import RecordingsFolder
+from .address import RECORDING, Address
+from .attention import newest_news
+from .incident import IncidentData, tab_view, top_view
+from .incident_list import IncidentRow, incident_list, incident_row
+
+AGENT_RUNS = 400
+"""The agents' figures are computed over this many recent runs."""
+_RECENT = 30
+
+
+@dataclass(frozen=True, slots=True)
+class Pages:
+    """The data of the pages, by address."""
+
+    operations: Operations
+    recordings: RecordingsFolder
+
+    async def bar(self) -> OpsView:
+        """What every page shows."""
+        async with self.operations.database.read() as unit:
+            now = await moment(unit, datetime.now(UTC))
+            return OpsView(
+                needs_you=(await unit.incident_list.counts(Filters(), now, over=False))["needs_you"],
+                news=await newest_news(unit, now),
+                kill_switch=kill_switch_view(await kill_switch(unit)),
+            )
+
+    async def page(self, address: Address) -> OpsView:
+        """What one page shows below the bar."""
+        match address.page:
+            case "list" | "practice":
+                async with self.operations.database.read() as unit:
+                    listing, groups, rows = await incident_list(unit, address, await moment(unit, datetime.now(UTC)))
+                return OpsView(listing=listing, groups=groups, incidents=rows)
+            case "incident":
+                return OpsView(tab=address.tab) | await self._incident(address)
+            case "automation":
+                return OpsView(
+                    tab=address.tab,
+                    faults=fault_rows(await self.operations.faults.live()),
+                    quarantined=quarantine_rows(await self.operations.quarantine.held()),
+                ) | await self._automation(address.tab)
+            case "system":
+                return OpsView(health=await self.operations.health())
+            case "other":
+                return OpsView()
+
+    async def incident(self, name: str) -> IncidentData:
+        """A stored incident, or that of a recording. Raises UnknownIncident or UnreadableRecording."""
+        if name.startswith(RECORDING):
+            return IncidentData.of_recording(name, await self.recordings.open(name.removeprefix(RECORDING)))
+        key = IncidentId(name)
+        async with self.operations.database.read() as unit:
+            record = IncidentRecord(await unit.incidents.get(key), await unit.ledger.of_incident(key))
+            group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC)))
+            return IncidentData(name, record, await unit.alerts.of_incident(key), await load_snapshot(unit, key), group)
+
+    async def real_incidents(self, *, only_public: bool) -> list[IncidentRow]:
+        """The newest real incidents of each group, for /transparency."""
+        filters, limit = Filters(only_public=only_public), _RECENT if only_public else 3
+        async with self.operations.database.read() as unit:
+            now = await moment(unit, datetime.now(UTC))
+            return [
+                incident_row(incident, group)
+                for group in GROUPS
+                for incident in await unit.incident_list.page(filters, now, group, "newest", limit)
+            ]
+
+    async def _incident(self, address: Address) -> OpsView:
+        try:
+            data = await self.incident(address.incident)
+        except (UnknownIncident, UnreadableRecording) as error:
+            return OpsView(missing=str(error))
+        operations, incident = self.operations, data.record.incident
+        asked = await operations.approvals.of_incident(incident)
+        view = OpsView(missing="", approvals=(approval_row(asked),) if asked else ())
+        if address.tab == "evidence":
+            usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
+            view |= OpsView(insights=insights_view(data.record, usage))
+        return view | top_view(data, datetime.now(UTC)) | tab_view(data, address.tab, operations.rule)
+
+    async def _automation(self, tab: str) -> OpsView:
+        operations, now = self.operations, datetime.now(UTC)
+        match tab:
+            case "silences":
+                async with operations.database.read() as unit:
+                    return OpsView(silences=tuple(_silence_row(each, now) for each in await silences(unit, now)))
+            case "agents":
+                async with operations.database.read() as unit:
+                    events, incidents = (
+                        await unit.ledger.recent("agent.ran", AGENT_RUNS),
+                        await unit.incidents.recent(_RECENT),
+                    )
+                runs = [AgentRun.model_validate(event.payload) for event in reversed(events)]
+                return OpsView(agents=tuple(agent_row(name, runs, incidents) for name in AGENTS))
+            case "memory":
+                return OpsView(memory=memory_views(await operations.memory.learned())) | await self._automation("ai")
+            case "ai":
+                usage = await operations.usage.report()
+                return OpsView(
+                    ai=ai_view(AiState(operations.ai_services, operations.paused_ai_services(), usage, None))
+                )
+            case "results":
+                rows = [figure_row(figure) for figure in await operations.results()]
+                return OpsView(
+                    figures=tuple(row for row in rows if row.kind == "live"),
+                    practice_figures=tuple(row for row in rows if row.kind != "live"),
+                )
+            case _:
+                return OpsView(trust=trust_rows(await operations.trust.rows()))
+
+
+def _silence_row(silence: Silence, now: datetime) -> SilenceRow:
+    return SilenceRow(
+        id=silence.id,
+        subject=silence.subject,
+        planned=not silence.holds(now),
+        period=f"{silence.starts_at:%d %b %H:%M} to {silence.ends_at:%d %b %H:%M} UTC",
+        by=silence.by,
+        reason=silence.reason,
+    )

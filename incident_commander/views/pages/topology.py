@@ -1,0 +1,98 @@
+"""Lays out the affected services as a graph from callers to callees, and as one path for narrow screens."""
+
+from collections.abc import Sequence
+from typing import Literal
+
+from ...domain.base import Value
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+
+MOST_NODES, MOST_COLUMNS = 10, 5
+_NODE_WIDTH = 0.78
+"""The share of its column that a node fills."""
+
+Call = tuple[str, str]
+
+
+class Node(Value):
+    """A service; `x` and `y` are its centre in percent of the drawing."""
+
+    name: str
+    role: Literal["cause", "affected", "near"]
+    note: str
+    x: float
+    y: float
+
+
+class TopologyView(Value):
+    """The graph, empty if no calls are known.
+
+    Attributes:
+        edges: One SVG path in a box of 100 by 100.
+        width: Of a node in percent; `rows`: the most nodes in a column.
+        path: A chain of calls that ends where the trouble started.
+        hidden: How many affected services are not drawn.
+    """
+
+    nodes: tuple[Node, ...] = ()
+    edges: str = ""
+    width: float = 0
+    rows: int = 0
+    path: tuple[Node, ...] = ()
+    hidden: int = 0
+
+
+def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView:
+    """The cause, the affected services and, where room is left, the direct neighbours of the first."""
+    found = record.diagnosis
+    cause = found.cause if found else None
+    affected: list[str] = [cause.service] if cause else []
+    affected = list(dict.fromkeys((*affected, *record.incident.services, *(found.blast_radius if found else ()))))
+    near = [name for call in calls if affected and affected[0] in call for name in call]
+    names = list(dict.fromkeys((*affected, *near)))[:MOST_NODES]
+    drawn = [call for call in calls if {*call} <= {*names}]
+    if not drawn:
+        return TopologyView()
+    chains = _chains(names, drawn)
+    columns: list[list[str]] = [[] for _ in range(min(MOST_COLUMNS, max(map(len, chains.values()))))]
+    for name in names:
+        columns[min(len(chains[name]), len(columns)) - 1].append(name)
+    nodes = {}
+    for across, column in enumerate(columns):
+        for down, name in enumerate(column):
+            x, y = round(100 * (across + 0.5) / len(columns), 1), round(100 * (down + 0.5) / len(column), 1)
+            if cause and name == cause.service:
+                nodes[name] = Node(name=name, role="cause", note=text.words(cause.fault), x=x, y=y)
+            elif name in affected:
+                nodes[name] = Node(name=name, role="affected", note="affected", x=x, y=y)
+            else:
+                nodes[name] = Node(name=name, role="near", note="no effect seen", x=x, y=y)
+    width = round(100 * _NODE_WIDTH / max(3, len(columns)), 1)
+    return TopologyView(
+        nodes=tuple(nodes.values()),
+        edges="".join(_edge(nodes[caller], nodes[callee], width) for caller, callee in drawn),
+        width=width,
+        rows=max(map(len, columns)),
+        path=tuple(nodes[name] for name in chains[names[0]]),
+        hidden=max(0, len(affected) - MOST_NODES),
+    )
+
+
+def _chains(names: Sequence[str], calls: Sequence[Call]) -> dict[str, tuple[str, ...]]:
+    """For each service the longest chain of calls that leads to it. A cycle is cut where it closes."""
+    chains: dict[str, tuple[str, ...]] = {}
+
+    def chain(name: str) -> tuple[str, ...]:
+        if name not in chains:
+            chains[name] = ()
+            above = [chain(caller) for caller, callee in calls if callee == name]
+            chains[name] = (*max(above, key=len, default=()), name)
+        return chains[name]
+
+    return {name: chain(name) for name in names}
+
+
+def _edge(caller: Node, callee: Node, width: float) -> str:
+    start, end = caller.x + width / 2, callee.x - width / 2
+    middle = (start + end) / 2
+    return f"M{start:.1f} {caller.y:g}C{middle:.0f} {caller.y:g} {middle:.0f} {callee.y:g} {end:.1f} {callee.y:g}"

@@ -1,0 +1,110 @@
+"""A person's order takes the place of a vote, and of nothing else."""
+
+from dataclasses import replace
+from datetime import timedelta
+from unittest.mock import AsyncMock
+
+import pytest
+
+from incident_commander.actions.catalogue import OutOfBounds
+from incident_commander.actions.gate import Expired, Stopped, Uncertified
+from incident_commander.domain.plan import Authorisation
+from incident_commander.response.people.events import NotPossible, append
+from incident_commander.response.people.orders import ORDER_LIFE, Orders, order_refusal
+from incident_commander.response.people.requests import OrderAsked
+from tests.actions.sites import says
+from tests.consensus.ballot_box import INCIDENT
+from tests.response.scripted import CATALOGUE, SCALED, plan, scene
+
+ASKED = OrderAsked(plan=plan().digest, reason="it helped last week")
+STAGES = ("deliberate", "authorise", "execute", "verify")
+
+
+@pytest.fixture
+async def at(tmp_path):
+    async with scene(tmp_path) as found:
+        yield found
+
+
+async def give(at, asked=ASKED):
+    return await Orders(at.database, at, CATALOGUE, at._stages().gate, AsyncMock()).give(INCIDENT, "Ada", asked)
+
+
+async def through_the_gate(at, order):
+    incident = (await at.record()).incident
+    return await at._stages().gate.execute(order.plan, order, incident, await at.environment(None), "key")
+
+
+async def accept(at, order):
+    async with at.database.write() as unit:
+        await append(unit, INCIDENT, "order.accepted", "test", order.model_dump(mode="json"))
+
+
+async def test_an_order_runs_without_a_vote_and_is_checked(at):
+    await give(at)
+    record = await at.run(*STAGES)
+    assert (record.ballots, record.actions_taken, record.incident.status) == ((), (SCALED,), "resolved")
+    assert [outcome.met for outcome in record.check_outcomes] == [True, True]
+    assert record.status_reason.startswith("an ordered action ran")
+
+
+async def test_an_order_that_does_not_help_is_rolled_back_and_costs_the_agents_no_trust(at):
+    at.gauges.latency, before = (400.0, lambda _: 400.0), await at.trusted("scale_out")
+    await give(at)
+    record = await at.run(*STAGES)
+    assert (record.actions_taken, record.incident.status) == ((SCALED, plan().undo), "escalated")
+    assert await at.trusted("scale_out") == before
+
+
+async def test_an_action_of_the_catalogue_needs_its_bounds_and_a_metric_that_would_prove_it(at):
+    asked = OrderAsked(action="scale_out", target="orders", reason="more load")
+    with pytest.raises(OutOfBounds):
+        await give(at, asked.updated({"arguments": {"factor": 900}}))
+    with pytest.raises(NotPossible, match="no metric would show"):
+        await give(at, asked)
+    at.gauges.latency, at.gauges.acted_at = (50.0, lambda _: 900.0), at.clock.at - timedelta(minutes=10)
+    ordered = (await give(at, asked)).plan
+    assert (ordered.action, ordered.undo, ordered.checks[0].metric) == (SCALED, plan().undo, "latency_p99_ms")
+
+
+async def test_policy_and_its_approvers_apply(at):
+    allowing = await at.environment(None)
+    at.environment = AsyncMock(side_effect=[replace(allowing, policy=says("deny")), allowing])
+    with pytest.raises(NotPossible, match="not allowed"):
+        await give(at)
+    only_grace = Authorisation(decision="needs_approval", rule="r", reason="", approvers=("Grace",))
+    assert "Grace may" in order_refusal(only_grace, await give(at))
+
+
+async def test_the_kill_switch_stops_an_order_that_was_accepted(at):
+    await give(at)
+    order = (await at.run("deliberate")).order
+    await at._stages().trust.throw_kill_switch(True, "Grace", "wait")
+    with pytest.raises(Stopped):
+        await through_the_gate(at, order)
+
+
+async def test_one_order_at_a_time_and_none_after_its_time(at):
+    await give(at)
+    with pytest.raises(NotPossible, match="another action"):
+        await give(at)
+    order = (await at.run("deliberate")).order
+    await at.clock.advance_to(at.clock.at + ORDER_LIFE)
+    with pytest.raises(Expired):
+        await through_the_gate(at, order)
+
+
+@pytest.mark.parametrize("change", [{"by": "Grace"}, {"plan": plan(CATALOGUE.action("restart", "orders"))}])
+async def test_an_order_that_was_changed_after_signing_is_refused(at, change):
+    changed = (await give(at)).updated({"round": 1, **change})
+    await accept(at, changed)
+    with pytest.raises(Uncertified):
+        await through_the_gate(at, changed)
+
+
+async def test_an_order_is_good_for_one_round(at):
+    await give(at)
+    again = (await at.run("deliberate")).order.updated({"round": 2})
+    await accept(at, again)
+    with pytest.raises(Uncertified):
+        await through_the_gate(at, again)

@@ -1,0 +1,93 @@
+"""What people do with a real incident through the API, and what the running response makes of it."""
+
+from datetime import UTC, datetime, timedelta
+
+import httpx
+import pytest
+from pydantic import SecretStr
+
+from incident_commander.response.stage_context import load_record
+from tests.api.acting import ACTING, TOKEN
+from tests.response.serving import commander, ended, handed_over, post
+from tests.store.databases import sqlite_home
+
+LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "high"}
+
+
+@pytest.fixture
+async def serving(tmp_path):
+    async with commander(sqlite_home(tmp_path), operator_token=SecretStr(TOKEN)) as found:
+        yield found
+
+
+async def send(serving, path, status=200, method="POST", **body):
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://test/api") as client:
+        answer = await client.request(method, path, json=body, headers=ACTING)
+    assert answer.status_code == status, answer.text
+    return answer.json()
+
+
+def soon(hours=1):
+    return (datetime.now(UTC) + timedelta(hours=hours)).isoformat()
+
+
+async def test_corrections_outlast_repeated_alerts_and_a_worse_alert_ends_a_snooze(serving):
+    (key,) = await post(serving, LABELS)
+    at = f"incidents/{key}"
+    await send(serving, f"{at}/edit", title=" Cards  fail ", severity="low")
+    await send(serving, f"{at}/snooze", until=soon())
+    await post(serving, LABELS)
+    incident = (await load_record(serving.database, key)).incident
+    assert (incident.title, incident.severity, incident.snoozed_until is not None) == ("Cards fail", "low", True)
+    await post(serving, {**LABELS, "alertname": "Down", "severity": "critical"})
+    incident = (await load_record(serving.database, key)).incident
+    assert (incident.title, incident.severity, incident.snoozed_until) == ("Cards fail", "critical", None)
+    for path, body in (("edit", {"title": " "}), ("snooze", {"until": soon(-1)}), ("notes", {"text": "\0"})):
+        await send(serving, f"{at}/{path}", 422, **body)
+    await send(serving, "incidents/unknown/notes", 404, text="hello")
+    refused = await send(serving, f"{at}/orders", 409, action="restart", target="checkout", reason="try")
+    assert "nothing is set up" in refused["error"]["problem"]
+
+
+async def test_a_reopened_incident_stays_until_it_is_closed_and_its_edited_postmortem_too(serving):
+    (key,) = await post(serving, LABELS)
+    at = f"incidents/{key}"
+    await send(serving, f"{at}/notes", text="the provider confirms it")
+    await send(serving, f"{at}/postmortem", 409, markdown="too early")
+    await post(serving, LABELS, status="resolved")
+    over = await ended(serving, key)
+    assert "the provider confirms it" in over.postmortem
+    await send(serving, f"{at}/postmortem", markdown="# Ours", revision=0)
+    await send(serving, f"{at}/postmortem", 409, markdown="# Theirs", revision=0)
+    await send(serving, f"{at}/reopen", reason="customers still complain")
+    assert (await handed_over(serving, key, len(over.investigations) + 1)).incident.ended_at is None
+    await send(serving, f"{at}/close", reason="cache cleared", closure="fixed_by_hand")
+    assert (await ended(serving, key)).status_reason.endswith("fixed by hand; cache cleared")
+    assert await send(serving, f"{at}/postmortem", method="GET") == {"markdown": "# Ours", "revision": 1}
+
+
+async def test_a_hint_counts_until_it_is_withdrawn(serving):
+    (key,) = await post(serving, LABELS)
+    alone = (await handed_over(serving, key)).diagnosis
+    await send(serving, f"incidents/{key}/hints", kind="look_at", subject="checkout")
+    hinted = (await handed_over(serving, key, 2)).diagnosis
+    assert hinted.hypotheses[0].probability > alone.hypotheses[0].probability
+    assert (hinted.verdict, hinted.hypotheses[0].evidence[0].signal) == ("inconclusive", "hint")
+    await send(serving, f"incidents/{key}/hints", kind="look_at", subject="checkout", withdraw=True)
+    assert (await handed_over(serving, key, 3)).diagnosis.hypotheses == alone.hypotheses
+
+
+async def test_a_silenced_or_snoozed_incident_notifies_nobody_until_that_ends(serving):
+    async def notified(hours):
+        await serving.notifications._watcher.look(key, datetime.fromisoformat(soon(hours)))
+        return len((await load_record(serving.database, key)).of_kind("update.published"))
+
+    await send(serving, "silences", 422, ends_at=soon(), reason="everything")
+    silence = await send(serving, "silences", service="Checkout", ends_at=soon(9), reason="a migration")
+    (key,) = await post(serving, LABELS)
+    await handed_over(serving, key)
+    assert await notified(2) == 0
+    await send(serving, f"incidents/{key}/snooze", until=soon(3))
+    await send(serving, f"silences/{silence['id']}", method="DELETE")
+    assert await send(serving, "silences", method="GET") == {"silences": []}
+    assert (await notified(2), await notified(4)) == (0, 1)

@@ -1,0 +1,52 @@
+"""The first screen of an incident, and the answers to questions about it."""
+
+from dataclasses import replace
+
+import pytest
+
+from incident_commander.domain.settings import RECORDINGS
+from incident_commander.domain.telemetry import Change, Window
+from incident_commander.replay.recording import load_recording
+from incident_commander.views.pages.incident import IncidentData, tab_view
+from incident_commander.views.pages.questions import search
+from incident_commander.views.pages.topology import topology_view
+from tests.ui import story
+
+
+@pytest.fixture(scope="module")
+def leak():
+    recordings = map(load_recording, sorted(RECORDINGS.glob("memory*")))
+    return IncidentData.of_recording(
+        "recording-leak", next(each for each in recordings if each.report.status == "resolved")
+    )
+
+
+def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
+    view, cause = tab_view(leak, "now", story.RULE), leak.record.diagnosis.cause
+    assert view.plots[0].title.startswith(f"{cause.service} memory")
+    assert [mark.text for mark in view.plots[0].marks] == ["alert", "action"]
+    assert view.plots[0].bands[0].name.startswith("usual ")
+    assert (view.topology.path[-1].name, view.topology.path[-1].role) == (cause.service, "cause")
+
+
+def test_services_that_call_each_other_are_drawn_once(leak):
+    cause = leak.record.diagnosis.cause.service
+    assert [node.name for node in topology_view(leak.record, [(cause, "peer"), ("peer", cause)]).path] == [
+        "peer",
+        cause,
+    ]
+
+
+def test_a_question_gets_the_evidence_or_is_told_that_there_is_none(leak):
+    assert search("Why?", leak).facts[0].text.startswith("Cause: Memory leak")
+    assert search("is it raining", leak).facts == ()
+
+
+def test_no_deploy_is_only_said_of_a_time_that_was_read(leak):
+    assert search("did payments deploy today?", leak).text.startswith("Not known")
+    deploy = Change(at=story.at(5), service="payments", kind="deploy", reference="v42", summary="new client")
+    read = {"window": Window(start=story.at(0), end=story.at(60)), "changes": (deploy,), "all_changes": True}
+    data = replace(leak, snapshot=leak.snapshot.updated(read))
+    (fact,) = search("Did Payments deploy today?", data).facts
+    assert (fact.text[:22], fact.href) == ("Deploy v42 of payments", "/ops/incidents/recording-leak?tab=evidence")
+    assert search("was checkout released?", data).text.startswith("No change of checkout on record from")

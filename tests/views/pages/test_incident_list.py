@@ -1,0 +1,91 @@
+"""The list of incidents, by its address, on both databases."""
+
+from datetime import UTC, datetime, timedelta
+from urllib.parse import parse_qsl
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from incident_commander.domain.manual import Silence
+from incident_commander.store import Database
+from incident_commander.store.incident_list import Moment
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.incident_list import incident_list
+from tests.store.databases import incident
+from tests.ui import story
+
+NOW = datetime.now(UTC)
+OPEN = {
+    "low": {"status": "escalated", "severity": "low", "title": "Überlauf 100%", "services": ("mail",)},
+    "bad": {"status": "escalated", "severity": "critical", "environment": "Production", "services": ("mailer",)},
+    "asks": {"status": "awaiting_approval", "severity": "high", "taken_by": "Ada"},
+    "hers": {"status": "escalated", "taken_by": "Ada"},
+    "runs": {},
+    "snoozed": {"status": "escalated", "snoozed_until": NOW + timedelta(hours=1)},
+}
+
+
+@pytest.fixture
+async def database(home):
+    found = Database(home.url, home.key)
+    await found.open()
+    async with found.write() as unit:
+        for name, fields in OPEN.items():
+            await unit.incidents.add(incident(name).updated(fields))
+        for number in range(30):
+            await unit.incidents.add(
+                incident(f"old-{number}").updated({"status": "closed", "ended_at": NOW - timedelta(number)})
+            )
+        for name, service in (("Lag", "mailer"), ("Bounces", None)):
+            fields = {"fingerprint": name, "name": name, "service": service, "labels": {"team": "post"}}
+            await unit.alerts.save(story.alert().updated(fields), "bad")
+    yield found
+    await found.close()
+
+
+async def listed(database, query="", silences=()):
+    async with database.read() as unit:
+        return await incident_list(unit, Address.of("/ops", dict(parse_qsl(query))), Moment(NOW, silences))
+
+
+async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
+    _, groups, rows = await listed(database)
+    assert [(group.total, group.shown) for group in groups] == [(3, 3), (1, 1), (1, 1), (1, 1), (30, 10)]
+    assert [row.id for row in rows[:7]] == ["bad", "asks", "low", "hers", "runs", "snoozed", "old-0"]
+    view, _, rows = await listed(database, "status=over&page=99")
+    assert (view.position, view.previous, view.following) == ("Page 2 of 2", "/ops?status=over", "")
+    assert [row.id for row in rows] == [f"old-{number}" for number in range(25, 30)]
+
+
+async def test_searches_and_filters(database):
+    for query, expected in {
+        "q=überlauf MAIL": ["low"],
+        "q=%25": ["low"],
+        "q=' OR 1": [],
+        "q=old-17": ["old-17"],
+        "q=team=post": ["bad"],
+        "q=team=pos": [],
+        "service=Mail": ["low"],
+        "environment=production&since=day": ["bad"],
+        "severity=LOW": ["low"],
+        "status=needs_you&sort=oldest": ["low", "bad", "asks"],
+    }.items():
+        assert [row.id for row in (await listed(database, query))[2]] == expected, query
+
+
+async def test_an_incident_is_silenced_only_if_all_its_firing_alerts_are(database):
+    for matchers, group in (
+        ([{"service": "mailer"}], "needs_you"),
+        ([{"service": "mailer"}, {"alert": "bounces"}], "quiet"),
+        ([{"environment": "staging"}], "needs_you"),
+        ([{"environment": "production"}], "quiet"),
+    ):
+        silences = [Silence(id="s", starts_at=NOW, ends_at=NOW, by="Ada", reason="work", **each) for each in matchers]
+        assert [row.group for row in (await listed(database, "service=mailer", silences))[2]] == [group]
+
+
+@given(st.dictionaries(st.sampled_from(["q", "status", "page", "service", "sort"]), st.text() | st.just("over")))
+def test_any_address_is_read_and_its_link_leads_to_the_same_list(query):
+    address = Address.of("/ops", query)
+    assert Address.of("/ops", dict(parse_qsl(address.href.partition("?")[2]))) == address
