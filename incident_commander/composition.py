@@ -47,6 +47,7 @@ from .domain.telemetry import Signal
 from .health import health
 from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from .notify import AppriseNotifier, Slack, SlackOverHttps
+from .notify.pagerduty import alert_keys
 from .process import AlreadyRunning, installation_id, log_to_stderr, single_process
 from .reasoning.services import configured
 from .replay.stored_votes import StoredVotes
@@ -59,6 +60,7 @@ from .response.manual import ManualControl
 from .response.memory import LocalMemory, Remembering
 from .response.notifying.service import Notifications
 from .response.people.orders import Orders
+from .response.people.pagerduty import PagerDutyWebhooks
 from .response.practice import PracticeDriver
 from .response.quarantine import Quarantine
 from .response.same_cause import SameCause
@@ -257,6 +259,7 @@ def build(
             access,
             sns=topics,
             pagerduty_integrations=integrations,
+            pagerduty_webhooks=_pagerduty_webhooks(settings, database, manual),
             slack=_slack_app(settings, slack),
             manual=manual,
             lost_alerts=lost_alerts,
@@ -379,6 +382,13 @@ def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:
     if settings.slack_signing_secret is None:
         return None
     return SlackApp(SlackSignatures(settings.slack_signing_secret), slack, frozenset(settings.slack_approvers))
+
+
+def _pagerduty_webhooks(settings: Settings, database: Database, manual: ManualControl) -> PagerDutyWebhooks | None:
+    if not settings.pagerduty_webhook_secrets:
+        return None
+    keys = partial(alert_keys, settings.pagerduty_api_url, settings.pagerduty_api_token)
+    return PagerDutyWebhooks(database, manual, settings.pagerduty_webhook_secrets, keys)
 
 
 def _voters(settings: Settings, analysts: Workers) -> Voters:

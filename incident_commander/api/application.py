@@ -12,6 +12,7 @@ from .incidents import incidents_router
 from .manual import manual_router
 from .memory import memory_router
 from .pagerduty import pagerduty_router
+from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
 from .practice import practice_router
 from .problems import map_errors
@@ -43,6 +44,7 @@ def build_api(services: ApiServices) -> FastAPI:
     for router in (
         alerts_router(services),
         pagerduty_router(services),
+        pagerduty_webhook_router(services),
         sns_router(services),
         practice_router(services),
         incidents_router(services),

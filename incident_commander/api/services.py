@@ -8,6 +8,7 @@ from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
+from ..response.people.pagerduty import PagerDutyWebhooks
 from ..store import Database
 from ..views.operations import Operations
 from .lost_alerts import LostAlerts
@@ -36,6 +37,7 @@ class ApiServices:
         slack: None if no Slack app is configured.
         manual: For the routes to investigate and close incidents; None: leave them out.
         pagerduty_integrations: The integrations that may use the PagerDuty endpoints; empty for all.
+        pagerduty_webhooks: None if no signing secret is set.
         lost_alerts: Notifies people if a request is too large.
     """
 
@@ -48,3 +50,4 @@ class ApiServices:
     manual: ManualControl | None = None
     lost_alerts: LostAlerts = field(default_factory=LostAlerts)
     sns: SnsTrust = field(default_factory=lambda: SnsTrust(SnsOverHttps()))
+    pagerduty_webhooks: PagerDutyWebhooks | None = None

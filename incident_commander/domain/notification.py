@@ -19,6 +19,7 @@ class Known(Value):
         reminders: How many more people were notified since then, because nobody took the incident.
         returns: How often the incident came back after they were told that it was over.
         channels: The names of all channels that were notified.
+        acknowledged: The sequence number of the last `incident.taken` that was passed on to PagerDuty.
     """
 
     phase: Phase
@@ -30,6 +31,7 @@ class Known(Value):
     reminders: int = 0
     returns: int = 0
     channels: tuple[str, ...] = ()
+    acknowledged: int = 0
 
 
 class Delivery(Value):
@@ -54,6 +56,7 @@ class Notification(Value):
         incident_id: `installation` for a message that concerns no incident.
         urgent: Whether it is sent at once; others are collected and sent together.
         ending: Whether it says that something is over.
+        acknowledging: Whether it only acknowledges the incident in PagerDuty.
         line: The message in one line, for a list of several.
         link: The URL of the incident's page; empty if there is none.
         deliveries: The channels that have not accepted it yet.
@@ -66,6 +69,7 @@ class Notification(Value):
     severity: Severity
     urgent: bool
     ending: bool = False
+    acknowledging: bool = False
     subject: str
     body: str
     line: str

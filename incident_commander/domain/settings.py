@@ -41,11 +41,14 @@ class Settings(BaseSettings):
         default=None, description="file with notification routes; none: notify_urls get everything"
     )
     pagerduty_api_token: SecretStr | None = Field(
-        default=None, description="key for PagerDuty's REST API that may read on-call schedules"
+        default=None, description="key for PagerDuty's REST API that may read on-call schedules and incidents"
     )
     pagerduty_api_url: str = Field(
         default="https://api.pagerduty.com",
         description="URL of PagerDuty's REST API; https://api.eu.pagerduty.com in the EU",
+    )
+    pagerduty_webhook_secrets: list[SecretStr] = Field(
+        default=[], description="signing secrets of PagerDuty's v3 webhook subscriptions; none: webhooks are refused"
     )
     recordings_dir: Path = Field(default=RECORDINGS, description="folder of the recordings on /transparency")
     sns_topics: list[str] = Field(

@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from urllib.parse import quote, urlsplit
 
 from apprise import Apprise, AppriseResultStatus, NotifyBase, NotifyType
+from apprise.plugins.pagerduty import NotifyPagerDuty
 
 from ..domain.alert import Severity
+from .pagerduty import acknowledge
 
 TIMEOUT_SECONDS = 10.0
 """How long a channel may take before the message counts as not delivered."""
@@ -52,6 +54,7 @@ class Message:
         urgent: Whether it may wake people; other messages get at most the priority of medium severity.
         ending: Whether it says that an incident is over; it then closes the pager's own incident.
         key: Identifies the incident, the same for all messages about it; empty for a message on its own.
+        acknowledging: Whether it only acknowledges the pager's own incident.
     """
 
     subject: str
@@ -60,6 +63,7 @@ class Message:
     urgent: bool = True
     ending: bool = False
     key: str = ""
+    acknowledging: bool = False
 
 
 class Channel:
@@ -83,14 +87,23 @@ class Channel:
             raise BadChannel(f"(schema {self._schema or 'none'!r}) is not supported by apprise")
         self.name = _name(self._schema, number, plain)
         self._apprise: dict[str, Apprise] = {"": plain}
+        plugin = plain[0]
+        self._pagerduty = plugin if isinstance(plugin, NotifyPagerDuty) else None
 
     @property
     def keeps_incidents(self) -> bool:
         """Whether it is a pager with its own incidents, to which each of our incidents is sent separately."""
         return self._schema in _KEYS
 
+    @property
+    def acknowledges(self) -> bool:
+        """Whether its incidents can be acknowledged from here."""
+        return self._pagerduty is not None
+
     async def send(self, message: Message) -> str:
         """Send a message. Returns an empty string if the channel accepted it, otherwise the reason, without the URL."""
+        if message.acknowledging and self._pagerduty is not None:
+            return await acknowledge(self._pagerduty, message.key, self._timeout_seconds)
         subject, body = _plain(self._schema, message.subject), _plain(self._schema, message.body)
         result = await self._for(message).async_notify(
             title=subject,

@@ -11,7 +11,10 @@ from ..domain.texts import wording as text
 from ..store import Database
 from .people.events import NotPossible, append, real, unfinished
 
-__all__ = ["ManualControl", "NotPossible"]
+__all__ = ["CLOSED_BY", "ManualControl", "NotPossible"]
+
+CLOSED_BY = "closed by"
+"""How the reason begins if a person closed an incident."""
 
 
 class ManualControl:
@@ -49,7 +52,7 @@ class ManualControl:
             closed = incident.model_copy(update={"status": "closed", "ended_at": now})
             await unit.incidents.update(closed)
             why = "; ".join(part for part in (text.words(closure or ""), reason) if part)
-            change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"closed by {by}: {why}"}
+            change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"{CLOSED_BY} {by}: {why}"}
             if closure is not None:
                 change["closure"] = closure
             await append(unit, incident_id, "incident.status_changed", by, change)

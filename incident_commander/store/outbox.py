@@ -21,9 +21,12 @@ class Outbox(Repository):
             raise RuntimeError(f"the database gave a message of {notification.incident_id!r} no number")
         return row.id
 
-    async def waiting(self) -> dict[int, Notification]:
-        """The messages that still have to be sent to a channel, by number, the oldest first."""
-        rows = await self._session.scalars(select(OutboxRow).order_by(col(OutboxRow.id)))
+    async def waiting(self, incident_id: IncidentId | None = None) -> dict[int, Notification]:
+        """The messages that still have to be sent to a channel, of one incident or all, by number, the oldest first."""
+        query = select(OutboxRow).order_by(col(OutboxRow.id))
+        if incident_id is not None:
+            query = query.where(col(OutboxRow.incident_id) == incident_id)
+        rows = await self._session.scalars(query)
         return {row.id: Notification.model_validate_json(row.document) for row in rows if row.id is not None}
 
     async def get(self, number: int) -> Notification | None:

@@ -31,7 +31,7 @@ OPEN = {
 }
 """What changes something and needs no token: alerts and changes come from machines, and a practice run is anybody's."""
 STRANGERS: tuple[dict[str, str], ...] = ({}, {"Authorization": "Bearer wrong"}, {"Authorization": "Basic YWRhOmFkYQ=="})
-SIGNED = {("POST", "/api/slack/actions")}
+SIGNED = {("POST", "/api/slack/actions"), ("POST", "/api/pagerduty/webhook")}
 """What is believed by a signature instead; see test_slack.py."""
 
 
@@ -49,7 +49,7 @@ def guarded(app: FastAPI) -> set[tuple[str, str]]:
 def address(path: str) -> str:
     """A path with something in place of its parameters."""
     known = {"incident_id": "inc-1", "voter": "diagnosis", "action": "restart", "fingerprint": "0123abcd"}
-    return re.sub(r"\{(\w+)\}", lambda found: known[found[1]], path)
+    return re.sub(r"\{(\w+)\}", lambda found: known.get(found[1], "0123abcd"), path)
 
 
 async def test_without_the_token_no_guarded_route_does_anything(tmp_path: Path) -> None:

@@ -32,6 +32,23 @@ def next_batch(
     return {number: each for number, (each, _) in list(due.items())[:MOST_TOGETHER]} if may_list else {}
 
 
+def in_order(waiting: Mapping[int, tuple[Notification, Delivery]]) -> dict[int, tuple[Notification, Delivery]]:
+    """The messages for a pager that need not wait for an earlier one about the same incident.
+
+    A pager drops an acknowledgement that arrives before its trigger, and a late resolve would end a newer trigger.
+    """
+    ready: dict[int, tuple[Notification, Delivery]] = {}
+    earlier: set[IncidentId] = set()
+    ending: set[IncidentId] = set()
+    for number, (each, delivery) in waiting.items():
+        if each.incident_id not in (earlier if each.acknowledging else ending):
+            ready[number] = each, delivery
+        earlier.add(each.incident_id)
+        if each.ending:
+            ending.add(each.incident_id)
+    return ready
+
+
 def message_of(notifications: Sequence[Notification]) -> Message:
     """A single message unchanged, or a list: the newest of each incident, most severe first, ended incidents last."""
     newest: dict[IncidentId | str, Notification] = {}
@@ -41,7 +58,7 @@ def message_of(notifications: Sequence[Notification]) -> Message:
     first = listed[0]
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
-        return Message(first.subject, first.body, first.severity, first.urgent, first.ending, key)
+        return Message(first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging)
     asking = sum(each.audience == "on_call" and not each.ending for each in listed)
     ended = sum(each.ending for each in listed)
     counts = ((asking, "need you"), (len(listed) - asking - ended, "for information"), (ended, "over"))

@@ -7,10 +7,11 @@ from datetime import UTC, datetime, timedelta
 
 import structlog
 
+from ...domain.base import IncidentId
 from ...domain.notification import Delivery, Notification
 from ...notify import Channel
-from ...store import Database
-from .batch import FIRST_RETRY, after_attempt, failures_of, is_to_record, message_of, next_batch
+from ...store import Database, Unit
+from .batch import FIRST_RETRY, after_attempt, failures_of, in_order, is_to_record, message_of, next_batch
 from .publishing import publish
 
 TOGETHER = timedelta(seconds=15)
@@ -74,6 +75,7 @@ class Courier:
 
     async def _start_due(self) -> datetime:
         """Start sending what is due on every idle channel. Returns when to look again."""
+        busy = set(self._sending)  # before the read, which may still return what they are sending
         async with self._database.read() as unit:
             waiting = await unit.outbox.waiting()
         now = datetime.now(UTC)
@@ -85,8 +87,10 @@ class Courier:
                 for delivery in each.deliveries
                 if delivery.channel == name
             }
-            if not own or name in self._sending:
+            if not own or name in busy:
                 continue
+            if channel.keeps_incidents:
+                own = in_order(own)
             due = {number: each for number, each in own.items() if each[1].next_at <= now}
             list_at = self._list_at.get(name, now)
             batch = next_batch(due, apart=channel.keeps_incidents, may_list=list_at <= now)
@@ -115,6 +119,8 @@ class Courier:
                         await publish(unit, left, failures_of(left))
                         left = left.model_copy(update={"taken": (), "recorded": left.recorded + 1})
                     await unit.outbox.update(number, left)
+                    if notification.ending and channel.keeps_incidents and not failure:
+                        await _drop_earlier(unit, notification.incident_id, number, channel.name)
         except Exception:
             log.exception("channel=<%s> | the result of a notification could not be stored, trying again", channel.name)
             await asyncio.sleep(FIRST_RETRY.total_seconds())
@@ -130,6 +136,14 @@ class Courier:
                 if len(known) == len(notification.deliveries):
                     continue
                 now = datetime.now(UTC)
-                others = () if known else self._readdress(notification)
+                others = () if known or notification.acknowledging else self._readdress(notification)
                 deliveries = (*known, *(Delivery(channel=name, next_at=now) for name in others))
                 await unit.outbox.update(number, notification.model_copy(update={"deliveries": deliveries}))
+
+
+async def _drop_earlier(unit: Unit, incident_id: IncidentId, resolve: int, channel: str) -> None:
+    """Stop retrying the messages before a resolve: a late trigger would open the pager's incident again."""
+    for number, each in (await unit.outbox.waiting(incident_id)).items():
+        if number < resolve:
+            others = tuple(delivery for delivery in each.deliveries if delivery.channel != channel)
+            await unit.outbox.update(number, each.updated({"deliveries": others}))

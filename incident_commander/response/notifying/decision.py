@@ -11,6 +11,7 @@ from ...domain.findings import Location
 from ...domain.notification import Known, Phase
 from ...domain.record import IncidentRecord
 from ..assignment import holder
+from ..manual import CLOSED_BY
 
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken"
@@ -51,18 +52,21 @@ class Decision:
     look_again_at: datetime | None = None
 
 
-def decide(known: Known | None, record: IncidentRecord, now: datetime, reminders: Reminders) -> Decision:
+def decide(
+    known: Known | None, record: IncidentRecord, now: datetime, reminders: Reminders, *, paged: bool = False
+) -> Decision:
     """Decide whether to notify people about a real incident now.
 
     Args:
         known: What people were last told about it; None: nothing.
         reminders: Who else is notified while nobody takes it.
+        paged: Whether a pager has its own incident for it, which must be resolved at the end.
     """
     current = _current(known, record)
     if known is None and record.of_kind("update.published"):
         # An earlier version, which stored no such record, has already notified people.
         return Decision(None, current)
-    change = _change(known, current)
+    change = None if ends_quietly(known, current) and not paged else _change(known, current)
     if change is None:
         return _reminded(known, record, current, now, reminders)
     due = _due(change, known, record, current)
@@ -81,6 +85,12 @@ def is_urgent(change: Change, current: Known) -> bool:
     if current.severity not in ("critical", "high") or current.phase in ENDED:
         return False
     return change in ("new", "back", "needs_person", "needs_approval", "worse")
+
+
+def ends_quietly(known: Known | None, current: Known) -> bool:
+    """Whether an incident is over before anybody was needed or woken. Only pagers are told of such an end."""
+    was_investigated = known is not None and known.phase == "investigating"
+    return was_investigated and current.phase == "over" and current.severity not in ("critical", "high")
 
 
 def phase_of(record: IncidentRecord) -> Phase:
@@ -127,8 +137,6 @@ def _change(known: Known | None, current: Known) -> Change | None:
         return "new" if current.severity != "low" and current.phase != "over" else None
     if known.phase in ENDED:
         return "back" if current.phase not in ENDED else None
-    if current.phase == "over" and known.phase == "investigating" and current.severity not in ("critical", "high"):
-        return None  # Nobody was needed or notified.
     if current.phase != "investigating" and (current.phase, current.plan) != (known.phase, known.plan):
         return current.phase
     if _worse(current.severity, known.severity):
@@ -154,6 +162,7 @@ def _learned(known: Known | None, current: Known, change: Change, now: datetime)
         reminders=known.reminders if still_asked == known.asked_at else 0,
         returns=known.returns + (change == "back"),
         channels=known.channels,
+        acknowledged=known.acknowledged,
     )
 
 
@@ -162,7 +171,8 @@ def _due(change: Change, known: Known | None, record: IncidentRecord, current: K
     began = _began(change, known, record)
     if change in ("fixed", "over"):
         ended_at = record.incident.ended_at or began
-        return ended_at + SETTLES if known is not None and known.returns else ended_at
+        by_person = record.status_reason.startswith(CLOSED_BY)
+        return ended_at + SETTLES if known is not None and known.returns and not by_person else ended_at
     if change in ("needs_person", "needs_approval", "acting"):
         return began
     diagnosed = record.latest("diagnosis.made")

@@ -16,8 +16,10 @@ from ...domain.notification import Delivery, Known, Notification
 from ...domain.record import IncidentRecord
 from ...notify.routing import Recipients, RouteCriteria, Routing
 from ...store import Database, Unit, UnknownIncident
+from ...store.incident_list import Filters, Moment
 from ..people.silences import moment
-from .decision import ASKS, ENDED, Decision, Reminders, decide, is_urgent
+from .acknowledging import queue_acknowledgement
+from .decision import ASKS, ENDED, Decision, Reminders, decide, ends_quietly, is_urgent
 from .message import body_of, line_of, page_of, subject_of
 from .publishing import publish
 
@@ -30,7 +32,7 @@ LONGEST_PAUSE_SECONDS = 3.0
 RETRY_AFTER = timedelta(seconds=10)
 """Pause after an error while deciding about an incident, and while it is snoozed or silenced."""
 RECENT_INCIDENTS = 200
-"""How many of the newest incidents are checked after a start, since some may have ended meanwhile."""
+"""How many of the incidents that ended last are checked after a start, since their end may not be announced yet."""
 _ALERTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
 _OTHER_EVENTS: tuple[EventKind, ...] = (
     "incident.status_changed", "incident.taken", "incident.released", "alert.acknowledged", "diagnosis.made",
@@ -63,6 +65,8 @@ class Watcher:
     ) -> None:
         self._database = database
         self._routing = routing
+        self._pagers = {name for name, channel in routing.channels.items() if channel.keeps_incidents}
+        self._acknowledging = {name for name, channel in routing.channels.items() if channel.acknowledges}
         self._page = page
         self._queued = queued
         self._pause_seconds = pause_seconds
@@ -102,6 +106,12 @@ class Watcher:
 
     async def look(self, incident_id: IncidentId, now: datetime) -> Decision | None:
         """Decide about one incident and queue a message if needed; returns None for a practice incident."""
+        decision = await self._notify(incident_id, now)
+        if self._acknowledging and await queue_acknowledgement(self._database, incident_id, self._acknowledging):
+            self._queued()
+        return decision
+
+    async def _notify(self, incident_id: IncidentId, now: datetime) -> Decision | None:
         async with self._database.read() as unit:
             incident = await unit.incidents.get(incident_id)
             if incident.practice_run is not None:
@@ -112,10 +122,11 @@ class Watcher:
                 return Decision(None, known, now + RETRY_AFTER)
             record = IncidentRecord(incident, await _events(unit, incident_id))
         recipients = self._routing.recipients(_route_criteria(incident), now)
-        decision = decide(known, record, now, Reminders(len(recipients.then), recipients.every))
+        pagers = tuple(name for name in known.channels if name in self._pagers) if known else ()
+        decision = decide(known, record, now, Reminders(len(recipients.then), recipients.every), paged=bool(pagers))
         if decision.known is None or (decision.change is None and decision.known == known):
             return decision
-        channels = _channels(decision, recipients)
+        channels = pagers if ends_quietly(known, decision.known) else _channels(decision, recipients)
         learned = decision.known.model_copy(
             update={"channels": tuple(dict.fromkeys((*decision.known.channels, *channels)))}
         )
@@ -153,7 +164,9 @@ class Watcher:
     async def _unsettled(self) -> set[IncidentId]:
         """The incidents that may have changed while no watcher ran."""
         async with self._database.read() as unit:
-            found = (*await unit.incidents.unfinished(), *await unit.incidents.page(limit=RECENT_INCIDENTS))
+            now = Moment(datetime.now(UTC))
+            ended = await unit.incident_list.page(Filters(), now, "over", "urgent", RECENT_INCIDENTS)
+            found = (*await unit.incidents.unfinished(), *ended)
         return {incident.id for incident in found if incident.practice_run is None}
 
     def _notification(
