@@ -48,6 +48,7 @@ from .health import health
 from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from .notify import AppriseNotifier, Slack, SlackOverHttps
 from .notify.pagerduty import alert_keys
+from .notify.trackers import tracker_of
 from .process import AlreadyRunning, installation_id, log_to_stderr, single_process
 from .reasoning.services import configured
 from .replay.stored_votes import StoredVotes
@@ -59,6 +60,7 @@ from .response.lifecycle import Lifecycle
 from .response.manual import ManualControl
 from .response.memory import LocalMemory, Remembering
 from .response.notifying.service import Notifications
+from .response.people.action_items import ActionItems
 from .response.people.orders import Orders
 from .response.people.pagerduty import PagerDutyWebhooks
 from .response.practice import PracticeDriver
@@ -146,6 +148,7 @@ def build(
         PolicyError, CatalogueError, TrustError, QuorumError, QuarantineError, ResourcesError: a data file is invalid;
             the message names file and line.
         WeakToken: IC_OPERATOR_TOKEN is not a valid token.
+        BadSettings: the settings of the issue tracker are incomplete.
         BadSlack: the Slack settings are incomplete.
         RoutingError, BadChannel: IC_NOTIFY_FILE or IC_NOTIFY_URLS is wrong.
         SourceMisconfigured: a setting of a telemetry source, or a file that it names, is wrong.
@@ -233,6 +236,7 @@ def build(
         intake=intake,
         manual=manual,
         orders=Orders(database, environments, catalogue, stages.gate, lifecycle.answer_approval),
+        action_items=ActionItems(database, tracker_of(settings), page),
         stored_votes=StoredVotes(stages, environments, judges),
         faults=faults,
         trust=trust,

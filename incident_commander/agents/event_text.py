@@ -253,6 +253,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(costs, "Simulated")
         case "postmortem.written":
             return EventText("Postmortem written")
+        case "action_item.requested":
+            return EventText(f"{event.actor} asked for a {payload['tracker']} issue", _string(payload, "text"))
+        case "action_item.created":
+            return EventText(f"{payload['tracker']} issue created", _string(payload, "url"), "good")
+        case "action_item.refused":
+            return EventText(f"No {payload['tracker']} issue was created", reason, "warn")
         case "outcome.remembered":
             remembered = Remembered.model_validate(payload)
             resolution = remembered.outcome.resolution or "nothing was done"

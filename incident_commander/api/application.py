@@ -3,6 +3,7 @@
 from fastapi import FastAPI
 from fastapi_offline import FastAPIOffline
 
+from .action_items import action_items_router
 from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
 from .assignment import taking_router
@@ -51,6 +52,7 @@ def build_api(services: ApiServices) -> FastAPI:
         taking_router(services),
         people_router(services),
         regrouping_router(services),
+        action_items_router(services),
         approvals_router(services),
         slack_router(services),
         controls_router(services),

@@ -26,6 +26,7 @@ Payloads, by event kind:
 - `memory.recalled`: Recalled; `outcome.remembered`: Remembered;
   `update.published`: Update; `predictions.scored`: Scores;
   `impact.compared`: Comparison; `postmortem.written`: `{markdown}`
+- `action_item.requested`, `action_item.created`: `{id, text, url, tracker}`; `action_item.refused`: also `reason`
 
 Events of the installation: `kill_switch.thrown`: KillSwitch; `trust.changed`: TrustChange;
 `memory.corrected`: Correction;

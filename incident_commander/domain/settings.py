@@ -136,6 +136,19 @@ class Settings(BaseSettings):
     github_token: SecretStr | None = Field(
         default=None, description="token for GitHub with read access to the contents of the repositories"
     )
+    github_issues_repository: str = Field(
+        default="", pattern=r"^$|^[\w-]+/[\w.-]+$", description="GitHub repository for action items, as owner/name"
+    )
+    github_issues_token: SecretStr | None = Field(
+        default=None, description="token that may write the issues of that repository; none: github_token"
+    )
+    jira_url: str = Field(default="", repr=False, description="URL of the Jira for action items; empty: none")
+    jira_project: str = Field(default="", pattern=r"^\w*$", description="key of the Jira project, such as OPS")
+    jira_issue_type: str = Field(default="Task", min_length=1, description="type of the issues created in Jira")
+    jira_user: str = Field(default="", description="email address of the Jira Cloud account; empty for Data Center")
+    jira_token: SecretStr | None = Field(
+        default=None, description="API token of Jira Cloud, or personal access token of Data Center"
+    )
     gitlab_url: str = Field(default="https://gitlab.com", description="URL of GitLab")
     gitlab_token: SecretStr | None = Field(default=None, description="token for GitLab with the scope read_api")
     datadog_api_key: SecretStr | None = Field(default=None, description="API key of Datadog; none: it is not read")

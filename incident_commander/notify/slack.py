@@ -55,7 +55,7 @@ class SlackOverHttps:
         self._bot_token = bot_token
         self._channel = channel
         self._url = SecretStr(f"{api_url.rstrip('/')}/chat.postMessage") if bot_token else webhook_url or SecretStr("")
-        if not _is_secure(self._url.get_secret_value()):
+        if not is_secure(self._url.get_secret_value()):
             name = "IC_SLACK_API_URL" if bot_token else "IC_SLACK_WEBHOOK_URL"
             raise BadSlack(f"{name} is not an https address; copy it from the app's pages at Slack")
 
@@ -75,7 +75,7 @@ class SlackOverHttps:
 
     async def reply(self, url: str, message: JsonObject) -> None:
         """See the Slack protocol. Replies may also go to the host that messages are posted to, as GovSlack needs."""
-        if not _is_secure(url):
+        if not is_secure(url):
             raise SlackRefused("the reply URL is not https; nothing was sent")
         ours, asked = urlsplit(self._url.get_secret_value()), urlsplit(url)
         if asked.hostname != REPLIES_HOST and (asked.scheme, asked.netloc) != (ours.scheme, ours.netloc):
@@ -94,7 +94,7 @@ class SlackOverHttps:
         return answer
 
 
-def _is_secure(url: str) -> bool:
+def is_secure(url: str) -> bool:
     """Whether a URL is https or points to this machine."""
     try:
         parts = urlsplit(url)

@@ -25,6 +25,7 @@ from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
+from ..response.people.action_items import ActionItems
 from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.scoring import compare_run
@@ -59,6 +60,7 @@ class Operations:
     intake: Intake
     manual: ManualControl
     orders: Orders
+    action_items: ActionItems
     stored_votes: StoredVotes
     faults: Faults
     trust: Trust

@@ -65,6 +65,8 @@ class MockedOperations(Operations):
         self.memory.learned.return_value = learned()
         self.memory.correct.side_effect = _correct
         self.orders.give.side_effect = UnknownIncident("there is no such incident")
+        self.action_items.tracker = ""
+        self.action_items.create.side_effect = UnknownIncident("there is no such incident")
         self.usage.report.return_value = reported()
         self.usage.of_incident.side_effect = _usage_of
 

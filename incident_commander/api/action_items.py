@@ -1,0 +1,50 @@
+"""Routes for the action items of a postmortem."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Depends, Path
+from pydantic import BaseModel
+
+from ..access import Operator
+from ..domain.base import IncidentId
+from ..response.people.action_items import ActionItem, action_items
+from ..response.stage_context import load_record
+from .incidents import IncidentKey
+from .operators import GUARDED, proof_of
+from .problems import Problem
+from .services import ApiServices
+
+
+class ActionItemList(BaseModel):
+    """The open action items; `tracker` is `GitHub`, `Jira`, or empty if none is configured."""
+
+    tracker: str
+    action_items: tuple[ActionItem, ...]
+
+
+def action_items_router(services: ApiServices) -> APIRouter:
+    """The routes under `/api/incidents/{id}/action-items`."""
+    router = APIRouter(
+        prefix="/api/incidents/{incident_id}/action-items",
+        tags=["incidents"],
+        responses={404: {"model": Problem, "description": "There is no such incident."}, 422: GUARDED[422]},
+    )
+
+    @router.get("", summary="The open action items of the postmortem")
+    async def listed(incident_id: IncidentKey) -> ActionItemList:
+        record = await load_record(services.database, IncidentId(incident_id))
+        return ActionItemList(tracker=services.operations.action_items.tracker, action_items=action_items(record))
+
+    @router.post(
+        "/{item_id}/issue",
+        summary="Create the GitHub or Jira issue of an action item, unless it has one",
+        responses={**GUARDED, 409: {"model": Problem, "description": "It is not possible now; the error says why."}},
+    )
+    async def create(
+        incident_id: IncidentKey,
+        item_id: Annotated[str, Path(max_length=64)],
+        operator: Annotated[Operator, Depends(proof_of(services.access))],
+    ) -> ActionItem:
+        return await services.operations.action_items.create(IncidentId(incident_id), item_id, operator.name)
+
+    return router

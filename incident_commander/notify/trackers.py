@@ -1,0 +1,210 @@
+"""Creates issues in GitHub or Jira, and finds an issue again if the response to its creation was lost."""
+
+import base64
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Protocol, TypeVar
+from urllib.parse import urlsplit
+
+import httpx
+from pydantic import BaseModel, Field, JsonValue, RootModel, SecretStr, ValidationError
+
+from ..domain.base import JsonObject
+from ..domain.settings import BadSettings, Settings
+from .slack import is_secure
+
+TIMEOUT_SECONDS = 15.0
+PAGE_SIZE = 100
+MOST_PAGES = 20
+WEB_ADDRESS = r"^https?://[^\s<>\"]+$"
+
+M = TypeVar("M", bound=BaseModel)
+
+
+class TrackerError(Exception):
+    """A request failed, but may have had its effect. The message has no secrets."""
+
+
+class TrackerRefused(TrackerError):
+    """A request failed without any effect."""
+
+
+@dataclass(frozen=True, slots=True)
+class NewIssue:
+    """An issue to create.
+
+    Attributes:
+        text: Shown as it is, without markup or mentions.
+        link: The URL of the incident's page.
+        reference: A unique word of letters and digits, by which the issue can be found.
+    """
+
+    title: str
+    text: str
+    link: str
+    reference: str
+
+
+class Tracker(Protocol):
+    """A repository or project for issues. Its methods raise TrackerError."""
+
+    name: str
+
+    async def create(self, issue: NewIssue) -> str:
+        """Create an issue with one request, and return its URL."""
+        ...
+
+    async def find(self, reference: str, since: datetime) -> str:
+        """The URL of the issue with a reference, which is not older than `since`; empty if there is none."""
+        ...
+
+
+def tracker_of(settings: Settings) -> Tracker | None:
+    """The configured tracker; None if there is none. Raises BadSettings."""
+    jira = settings.jira_url or settings.jira_project
+    if jira and settings.github_issues_repository:
+        raise BadSettings("issues go to one tracker; unset IC_GITHUB_ISSUES_REPOSITORY, or the IC_JIRA_ settings")
+    if jira:
+        return Jira(settings)
+    return GitHubIssues(settings) if settings.github_issues_repository else None
+
+
+class GitHubIssues:
+    """The issues of a GitHub repository."""
+
+    name = "GitHub"
+
+    def __init__(self, settings: Settings) -> None:
+        token = _token(settings.github_issues_token or settings.github_token, "IC_GITHUB_ISSUES_TOKEN")
+        url = f"{_address(settings.github_url, 'IC_GITHUB_URL')}/repos/{settings.github_issues_repository}"
+        remedy = "check IC_GITHUB_ISSUES_REPOSITORY, and that the token may write its issues"
+        self._api = _Api(self.name, url, SecretStr(f"Bearer {token}"), remedy)
+
+    async def create(self, issue: NewIssue) -> str:
+        """See Tracker."""
+        fence = "`" * max((len(run) + 1 for run in re.findall("`{3,}", issue.text)), default=3)
+        body = f"{fence}\n{issue.text}\n{fence}\n\n{issue.link}\n\nReference: {issue.reference}"
+        answer = await self._api.send("POST", "/issues", body={"title": issue.title, "body": body})
+        return self._api.read(_GitHubIssue, answer).html_url
+
+    async def find(self, reference: str, since: datetime) -> str:
+        """See Tracker. Reads the list, because GitHub's search lags behind it."""
+        query = {"state": "all", "since": f"{since:%Y-%m-%dT%H:%M:%SZ}", "direction": "asc", "per_page": str(PAGE_SIZE)}
+        for page in range(1, MOST_PAGES + 1):
+            answer = await self._api.send("GET", "/issues", query=query | {"page": str(page)})
+            issues = self._api.read(RootModel[list[_GitHubIssue]], answer).root
+            url = next((each.html_url for each in issues if reference in (each.body or "")), "")
+            if url or len(issues) < PAGE_SIZE:
+                return url
+        raise TrackerError(f"GitHub has too many changed issues to read; search there for {reference}")
+
+
+class Jira:
+    """The issues of a project in Jira Cloud or Data Center."""
+
+    name = "Jira"
+
+    def __init__(self, settings: Settings) -> None:
+        if not settings.jira_project:
+            raise BadSettings("IC_JIRA_PROJECT is not set; set it to the project's key, such as OPS")
+        self._url = _address(settings.jira_url, "IC_JIRA_URL")
+        self._project = settings.jira_project
+        self._issue_type = settings.jira_issue_type
+        token = _token(settings.jira_token, "IC_JIRA_TOKEN")
+        basic = base64.b64encode(f"{settings.jira_user}:{token}".encode()).decode()
+        authorization = SecretStr(f"Basic {basic}" if settings.jira_user else f"Bearer {token}")
+        remedy = "check IC_JIRA_PROJECT, IC_JIRA_ISSUE_TYPE, IC_JIRA_USER and IC_JIRA_TOKEN"
+        self._api = _Api(self.name, f"{self._url}/rest/api/2", authorization, remedy)
+
+    async def create(self, issue: NewIssue) -> str:
+        """See Tracker."""
+        text = re.sub(r"(?i)\{(?=noformat)", "{\N{WORD JOINER}", issue.text)
+        fields: JsonObject = {
+            "project": {"key": self._project},
+            "issuetype": {"name": self._issue_type},
+            "summary": issue.title,
+            "description": f"{{noformat}}\n{text}\n{{noformat}}\n\n{issue.link}\n\nReference: {issue.reference}",
+        }
+        answer = await self._api.send("POST", "/issue", body={"fields": fields})
+        return f"{self._url}/browse/{self._api.read(_JiraIssue, answer).key}"
+
+    async def find(self, reference: str, since: datetime) -> str:
+        """See Tracker."""
+        query = {"jql": f'project = "{self._project}" AND description ~ "{reference}"', "fields": "key,summary"}
+        answer = await self._api.send("GET", "/search/jql", query=query)
+        if answer.status_code == httpx.codes.NOT_FOUND:  # Data Center has only the older endpoint
+            answer = await self._api.send("GET", "/search", query=query)
+        return next((f"{self._url}/browse/{each.key}" for each in self._api.read(_JiraIssues, answer).issues), "")
+
+
+@dataclass(frozen=True, slots=True)
+class _Api:
+    name: str
+    url: str
+    authorization: SecretStr
+    remedy: str
+
+    async def send(
+        self, method: str, path: str, body: JsonObject | None = None, query: Mapping[str, str] | None = None
+    ) -> httpx.Response:
+        headers = {"Authorization": self.authorization.get_secret_value(), "Accept": "application/json"}
+        try:
+            async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS, headers=headers) as client:
+                return await client.request(method, self.url + path, json=body, params=query)
+        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.InvalidURL) as error:
+            raise TrackerRefused(f"{self.name} was not reached ({type(error).__name__}); check its URL") from None
+        except httpx.HTTPError as error:
+            raise TrackerError(f"{self.name} did not answer ({type(error).__name__})") from None
+
+    def read(self, model: type[M], answer: httpx.Response) -> M:
+        answered = f"{self.name} answered {answer.status_code}"
+        if answer.is_server_error:
+            raise TrackerError(answered)
+        if answer.status_code == httpx.codes.TOO_MANY_REQUESTS:
+            raise TrackerRefused(f"{answered}; try again later")
+        if not answer.is_success:
+            raise TrackerRefused(f"{answered}{_rejected_fields(answer)}; {self.remedy}")
+        try:
+            return model.model_validate_json(answer.content)
+        except ValidationError:
+            raise TrackerError(f"{answered} with an unexpected body") from None
+
+
+class _GitHubIssue(BaseModel):
+    html_url: str = Field(pattern=WEB_ADDRESS)
+    body: str | None = None
+
+
+class _JiraIssue(BaseModel):
+    key: str = Field(pattern=r"^\w+-\d+$")
+
+
+class _JiraIssues(BaseModel):
+    issues: list[_JiraIssue]
+
+
+class _FieldErrors(BaseModel):
+    errors: dict[str, JsonValue] = Field(min_length=1)
+
+
+def _rejected_fields(answer: httpx.Response) -> str:
+    """The fields that an error response names, if any. Its other text may repeat credentials and is left out."""
+    try:
+        return f" about {', '.join(_FieldErrors.model_validate_json(answer.content).errors)[:200]!r}"
+    except ValidationError:
+        return ""
+
+
+def _address(url: str, variable: str) -> str:
+    if not re.fullmatch(WEB_ADDRESS, url) or not is_secure(url) or "@" in urlsplit(url).netloc:
+        raise BadSettings(f"{variable} is missing or invalid; set it to an https address without user and password")
+    return url.rstrip("/")
+
+
+def _token(secret: SecretStr | None, variable: str) -> str:
+    token = secret.get_secret_value().strip() if secret else ""
+    if not re.fullmatch("[!-~]+", token):
+        raise BadSettings(f"{variable} is missing or invalid; set it to a token that may create issues")
+    return token

@@ -1,0 +1,151 @@
+"""The action items of a postmortem, and the issues that are created for them."""
+
+import hashlib
+import html
+import re
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+
+from pydantic import Field
+
+from ...agents.updates import one_line
+from ...domain.base import IncidentId, JsonObject, Value
+from ...domain.event import Event, EventKind
+from ...domain.record import IncidentRecord
+from ...notify.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
+from ...store import Database, Unit
+from ..notifying.message import page_of
+from .events import NotPossible, append, real
+
+LONGEST_TEXT = 2000
+LONGEST_TITLE = 200
+SEARCHABLE_AFTER = timedelta(minutes=10)
+"""If a tracker does not have an issue this long after the request, it did not create it."""
+CLOCK_SKEW = timedelta(hours=1)
+_ITEM = re.compile(r"\s*[-*+] \[ \] (.*)")
+_FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
+_ESCAPED = re.compile(r"\\([!-/:-@\[-`{-~])|&(?:amp|lt|gt);")
+
+
+class ActionItem(Value):
+    """An open task of a postmortem.
+
+    Attributes:
+        id: Computed from the text, so it stays the same when other lines are edited.
+        text: Plain text, without Markdown's escapes.
+        url: Its issue; empty until one was created.
+    """
+
+    id: str
+    text: str
+    url: str = Field(default="", pattern=f"^$|{WEB_ADDRESS}")
+
+
+def action_items(record: IncidentRecord) -> tuple[ActionItem, ...]:
+    """The `- [ ] ` lines of an incident's postmortem, in their order. Equal lines are one item."""
+    urls = {str(event.payload["id"]): str(event.payload["url"]) for event in record.of_kind("action_item.created")}
+    texts = {_short_hash(text): text for text in _open_tasks(record.postmortem) if text}
+    return tuple(ActionItem(id=item_id, text=text, url=urls.get(item_id, "")) for item_id, text in texts.items())
+
+
+class ActionItems:
+    """Creates at most one issue for each action item.
+
+    Neither tracker has idempotency keys. So the request is recorded first, and a request without a recorded result is
+    looked up in the tracker before another one is sent.
+
+    Args:
+        page: The URL of /ops.
+    """
+
+    def __init__(self, database: Database, tracker: Tracker | None, page: str) -> None:
+        self._database = database
+        self._tracker = tracker
+        self._page = page
+
+    @property
+    def tracker(self) -> str:
+        """`GitHub` or `Jira`; empty if none is configured."""
+        return self._tracker.name if self._tracker else ""
+
+    async def create(self, incident_id: IncidentId, item_id: str, by: str) -> ActionItem:
+        """Create the issue of an item unless it has one, and return the item. Raises UnknownIncident or NotPossible."""
+        async with self._database.read() as unit:
+            record = await _record(unit, incident_id)
+        item = next((each for each in action_items(record) if each.id == item_id), None)
+        if item is None:
+            raise NotPossible(f"the postmortem has no open action item {item_id[:40]!r}; reload it")
+        if item.url:
+            return item
+        if self._tracker is None:
+            raise NotPossible("no issue tracker is configured; set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL")
+        issue = NewIssue(
+            title=one_line(item.text, LONGEST_TITLE),
+            text=f"{item.text}\n\nIncident: {one_line(record.incident.title)}\nRequested by: {one_line(by)}",
+            link=page_of(self._page, incident_id),
+            reference=f"ic{_short_hash(f'{incident_id}/{item.id}')}",
+        )
+        last = _last_attempt(record, item)
+        url = await _created_earlier(self._tracker, issue, last)
+        if not url:
+            async with self._database.write() as unit:
+                if _last_attempt(await _record(unit, incident_id), item) != last:
+                    raise NotPossible("its issue is being created already; reload in a moment")
+                await append(unit, incident_id, "action_item.requested", by, self._payload(item))
+            url = await self._send(self._tracker, issue, incident_id, item, by)
+        created = item.updated({"url": url})
+        await self._note(incident_id, "action_item.created", by, self._payload(created))
+        return created
+
+    async def _send(self, tracker: Tracker, issue: NewIssue, incident_id: IncidentId, item: ActionItem, by: str) -> str:
+        try:
+            return await tracker.create(issue)
+        except TrackerRefused as error:
+            await self._note(incident_id, "action_item.refused", by, {**self._payload(item), "reason": str(error)})
+            raise NotPossible(f"no issue was created: {error}") from error
+        except TrackerError as error:
+            raise NotPossible(f"{error}, so the issue may or may not exist; try again to look it up") from error
+
+    async def _note(self, incident_id: IncidentId, kind: EventKind, by: str, payload: JsonObject) -> None:
+        async with self._database.write() as unit:
+            await append(unit, incident_id, kind, by, payload)
+
+    def _payload(self, item: ActionItem) -> JsonObject:
+        return {**item.model_dump(mode="json"), "tracker": self.tracker}
+
+
+async def _created_earlier(tracker: Tracker, issue: NewIssue, last: Event | None) -> str:
+    """The URL of the issue of an unanswered request; empty if there is none. Raises NotPossible if that is unknown."""
+    if last is None or last.kind != "action_item.requested":
+        return ""
+    wait = last.occurred_at + SEARCHABLE_AFTER - datetime.now(UTC)
+    try:
+        url = await tracker.find(issue.reference, last.occurred_at - CLOCK_SKEW)
+    except TrackerError as error:
+        raise NotPossible(f"an earlier request may have created the issue, and the search failed: {error}") from error
+    if not url and wait > timedelta():
+        minutes = wait // timedelta(minutes=1) + 1
+        raise NotPossible(f"{tracker.name} has not confirmed the request of {last.actor}; try again in {minutes} min")
+    return url
+
+
+async def _record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+    return IncidentRecord(await real(unit, incident_id), await unit.ledger.of_incident(incident_id))
+
+
+def _last_attempt(record: IncidentRecord, item: ActionItem) -> Event | None:
+    events = record.of_kind("action_item.requested", "action_item.created", "action_item.refused")
+    return next((event for event in reversed(events) if event.payload["id"] == item.id), None)
+
+
+def _open_tasks(markdown: str) -> Iterator[str]:
+    fence = ""
+    for line in markdown.splitlines():
+        if (mark := _FENCE.match(line)) and mark[1].startswith(fence):
+            fence = "" if fence else mark[1]
+        elif not fence and (task := _ITEM.match(line)):
+            yield one_line(_ESCAPED.sub(lambda found: found[1] or html.unescape(found[0]), task[1]), LONGEST_TEXT)
+
+
+def _short_hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
