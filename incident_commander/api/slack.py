@@ -11,10 +11,11 @@ from starlette.background import BackgroundTask
 from ..access import BadReason, reason_of
 from ..access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from ..actions.catalogue import OutOfBounds
-from ..domain.base import JsonObject
 from ..notify import SlackRefused
 from ..response.approvals import NotAwaiting, NotPermitted
-from ..response.slack.message import NotOurs, Press, press_of, told
+from ..response.assignment import take
+from ..response.manual import NotPossible
+from ..response.slack.message import NotOurs, Press, announcement, press_of, told
 from ..store import UnknownIncident
 from .body import read_bytes
 from .problems import Problem, Refused
@@ -102,16 +103,8 @@ def _payload(body: bytes) -> JsonValue:
 async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressResult:
     if app.approvers and press.user_id not in app.approvers:
         return PressResult(answered=False, outcome="You may not answer: you are not in IC_SLACK_APPROVERS.")
-    denied = press.pressed == "deny"
     try:
-        await services.operations.approvals.answer(
-            press.incident_id,
-            press.plan,
-            "denied" if denied else "approved",
-            press.by,
-            reason_of(press.reason, required=denied),
-            "class" if press.pressed == "approve_class" else "plan",
-        )
+        return PressResult(answered=True, outcome=await _apply(services, press))
     except UnknownIncident:
         return PressResult(
             answered=False, outcome="This incident is unknown here; the message is from another installation."
@@ -120,15 +113,36 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
         return PressResult(
             answered=False, outcome=f"Not answered: {refusal}. Write it into the field, then press again."
         )
-    except (NotAwaiting, NotPermitted, OutOfBounds) as refusal:
+    except (NotAwaiting, NotPermitted, NotPossible, OutOfBounds) as refusal:
         return PressResult(answered=False, outcome=f"Not answered: {refusal}.")
-    return PressResult(answered=True, outcome=f"{'Denied' if denied else 'Approved'} by {press.by}.")
+
+
+async def _apply(services: ApiServices, press: Press) -> str:
+    reason = reason_of(press.reason, required=press.pressed in ("deny", "close"))
+    if press.pressed == "take":
+        await take(services.database, press.incident_id, press.by, press.by, reason)
+        async with services.database.read() as unit:
+            return f"{press.by} has it: {(await unit.incidents.get(press.incident_id)).title}"
+    if press.pressed == "close":
+        closed = await services.operations.manual.close(press.incident_id, press.by, reason)
+        return f"Closed by {press.by}: {closed.title}"
+    denied = press.pressed == "deny"
+    await services.operations.approvals.answer(
+        press.incident_id,
+        press.plan,
+        "denied" if denied else "approved",
+        press.by,
+        reason,
+        "class" if press.pressed == "approve_class" else "plan",
+    )
+    return f"{'Denied' if denied else 'Approved'} by {press.by}."
 
 
 async def _reply(app: SlackApp, press: Press, heard: PressResult) -> None:
     if app.slack is None:
         return
-    message: JsonObject = told(heard.outcome, replace=heard.answered)
+    taken = heard.answered and press.pressed == "take"
+    message = announcement(heard.outcome) if taken else told(heard.outcome, replace=heard.answered)
     try:
         await app.slack.reply(press.reply_to, message)
     except SlackRefused as refusal:

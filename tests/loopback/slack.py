@@ -144,8 +144,8 @@ def slack() -> Iterator[LoopbackSlack]:
 def _elements(message: JsonObject) -> list[JsonObject]:
     blocks = message["blocks"]
     assert isinstance(blocks, list)
-    actions = next(block for block in blocks if isinstance(block, dict) and block["type"] == "actions")
-    elements = actions["elements"]
+    actions = next((block for block in blocks if isinstance(block, dict) and block["type"] == "actions"), {})
+    elements = actions.get("elements", [])
     assert isinstance(elements, list)
     return [element for element in elements if isinstance(element, dict)]
 

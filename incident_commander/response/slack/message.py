@@ -1,19 +1,23 @@
-"""Builds the Slack message for an approval request, and reads the payload of its buttons."""
+"""Builds the Slack messages for approval requests and escalated incidents, and reads the payload of their buttons."""
 
 import json
+from collections.abc import Sequence
 from typing import Literal
-from urllib.parse import urlencode
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
+from ...agents.updates import one_line
 from ...domain.base import Digest, IncidentId, JsonObject
+from ...domain.incident import Incident
 from ...domain.texts import wording as text
+from ..notifying.message import page_of
 from ..pending_approval import PendingApproval
 
-Pressed = Literal["approve", "approve_class", "deny"]
+Pressed = Literal["approve", "approve_class", "deny", "take", "close"]
 
 REASON = "reason"
 LONGEST_NAME = 40
+MOST_LISTED = 10
 HEADER_CHARACTERS = 150
 FIELD_CHARACTERS = 2900
 """Below Slack's limits for a header and a section."""
@@ -27,6 +31,7 @@ class Press(BaseModel):
     """A pressed button, with the fields that an answer needs.
 
     Attributes:
+        plan: Empty if the message is no approval request.
         by: The user's name with their Slack id: names can be changed, ids cannot.
         reason: The text of the message's reason field; may be empty.
         reply_to: The URL where Slack accepts the reply.
@@ -42,7 +47,7 @@ class Press(BaseModel):
 
 
 def question(asked: PendingApproval, page: str) -> JsonObject:
-    """The Slack message for an approval request, with a field for the reason and three buttons.
+    """The Slack message for an approval request, with a field for the reason and the buttons.
 
     Args:
         page: The URL of /ops.
@@ -60,21 +65,47 @@ def question(asked: PendingApproval, page: str) -> JsonObject:
         ("Waits until", f"{text.date_time(asked.expires_at)} UTC"),
     )
     kind = "Practice, simulated: approval" if asked.simulated else "Approval"
-    address = f"{page}?{urlencode({'incident': asked.incident_id})}"
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(f"{kind} asked: {asked.text}"[:HEADER_CHARACTERS])},
-        _section(f"<{address}|{_escaped(asked.title)}> ({_escaped(asked.severity)})"),
+        _link(page, asked.incident_id, asked.title, asked.severity),
         *(_section(f"*{name}*\n{_escaped(told)}") for name, told in facts if told),
-        {
-            "type": "input",
-            "block_id": REASON,
-            "optional": True,
-            "label": _plain("Reason (needed to deny)"),
-            "element": {"type": "plain_text_input", "action_id": REASON, "max_length": 500},
-        },
+        _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
     return {"text": f"{kind} asked: {_escaped(asked.text)}", "blocks": blocks}
+
+
+def escalation(incident: Incident, why: str, page: str) -> JsonObject:
+    """The Slack message for an incident that needs a person, with buttons to take and to close it."""
+    subject = one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
+    blocks: list[JsonValue] = [
+        {"type": "header", "text": _plain("Needs you")},
+        _link(page, incident.id, incident.title, incident.severity),
+        *([_section(f"*Why*\n{_escaped(why)}")] if why else []),
+        _reason_field("close"),
+        {
+            "type": "actions",
+            "block_id": "answer",
+            "elements": _take_and_close(json.dumps({"incident_id": incident.id})),
+        },
+    ]
+    return {"text": _escaped(subject), "blocks": blocks}
+
+
+def escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
+    """One Slack message for many incidents that need a person, with links to the first of them."""
+    subject = f"{len(incidents)} more incidents need you"
+    blocks: list[JsonValue] = [
+        {"type": "header", "text": _plain(subject)},
+        *(_link(page, each.id, each.title, each.severity) for each in incidents[:MOST_LISTED]),
+        _section(f"<{page}|All incidents>"),
+    ]
+    return {"text": subject, "blocks": blocks}
+
+
+def announcement(outcome: str) -> JsonObject:
+    """A reply that everybody sees, and that leaves the message and its buttons in place."""
+    return {"replace_original": False, "response_type": "in_channel", "text": _escaped(outcome)}
 
 
 def told(outcome: str, *, replace: bool) -> JsonObject:
@@ -96,6 +127,8 @@ def press_of(payload: JsonValue) -> Press:
         about = _About.model_validate(json.loads(action.value))
     except (ValidationError, ValueError, RecursionError) as error:
         raise NotOurs("this is not the payload of an answer button of Incident Commander") from error
+    if not about.plan and action.action_id not in ("take", "close"):
+        raise NotOurs("this answer names no plan")
     name = "".join(filter(str.isprintable, sent.user.username or sent.user.name))[:LONGEST_NAME]
     typed = (sent.state.values.get(REASON) or {}).get(REASON) if sent.state else None
     return Press(
@@ -111,7 +144,7 @@ def press_of(payload: JsonValue) -> Press:
 
 class _About(BaseModel):
     incident_id: str = Field(pattern="^[A-Za-z0-9_.:-]{1,128}$")
-    plan: str = Field(pattern="^[0-9a-f]{64}$")
+    plan: str = Field(default="", pattern="^[0-9a-f]{64}$")
 
 
 class _User(BaseModel):
@@ -161,7 +194,29 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
         button("approve", "Approve", "primary"),
         button("approve_class", f"Approve every {text.words(asked.action)} here"[:75]),
         button("deny", "Deny", "danger"),
+        *([] if asked.simulated else _take_and_close(value)),
     ]
+
+
+def _take_and_close(value: str) -> list[JsonValue]:
+    return [
+        {"type": "button", "action_id": "take", "value": value, "text": _plain("I have it")},
+        {"type": "button", "action_id": "close", "value": value, "text": _plain("Close")},
+    ]
+
+
+def _reason_field(needed_to: str) -> JsonValue:
+    return {
+        "type": "input",
+        "block_id": REASON,
+        "optional": True,
+        "label": _plain(f"Reason (needed to {needed_to})"),
+        "element": {"type": "plain_text_input", "action_id": REASON, "max_length": 500},
+    }
+
+
+def _link(page: str, incident_id: str, title: str, severity: str) -> JsonValue:
+    return _section(f"<{page_of(page, incident_id)}|{_escaped(one_line(title))}> ({_escaped(severity)})")
 
 
 def _plain(written: str) -> JsonObject:

@@ -1,8 +1,9 @@
-"""Posts each waiting approval request to the Slack channel, once."""
+"""Posts each waiting approval request and each escalated incident to the Slack channel, once."""
 
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import UTC, datetime
 
 import structlog
 
@@ -10,6 +11,8 @@ from ...domain.base import IncidentId
 from ...notify import Slack, SlackRefused
 from ...store import Database
 from ..pending_approval import PendingApproval
+from ..people.silences import moment
+from .escalations import Escalations
 from .message import question
 
 LOOK_SECONDS = 30.0
@@ -21,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 
 class SlackAsking:
-    """Posts approval requests until it is cancelled.
+    """Posts approval requests and escalated incidents until it is cancelled.
 
     A request is recorded as posted after Slack accepted it. If the process dies in between, it is posted again, since a
     repeated request is better than a missing one.
@@ -40,10 +43,11 @@ class SlackAsking:
         self._pending = pending
         self._slack = slack
         self._page = page
+        self._escalations = Escalations(database, slack, page)
         self._look_seconds = look_seconds
         self._pause_seconds = pause_seconds
         self.trouble = ""
-        """Why Slack rejected the last request; empty if it was accepted."""
+        """Why Slack rejected a message in the last look; empty if it rejected none."""
 
     async def run(self) -> None:
         """Post requests until cancelled."""
@@ -71,20 +75,28 @@ class SlackAsking:
             unsubscribe()
 
     async def look(self) -> None:
-        """Post every request that was not posted yet."""
+        """Post what was not posted yet, unless its incident is snoozed or silenced."""
+        now, trouble = datetime.now(UTC), ""
         for asked in await self._pending():
             name = f"slack/{asked.incident_id}/{asked.plan}"
             async with self._database.read() as unit:
                 if await unit.values.get(name) is not None:
                     continue
+                if await unit.incident_list.group_of(asked.incident_id, await moment(unit, now)) == "quiet":
+                    continue
             try:
                 await self._slack.post(question(asked, self._page))
             except SlackRefused as refusal:
-                self.trouble = str(refusal)
+                trouble = str(refusal)
                 log.warning(
                     "incident=<%s>, reason=<%s> | Slack rejected an approval request", asked.incident_id, refusal
                 )
                 continue
-            self.trouble = ""
             async with self._database.write() as unit:
                 await unit.values.put(name, {"plan": asked.plan})
+        try:
+            await self._escalations.post(now)
+        except SlackRefused as refusal:
+            trouble = str(refusal)
+            log.warning("reason=<%s> | Slack rejected a message about an escalated incident", refusal)
+        self.trouble = trouble

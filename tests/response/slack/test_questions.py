@@ -18,7 +18,7 @@ from incident_commander.store import Database
 
 from ...api.acting import PLAN, asked
 from ...loopback.slack import LoopbackSlack, fault_of, slack
-from ...store.databases import opened
+from ...store.databases import incident, opened
 
 PAGE = "https://commander.example/ops"
 
@@ -50,6 +50,8 @@ async def test_a_question_is_asked_once_also_by_a_process_that_comes_later(
     another = asked().model_copy(update={"plan": Digest("b" * 64)})
     questions = Questions(asked())
     async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(incident())
         await asking(database, questions, theirs).look()
         await asking(database, questions, theirs).look()
         assert len(theirs.messages) == 1
@@ -62,6 +64,8 @@ async def test_a_question_that_slack_refused_is_asked_again_and_the_trouble_is_t
     tmp_path: Path, theirs: LoopbackSlack
 ) -> None:
     async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(incident())
         ours = asking(database, Questions(asked()), theirs)
         theirs.down = True
         await ours.look()

@@ -1,0 +1,85 @@
+"""Posts each real incident that needs a person to Slack, once. In a storm most of them share one message."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+
+from ...domain.alert import SEVERITIES
+from ...domain.base import IncidentId, UtcDatetime, Value
+from ...domain.incident import Incident
+from ...notify import Slack
+from ...store import Database, Unit
+from ...store.incident_list import Filters
+from ..people.silences import moment
+from .message import escalation, escalation_list
+
+WINDOW = timedelta(minutes=5)
+MOST_SINGLE = 5
+"""How many incidents get their own message in one window. One list follows, then nothing until the next window."""
+NEWEST_INCIDENTS = 1000
+_WINDOW_NAME = "slack/escalations"
+
+
+class _Window(Value):
+    began_at: UtcDatetime
+    messages: int = 0
+
+
+class Escalations:
+    """Posts escalated incidents that nobody has taken, snoozed or silenced.
+
+    Args:
+        page: The URL of /ops.
+    """
+
+    def __init__(self, database: Database, slack: Slack, page: str) -> None:
+        self._database = database
+        self._slack = slack
+        self._page = page
+        self._posted: set[IncidentId] = set()
+
+    async def post(self, now: datetime) -> None:
+        """Post what is due, most severe first. Raises SlackRefused; the rest is then posted by the next call."""
+        async with self._database.read() as unit:
+            stored = await unit.values.get(_WINDOW_NAME)
+            window = _Window.model_validate(stored or {"began_at": now})
+            if now - window.began_at >= WINDOW:
+                window = _Window(began_at=now)
+            if window.messages > MOST_SINGLE:
+                return
+            waiting = await self._waiting(unit, now)
+        if stored is None:
+            # Incidents from before the first start with these messages are not news.
+            await self._record(waiting, window)
+            return
+        while waiting:
+            count = 1 if window.messages < MOST_SINGLE else len(waiting)
+            posted, waiting = waiting[:count], waiting[count:]
+            if count == 1:
+                await self._slack.post(escalation(posted[0], await self._reason(posted[0]), self._page))
+            else:
+                await self._slack.post(escalation_list(posted, self._page))
+            window = window.updated({"messages": window.messages + 1})
+            await self._record(posted, window)
+
+    async def _waiting(self, unit: Unit, now: datetime) -> list[Incident]:
+        at = await moment(unit, now)
+        listed = await unit.incident_list.page(Filters(), at, "needs_you", "newest", NEWEST_INCIDENTS)
+        escalated = [each for each in listed if each.status == "escalated" and each.severity != "low"]
+        self._posted = {each.id for each in escalated if each.id in self._posted or await unit.values.get(_name(each))}
+        waiting = (each for each in escalated if each.id not in self._posted)
+        return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))
+
+    async def _reason(self, incident: Incident) -> str:
+        async with self._database.read() as unit:
+            changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
+        return str(changes[0].payload["reason"]) if changes else ""
+
+    async def _record(self, incidents: Sequence[Incident], window: _Window) -> None:
+        async with self._database.write() as unit:
+            await unit.values.put(_WINDOW_NAME, window.model_dump(mode="json"))
+            for incident in incidents:
+                await unit.values.put(_name(incident), {"posted": True})
+
+
+def _name(incident: Incident) -> str:
+    return f"slack/{incident.id}/escalated"
