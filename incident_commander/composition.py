@@ -194,6 +194,7 @@ def build(
     faults = Faults(database)
     quarantine = Quarantine(database, load_rules())
     ai_services = faculties_of(settings, database)
+    advisor = None if ai_services is None else AiAdvisor(ai_services, settings.ai_practice, settings.memory != "off")
     end_of_life = outlook_of(settings)
     remembered = LocalMemory(database, memory or settings.memory)
 
@@ -216,7 +217,7 @@ def build(
         score=partial(score_predictions, company),
         compare=compare,
         approval_wait=timedelta(hours=settings.approval_wait_hours),
-        counsel=None if ai_services is None else AiAdvisor(ai_services, settings.ai_practice, settings.memory != "off"),
+        counsel=advisor,
         same_cause=SameCause(database, merge_incidents),
     )
     lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive)
@@ -250,6 +251,7 @@ def build(
         rule=quorum,
         ai_services=configured(settings.model_dump()),
         paused_ai_services=(lambda: ()) if ai_services is None else ai_services.resting,
+        advisor=advisor,
     )
     recorder = Recorder(database, company, operations, voters.public_keys)
     topics = SnsTrust(SnsOverHttps() if sns is None else sns, settings.sns_topics)

@@ -9,8 +9,9 @@ from .base import IncidentId, UtcDatetime, Value
 from .provenance import Provenance
 
 ReasoningTask = Literal[
-    "classify", "match", "analyse", "investigate", "draft", "embed", "retrieve", "ask", "remember", "recall", "guard"
-]
+    "classify", "match", "analyse", "investigate", "draft", "embed", "retrieve", "ask", "remember", "recall", "guard",
+    "answer",
+]  # fmt: skip
 AiService = Literal[
     "Claude",
     "Nova",

@@ -19,7 +19,7 @@ from .reasoner import Candidate, Counted, Reasoner, Reply, Unusable
 
 SECONDS = 10.0
 QUESTION = "What happened in this incident, and why?"
-"""Grounding is rated relative to a question; this one fits every text that is checked here."""
+"""Grounding is rated relative to a question; this one is for texts that answer no other."""
 INTERVENED = "GUARDRAIL_INTERVENED"
 _UNIT_CHARACTERS = 1_000
 _INJECTIONS = tuple(
@@ -52,7 +52,7 @@ class Guarding:
         self._cache: AnswerCache[_Applied] = AnswerCache()
 
     async def check(
-        self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = ""
+        self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
     ) -> Answered[Guarded]:
         """See Guard. The local check compares only the numbers in a claim with its grounds, and gives no rating."""
         ours = checked_here(text, grounds)
@@ -62,16 +62,22 @@ class Guarding:
 
         candidates: tuple[Candidate[Guarded], ...] = ()
         if self._aws is not None and self._guardrail is not None:
-            candidates = (self._guardrails(self._aws, self._guardrail, ours, source, grounds),)
+            candidates = (self._guardrails(self._aws, self._guardrail, ours, source, grounds, question or QUESTION),)
         return await self._reasoner.ask("guard", asked, candidates, local)
 
     def _guardrails(
-        self, aws: Aws, guardrail: Guardrail, ours: Guarded, source: Literal["input", "output"], grounds: str
+        self,
+        aws: Aws,
+        guardrail: Guardrail,
+        ours: Guarded,
+        source: Literal["input", "output"],
+        grounds: str,
+        question: str,
     ) -> Candidate[Guarded]:
         content: list[dict[str, object]] = []
         if grounds:
             content.append({"text": {"text": Masks().mask(grounds), "qualifiers": ["grounding_source"]}})
-            content.append({"text": {"text": QUESTION, "qualifiers": ["query"]}})
+            content.append({"text": {"text": Masks().mask(question), "qualifiers": ["query"]}})
         content.append({"text": {"text": ours.text, "qualifiers": ["guard_content"]}})
         request = {
             "guardrailIdentifier": guardrail.id,
@@ -111,7 +117,7 @@ class Guarding:
             call,
             SECONDS,
             model=guardrail.id,
-            most=self._most(len(ours.text) + len(grounds) + len(QUESTION)),
+            most=self._most(len(ours.text) + len(grounds) + len(question)),
             kept=kept,
         )
 
@@ -203,7 +209,7 @@ def _guarded(ours: Guarded, applied: _Applied, *, asked_to_rate: bool) -> Guarde
             if seen.action == "BLOCKED":
                 acted.add(seen.action)
                 found.append(f"blocked: {seen.type.lower()} {seen.score}")
-    if asked_to_rate and grounding is None:
+    if asked_to_rate and grounding is None and "BLOCKED" not in acted:
         raise Unusable("its guardrail does not rate grounding; switch its contextual grounding check on")
     intervened = applied.action == INTERVENED
     only_masked = intervened and acted == {"ANONYMIZED"}

@@ -13,7 +13,7 @@ from ..domain.usage import AiService
 
 MODELS_FILE = Path(__file__).with_name("models.toml")
 
-ModelTask = Literal["classify", "match", "analyse", "investigate", "draft"]
+ModelTask = Literal["classify", "match", "analyse", "investigate", "draft", "answer"]
 """The tasks that language models do."""
 Profile = Literal["us", "eu", "apac", "global"]
 _PROFILES: Mapping[str, Profile] = {"us": "us", "eu": "eu", "ap": "apac"}

@@ -110,12 +110,13 @@ class Memory(Protocol):
 
 class Guard(Protocol):
     async def check(
-        self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = ""
+        self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
     ) -> Answered[Guarded]:
         """Check a text for prompt injection, secrets and personal data, and optionally for its grounding.
 
         Args:
             source: Whether it goes to a model or comes from one.
             grounds: The facts that the text must be based on; empty: not checked.
+            question: What the text answers; empty: what happened in the incident.
         """
         ...

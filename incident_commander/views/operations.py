@@ -20,6 +20,7 @@ from ..ingest import Intake
 from ..reasoning.services import ServiceState
 from ..replay.run_report import LedgerState, RunReport, judge_run
 from ..replay.stored_votes import StoredVotes
+from ..response.ai_advisor import AiAdvisor
 from ..response.approvals import Approvals
 from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
@@ -72,6 +73,7 @@ class Operations:
     rule: QuorumRule
     ai_services: tuple[ServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
+    advisor: AiAdvisor | None = None
     _figures: tuple[tuple[int, int], tuple[Figure, ...]] | None = field(default=None, init=False)
 
     def scenario_names(self) -> Sequence[str]:

@@ -22,6 +22,7 @@ _TASKS: dict[ReasoningTask, str] = {
     "remember": "Remembering",
     "recall": "Memory",
     "guard": "Guard",
+    "answer": "Answer to a question",
 }
 
 
