@@ -47,6 +47,8 @@ from .domain.telemetry import Signal
 from .health import health
 from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from .notify import AppriseNotifier, Slack, SlackOverHttps
+from .notify.pagerduty import alert_keys
+from .notify.trackers import tracker_of
 from .process import AlreadyRunning, installation_id, log_to_stderr, single_process
 from .reasoning.services import configured
 from .replay.stored_votes import StoredVotes
@@ -58,7 +60,9 @@ from .response.lifecycle import Lifecycle
 from .response.manual import ManualControl
 from .response.memory import LocalMemory, Remembering
 from .response.notifying.service import Notifications
+from .response.people.action_items import ActionItems
 from .response.people.orders import Orders
+from .response.people.pagerduty import PagerDutyWebhooks
 from .response.practice import PracticeDriver
 from .response.quarantine import Quarantine
 from .response.same_cause import SameCause
@@ -144,6 +148,7 @@ def build(
         PolicyError, CatalogueError, TrustError, QuorumError, QuarantineError, ResourcesError: a data file is invalid;
             the message names file and line.
         WeakToken: IC_OPERATOR_TOKEN is not a valid token.
+        BadSettings: the settings of the issue tracker are incomplete.
         BadSlack: the Slack settings are incomplete.
         RoutingError, BadChannel: IC_NOTIFY_FILE or IC_NOTIFY_URLS is wrong.
         SourceMisconfigured: a setting of a telemetry source, or a file that it names, is wrong.
@@ -189,6 +194,7 @@ def build(
     faults = Faults(database)
     quarantine = Quarantine(database, load_rules())
     ai_services = faculties_of(settings, database)
+    advisor = None if ai_services is None else AiAdvisor(ai_services, settings.ai_practice, settings.memory != "off")
     end_of_life = outlook_of(settings)
     remembered = LocalMemory(database, memory or settings.memory)
 
@@ -211,7 +217,7 @@ def build(
         score=partial(score_predictions, company),
         compare=compare,
         approval_wait=timedelta(hours=settings.approval_wait_hours),
-        counsel=None if ai_services is None else AiAdvisor(ai_services, settings.ai_practice, settings.memory != "off"),
+        counsel=advisor,
         same_cause=SameCause(database, merge_incidents),
     )
     lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive)
@@ -231,6 +237,7 @@ def build(
         intake=intake,
         manual=manual,
         orders=Orders(database, environments, catalogue, stages.gate, lifecycle.answer_approval),
+        action_items=ActionItems(database, tracker_of(settings), page),
         stored_votes=StoredVotes(stages, environments, judges),
         faults=faults,
         trust=trust,
@@ -244,6 +251,7 @@ def build(
         rule=quorum,
         ai_services=configured(settings.model_dump()),
         paused_ai_services=(lambda: ()) if ai_services is None else ai_services.resting,
+        advisor=advisor,
     )
     recorder = Recorder(database, company, operations, voters.public_keys)
     topics = SnsTrust(SnsOverHttps() if sns is None else sns, settings.sns_topics)
@@ -257,6 +265,7 @@ def build(
             access,
             sns=topics,
             pagerduty_integrations=integrations,
+            pagerduty_webhooks=_pagerduty_webhooks(settings, database, manual),
             slack=_slack_app(settings, slack),
             manual=manual,
             lost_alerts=lost_alerts,
@@ -379,6 +388,13 @@ def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:
     if settings.slack_signing_secret is None:
         return None
     return SlackApp(SlackSignatures(settings.slack_signing_secret), slack, frozenset(settings.slack_approvers))
+
+
+def _pagerduty_webhooks(settings: Settings, database: Database, manual: ManualControl) -> PagerDutyWebhooks | None:
+    if not settings.pagerduty_webhook_secrets:
+        return None
+    keys = partial(alert_keys, settings.pagerduty_api_url, settings.pagerduty_api_token)
+    return PagerDutyWebhooks(database, manual, settings.pagerduty_webhook_secrets, keys)
 
 
 def _voters(settings: Settings, analysts: Workers) -> Voters:

@@ -3,6 +3,7 @@
 from fastapi import FastAPI
 from fastapi_offline import FastAPIOffline
 
+from .action_items import action_items_router
 from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
 from .assignment import taking_router
@@ -12,6 +13,7 @@ from .incidents import incidents_router
 from .manual import manual_router
 from .memory import memory_router
 from .pagerduty import pagerduty_router
+from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
 from .practice import practice_router
 from .problems import map_errors
@@ -43,12 +45,14 @@ def build_api(services: ApiServices) -> FastAPI:
     for router in (
         alerts_router(services),
         pagerduty_router(services),
+        pagerduty_webhook_router(services),
         sns_router(services),
         practice_router(services),
         incidents_router(services),
         taking_router(services),
         people_router(services),
         regrouping_router(services),
+        action_items_router(services),
         approvals_router(services),
         slack_router(services),
         controls_router(services),

@@ -41,11 +41,14 @@ class Settings(BaseSettings):
         default=None, description="file with notification routes; none: notify_urls get everything"
     )
     pagerduty_api_token: SecretStr | None = Field(
-        default=None, description="key for PagerDuty's REST API that may read on-call schedules"
+        default=None, description="key for PagerDuty's REST API that may read on-call schedules and incidents"
     )
     pagerduty_api_url: str = Field(
         default="https://api.pagerduty.com",
         description="URL of PagerDuty's REST API; https://api.eu.pagerduty.com in the EU",
+    )
+    pagerduty_webhook_secrets: list[SecretStr] = Field(
+        default=[], description="signing secrets of PagerDuty's v3 webhook subscriptions; none: webhooks are refused"
     )
     recordings_dir: Path = Field(default=RECORDINGS, description="folder of the recordings on /transparency")
     sns_topics: list[str] = Field(
@@ -132,6 +135,19 @@ class Settings(BaseSettings):
     )
     github_token: SecretStr | None = Field(
         default=None, description="token for GitHub with read access to the contents of the repositories"
+    )
+    github_issues_repository: str = Field(
+        default="", pattern=r"^$|^[\w-]+/[\w.-]+$", description="GitHub repository for action items, as owner/name"
+    )
+    github_issues_token: SecretStr | None = Field(
+        default=None, description="token that may write the issues of that repository; none: github_token"
+    )
+    jira_url: str = Field(default="", repr=False, description="URL of the Jira for action items; empty: none")
+    jira_project: str = Field(default="", pattern=r"^\w*$", description="key of the Jira project, such as OPS")
+    jira_issue_type: str = Field(default="Task", min_length=1, description="type of the issues created in Jira")
+    jira_user: str = Field(default="", description="email address of the Jira Cloud account; empty for Data Center")
+    jira_token: SecretStr | None = Field(
+        default=None, description="API token of Jira Cloud, or personal access token of Data Center"
     )
     gitlab_url: str = Field(default="https://gitlab.com", description="URL of GitLab")
     gitlab_token: SecretStr | None = Field(default=None, description="token for GitLab with the scope read_api")

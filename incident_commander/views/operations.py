@@ -19,11 +19,13 @@ from ..ingest import Intake
 from ..reasoning.services import ServiceState
 from ..replay.run_report import LedgerState, RunReport, judge_run
 from ..replay.stored_votes import StoredVotes
+from ..response.ai_advisor import AiAdvisor
 from ..response.approvals import Approvals
 from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
+from ..response.people.action_items import ActionItems
 from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.scoring import compare_run
@@ -51,6 +53,7 @@ class Operations:
     intake: Intake
     manual: ManualControl
     orders: Orders
+    action_items: ActionItems
     stored_votes: StoredVotes
     faults: Faults
     trust: Trust
@@ -62,6 +65,7 @@ class Operations:
     rule: QuorumRule
     ai_services: tuple[ServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
+    advisor: AiAdvisor | None = None
     _figures: tuple[tuple[int, int], tuple[Figure, ...]] | None = field(default=None, init=False)
 
     def scenario_names(self) -> Sequence[str]:
