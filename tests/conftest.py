@@ -1,8 +1,11 @@
 """What every test may use, and the order they run in."""
 
 import gc
+import os
 from collections.abc import Callable, Iterator
+from functools import cache
 
+import httpx
 import pytest
 from hypothesis import HealthCheck, settings
 
@@ -12,6 +15,8 @@ from .running import free_port
 from .store.databases import Home, sqlite_home
 
 __all__ = ["real_run"]
+
+LONG = ("tests/loopback", "tests/response", "tests/cli")
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
@@ -23,12 +28,27 @@ settings.load_profile("seeded")
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run browser tests last: Playwright keeps an event loop running, and asyncio tests need their own."""
-    items.sort(key=lambda item: item.get_closest_marker("e2e") is not None)
+    """Give each file to one worker, and all browser tests to one, which builds the pages once. The longest go first."""
+    for item in items:
+        item.add_marker(pytest.mark.xdist_group("e2e" if item.get_closest_marker("e2e") else item.module.__name__))
+    items.sort(key=lambda item: (not item.get_closest_marker("e2e"), not item.nodeid.startswith(LONG)))
 
 
 def pytest_collection_finish() -> None:
     gc.freeze()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def certificates_read_once() -> Iterator[None]:
+    """Every `httpx.get` would read all root certificates again, which keeps a core busy while a test polls."""
+    create = cache(lambda _places, **options: httpx.create_ssl_context(**options))
+
+    def context(**options):
+        return create((os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")), **options)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("httpx._transports.default.create_ssl_context", context)
+        yield
 
 
 @pytest.fixture

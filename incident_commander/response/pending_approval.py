@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..actions.catalogue import ActionName, ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
+from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
-from ..domain.plan import Argument, Plan
+from ..domain.plan import ActionName, Argument, Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 

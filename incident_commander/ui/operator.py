@@ -24,6 +24,9 @@ from .services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
 
+TOAST = "toast:"
+"""Precedes the name of a control whose dialog closes, and whose result is shown at the edge of the page."""
+
 SIGN_IN = "This needs an operator: sign in with the operator token first."
 SIGN_IN_AGAIN = "The operator token was changed since you signed in: sign in again with the new one."
 _REFUSALS = (
@@ -163,7 +166,7 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         problem = _sentence(str(error) or type(error).__name__)
     async with state:
         state.busy, state.told_by, state.notice, state.problem = "", control, notice, problem
-        state.done += not problem
+        state.done += control.startswith(TOAST) and not problem
 
 
 def _sentence(text: str) -> str:

@@ -6,6 +6,7 @@ text, never as markup.
 
 from ..domain.base import Value
 from ..domain.health import HealthRow
+from ..response.people.action_items import ActionItem
 from .ai import AiView
 from .alerts import AlertRow
 from .board import AgentRow, FigureRow
@@ -137,6 +138,8 @@ class OpsView(Value):
     gaps: tuple[GapRow, ...] = ()
     insights: InsightsView = InsightsView()
     postmortem: PostmortemView = PostmortemView()
+    action_items: tuple[ActionItem, ...] = ()
+    tracker: str = ""
 
     def __or__(self, other: "OpsView") -> "OpsView":
         """The fields that either has set."""

@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -79,9 +80,9 @@ class Server:
         return self.get("/ops").status_code == 200 and self.get("/health").status_code == 200
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def server(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Server]:
-    """One server for the session. Its pages' packages are kept between sessions, for one session at a time."""
+    """One server for these tests. Its pages' packages are kept between sessions, for one session at a time."""
     require_program("chromium")
     folder = tmp_path_factory.mktemp("served")
     kept = Path(request.config.cache.mkdir("web")) if request.config.cache else folder
@@ -98,9 +99,9 @@ def server(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequ
             server.stop()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """Chromium, headless."""
+    """Chromium, headless. It ends with these tests: Playwright keeps an event loop running, and others need theirs."""
     chromium = os.environ.get("CHROMIUM") or require_program("chromium")
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
@@ -144,6 +145,7 @@ class Viewer:
         page.goto(self._url + path)
         if hydrated and path.startswith("/ops"):
             page.wait_for_selector("#connection[data-state=live]")
+            page.wait_for_selector("[data-ready]")
         return page
 
     def close(self) -> None:
@@ -165,3 +167,31 @@ def viewer(server: Server, browser: Browser) -> Iterator[Viewer]:
     viewer = Viewer(browser, server.url)
     yield viewer
     viewer.close()
+
+
+@pytest.fixture(scope="package")
+def axe(tmp_path_factory: pytest.TempPathFactory):
+    """Lists the serious and critical findings of axe-core on a page."""
+    folder, tools = tmp_path_factory.mktemp("axe"), Path(sys.executable).parent
+    install = [
+        tools / "npm",
+        "install",
+        "--silent",
+        "--no-audit",
+        "--ignore-scripts",
+        "--prefix",
+        folder,
+        "axe-core@4.14.1",
+    ]
+    subprocess.run(install, check=True, env=os.environ | {"PATH": f"{tools}{os.pathsep}{os.environ['PATH']}"})
+    source = (folder / "node_modules/axe-core/axe.min.js").read_text("utf-8")
+
+    def findings(page: Page) -> list[str]:
+        if not page.evaluate("'axe' in window"):
+            page.evaluate(source)
+        found = page.evaluate("axe.run({resultTypes: ['violations']}).then(result => result.violations)")
+        return [
+            f"{each['id']}: {each['nodes'][0]['html']}" for each in found if each["impact"] in ("serious", "critical")
+        ]
+
+    return findings

@@ -1,17 +1,32 @@
 """What operators do on /ops, as the tests do it."""
 
-from playwright.sync_api import Locator, Page
+from playwright.sync_api import Locator, Page, expect
 
 from tests.api.acting import TOKEN
 from tests.e2e.test_pages import start_scenario
 
 
-def sign_in(page: Page, name: str = "Ada Lovelace", token: str = TOKEN) -> None:
+def sign_in(page: Page, name: str = "Ada Lovelace", token: str = TOKEN, *, remember: bool = False) -> None:
     """Show the token, under a name."""
     form = page.locator("#operator form")
+    if not form.is_visible():
+        if page.viewport_size["width"] < 1024:
+            press(page, "Menu")
+        page.locator(".who:visible").click()
+    form.get_by_label("Stay signed in").set_checked(remember)
     form.get_by_label("Name").fill(name)
     form.get_by_label("Operator token").fill(token)
     form.get_by_role("button", name="Sign in").click()
+    if token == TOKEN:
+        expect(page.locator("#operator")).to_be_hidden()
+
+
+def press(page: Page, *buttons: str) -> Locator:
+    """Press buttons one after the other, in the open dialog if there is one; returns the dialog that is open then."""
+    dialog = page.locator("dialog[open]")
+    for name in buttons:
+        (dialog if dialog.count() else page).get_by_role("button", name=name, exact=True).first.click()
+    return dialog
 
 
 def start_for_a_person(page: Page, scenario: str, seed: int) -> str:
@@ -21,5 +36,6 @@ def start_for_a_person(page: Page, scenario: str, seed: int) -> str:
 
 
 def question_of(page: Page, incident: str) -> Locator:
-    """The question that an incident waits with."""
+    """The question that an incident waits with, reached from a list."""
+    page.locator(f"#incidents [data-incident='{incident}']").get_by_role("link", name="Review").click()
     return page.locator(f".approval[data-incident='{incident}']")

@@ -75,13 +75,17 @@ def opened(page: Page, part: str) -> Locator:
     return shown
 
 
+def sent_to_memory(viewer: Viewer) -> Locator:
+    return opened(viewer.open("/ops/automation?tab=memory"), "told")
+
+
 def sources(page: Page) -> set[str]:
     """Who is said to have answered, anywhere in the panel."""
-    return set(page.locator("#ai .provenance-source").all_text_contents()) - {""}
+    return set(page.locator(":is(#ai, #insights) .provenance-source").all_text_contents()) - {""}
 
 
 def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
-    page = viewer.open("/ops", width=390)
+    page = viewer.open("/ops/automation?tab=ai", width=390)
     expect(page.locator("#ai")).to_contain_text("0 of 8 configured")
     rows = page.locator("#ai [data-service]")
     expect(rows).to_have_count(8)
@@ -93,15 +97,11 @@ def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
         "models": "IC_AI",
         "usage": "IC_AI",
         "guardrails": "IC_AI_GUARDRAIL",
-        "told": "IC_AGENTCORE_MEMORY_ID",
     }
     for part, setting in settings.items():
         expect(opened(page, part)).to_contain_text(setting)
     assert sources(page) == set()
-    # Whoever is on call looks for the incident first, on a phone too.
-    panels = page.locator(".console > .shown, #ai, #memory")
-    tops = panels.evaluate_all("each => each.map(one => [one.id, one.getBoundingClientRect().top])")
-    assert [name for name, _ in sorted(tops, key=lambda entry: entry[1])] == ["", "ai", "memory"]
+    expect(sent_to_memory(viewer)).to_contain_text("IC_AGENTCORE_MEMORY_ID")
     assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
     assert viewer.errors == []
 
@@ -109,12 +109,12 @@ def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
 def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     asking: Front, server: Server, viewer: Viewer
 ) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/automation?tab=ai")
     expect(page.locator("#ai")).to_contain_text("8 of 8 configured")
     expect(page.locator("#ai [data-service][data-state=ok]")).to_have_count(8)
     incident = alerted(server, "checkout")
 
-    insights = opened(page, "insights")
+    insights = viewer.open(f"/ops/incidents/{incident}?tab=evidence", width=390).locator("#insights")
     knowledge = insights.locator("[data-insight=knowledge]")
     expect(knowledge).to_contain_text("It was a leak of connections.")
     expect(knowledge.locator("[data-by='Q Business']")).to_contain_text("loopback")
@@ -135,23 +135,24 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     expect(models).to_contain_text("assumed")
     guardrails = opened(page, "guardrails")
     expect(guardrails).to_contain_text("1 intervention")
-    expect(guardrails).to_contain_text("masked: email")
-    expect(guardrails).not_to_contain_text("anna@example.com")
-    expect(page.locator("[data-part=told]")).to_contain_text("Stored 1 outcome")
+    expect(insights).to_contain_text("masked: email")
+    expect(insights).not_to_contain_text("anna@example.com")
+    expect(sent_to_memory(viewer)).to_contain_text("Stored 1 outcome")
 
     report = UsageReport.model_validate_json(server.get("/api/usage").content)
     assert sum(call.requests for call in used(server, incident)) == reasoning_calls(asking)
     assert sum(row.requests for row in report.figures.worlds[0].calls) == reasoning_calls(asking)
     usage = opened(page, "usage")
-    expect(usage).to_contain_text(f"({len(used(server, incident))} calls)")
-    expect(usage.locator(".ai-budget")).to_have_count(2)
-    assert sources(page) <= {"loopback", "local"}
+    expect(insights).to_contain_text(f"({len(used(server, incident))} calls)")
+    for part in (usage, insights):
+        expect(part.locator(".ai-budget")).to_have_count(1)
+    assert sources(page) | sources(insights.page) <= {"loopback", "local"}
 
-    narrow = viewer.open(f"/ops?incident={incident}", width=390)
-    expect(opened(narrow, "insights").locator("[data-insight=knowledge]")).to_be_visible()
-    for part in ("models", "usage", "guardrails", "told"):
+    narrow = viewer.open("/ops/automation?tab=ai", width=390)
+    expect(knowledge).to_be_visible()
+    for part in ("models", "usage", "guardrails"):
         opened(narrow, part)
-    for shown in (page, narrow):
+    for shown in (page, narrow, insights.page):
         assert shown.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
         assert shown.title() != "owned"
     assert viewer.errors == []
@@ -162,12 +163,11 @@ def test_with_every_service_pulled_local_answers_carry_no_name_of_aws(
 ) -> None:
     for call in CALLED:
         asking.trouble(call, "drop_before", times=1000)
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/automation?tab=ai")
     incident = alerted(server, "payments")
-    expect(page.locator("#incident code.identifier")).to_have_text(incident)
     expect(page.locator("#ai [data-service=Nova]")).to_have_attribute("data-state", "degraded")
     expect(page.locator("#ai [data-service='Q Business']")).to_contain_text("failed (loopback)")
-    insights = opened(page, "insights")
+    insights = viewer.open(f"/ops/incidents/{incident}?tab=evidence", width=390).locator("#insights")
     expect(insights.locator("[data-insight]").first).to_be_visible()
     answered = insights.locator("[data-by] .provenance-source")
     assert set(answered.all_text_contents()) == {"local"}
@@ -175,5 +175,5 @@ def test_with_every_service_pulled_local_answers_carry_no_name_of_aws(
     expect(insights).to_contain_text("In place of Q Business")
     models = opened(page, "models").locator("[data-world=live] li", has_text="Classify")
     expect(models.first).to_contain_text("no answer measured")
-    expect(page.locator("[data-part=told]")).to_contain_text("1 outcome could not be sent")
+    expect(sent_to_memory(viewer)).to_contain_text("1 outcome could not be sent")
     assert viewer.errors == []

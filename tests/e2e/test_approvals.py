@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import Server, Viewer
-from tests.e2e.operators import question_of, sign_in, start_for_a_person
+from tests.e2e.operators import press, question_of, sign_in, start_for_a_person
 from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e
@@ -31,47 +31,50 @@ def waiting(server: Server, run: str) -> tuple[str, str]:
 def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_out(
     server: Server, viewer: Viewer
 ) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     incident, plan = waiting(server, start_for_a_person(page, SCENARIO, SEED))
     question = question_of(page, incident)
     for said in ("Cannot be undone", "practice-irreversible", "voters", "Checks after the action", plan):
         expect(question).to_contain_text(said)
-    expect(question.get_by_text("Sign in to answer")).to_be_visible()
-    expect(question.get_by_role("button", name="Approve")).to_have_count(0)
+    expect(press(page, "Approve").get_by_text("Sign in to answer")).to_be_visible()
+    expect(press(page).get_by_role("button", name="Approve")).to_have_count(0)
+    press(page, "Cancel")
 
     sign_in(page, "Grace Hopper")
-    question.get_by_text("Change the arguments first").click()
+    press(page, "Approve").get_by_text("Change the arguments").click()
     question.get_by_label("Factor").fill("9")
-    question.get_by_role("button", name="Approve").click()
-    outcome = page.locator("[data-control=approvals]")
+    press(page, "Approve")
+    outcome = page.locator("#result")
     expect(outcome).to_contain_text("factor = 9.0 is not a number in [1.25, 4.0]")
     expect(question).to_be_visible()
 
     question.get_by_label("Factor").fill("3")
     question.get_by_label("Reason to approve").fill("it will grow further")
-    question.get_by_role("button", name="Approve").click()
+    press(page, "Approve")
     expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed plan.")
     expect(question).to_have_count(0)
-    page.goto(f"{server.url}/ops?incident={incident}")
+    page.get_by_role("link", name="Decision").click()
     expect(page.locator("#action .action-text")).to_have_text("Grow the storage of core-db (factor 3)", timeout=END_MS)
     expect(page.locator("#ballots")).to_contain_text("Round 2")
     expect(page.locator("#action")).to_contain_text("Approved by Grace Hopper: it will grow further")
-    expect(page.locator("#incident .head-marks .status")).to_have_text(re.compile("Resolved|Escalated"), timeout=END_MS)
+    expect(page.locator("#incident .head-marks .status")).to_have_text(
+        re.compile("Fixed|Handed to a person"), timeout=END_MS
+    )
     expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
     assert viewer.errors == []
 
 
 def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, viewer: Viewer) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     sign_in(page)
     incident, plan = waiting(server, start_for_a_person(page, SCENARIO, SEED))
     question = question_of(page, incident)
-    question.get_by_label("Reason to deny").fill("we clean it up by hand")
-    question.get_by_role("button", name="Deny").click()
-    expect(page.locator("[data-control=approvals]")).to_contain_text("Denied by Ada Lovelace")
+    press(page, "Deny").get_by_label("Reason to deny").fill("we clean it up by hand")
+    press(page, "Deny")
+    expect(page.locator("#result")).to_contain_text("Denied by Ada Lovelace")
     expect(question).to_have_count(0)
-    page.goto(f"{server.url}/ops?incident={incident}")
-    expect(page.locator("#incident .head-marks .status")).to_have_text("Escalated", timeout=END_MS)
+    page.get_by_role("link", name="Decision").click()
+    expect(page.locator("#incident .head-marks .status")).to_have_text("Handed to a person", timeout=END_MS)
     expect(page.locator("#action")).to_contain_text("Denied by Ada Lovelace: we clean it up by hand")
     expect(page.locator("#action .status[data-state=waiting]")).to_have_text("Not carried out")
 
@@ -86,7 +89,7 @@ def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, view
 
 
 def test_what_was_refused_before_is_told_when_it_is_asked_again(server: Server, viewer: Viewer) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     sign_in(page)
     for reason in ("the first time", "the second time"):
         incident, _ = waiting(server, start_for_a_person(page, SCENARIO, SEED))
@@ -94,22 +97,48 @@ def test_what_was_refused_before_is_told_when_it_is_asked_again(server: Server, 
         expect(question).to_be_visible()
         if reason == "the second time":
             expect(question).to_contain_text("by Ada Lovelace: the first time")
-        question.get_by_label("Reason to deny").fill(reason)
-        question.get_by_role("button", name="Deny").click()
+        press(page, "Deny").get_by_label("Reason to deny").fill(reason)
+        press(page, "Deny")
         expect(question).to_have_count(0)
+        page.go_back()
 
 
 def test_a_wrong_token_signs_nobody_in_and_signing_out_takes_the_controls_away(viewer: Viewer) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     sign_in(page, token="a-guess-of-somebody-else")
     expect(page.locator("#sign-in-refusal")).to_contain_text("This is not the operator token")
-    expect(page.get_by_role("button", name="Stop all actions")).to_have_count(0)
+    expect(page.locator("#kill-switch form")).to_have_count(0)
     sign_in(page)
     expect(page.locator("#signed-in")).to_have_text("Ada Lovelace")
-    expect(page.get_by_role("button", name="Stop all actions")).to_be_visible()
+    expect(page.locator("#kill-switch form")).to_have_count(1)
     assert (
         page.evaluate("JSON.stringify([{...localStorage}, {...sessionStorage}, document.cookie])").find("token-of") < 0
     )
-    page.get_by_role("button", name="Sign out").click()
-    expect(page.get_by_role("button", name="Stop all actions")).to_have_count(0)
+    press(page, "Ada Lovelace", "Sign out")
+    expect(page.locator("#kill-switch form")).to_have_count(0)
     assert viewer.errors == []
+
+
+def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_approve(server, viewer, axe) -> None:
+    earlier = viewer.open("/ops/practice", width=390, height=700)
+    sign_in(earlier, remember=True)
+    incident, _ = waiting(server, start_for_a_person(earlier, SCENARIO, SEED))
+    expect(earlier.locator("#news[role=alert]")).to_contain_text("Approval needed")
+    page = earlier.context.new_page()
+    page.goto(f"{server.url}/ops?incident={incident}")
+    expect(page.locator("#answers dd")).to_have_count(5)
+    answers, bar = page.locator("#answers").bounding_box(), page.locator(".approval").bounding_box()
+    assert answers["y"] + answers["height"] <= bar["y"] < 700
+    expect(page.locator("#plots .chart").first).to_contain_text("usual")
+    expect(page.locator(".graph-path li").last).to_contain_text("core-db")
+    assert axe(page) == []
+    press(page, "Approve")
+    assert axe(page) == []
+    press(page, "Approve")
+    expect(page.locator("#result")).to_contain_text("Approved by Ada Lovelace")
+
+    press(earlier, "Menu", "Ada Lovelace", "Sign out")
+    expect(earlier.get_by_label("Operator token")).to_be_visible()
+    press(page, "Stop all actions").get_by_label("Reason").fill("signed out in the other tab")
+    press(page, "Stop all actions")
+    expect(page.locator("#result")).to_contain_text("This needs an operator")

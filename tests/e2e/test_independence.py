@@ -60,7 +60,7 @@ def test_demo_and_transparency_need_no_store_and_operations_say_what_is_wrong_un
 
     operations = viewer.open("/ops", hydrated=False)
     expect(operations.get_by_role("heading", name="The incident response is not running")).to_be_visible()
-    expect(operations.get_by_role("alert")).to_contain_text("database")
+    expect(operations.locator("main").get_by_role("alert")).to_contain_text("database")
     refused = stopped.post("/api/alerts/alertmanager", alert_body("TooEarly"))
     assert refused.status_code == 503
     assert int(refused.headers["Retry-After"]) > 0

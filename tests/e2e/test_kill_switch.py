@@ -48,13 +48,14 @@ def reasons(server: Server, incident: str) -> list[str]:
 
 def throw(page: Page, button: str, reason: str) -> None:
     """Throw it as a person does."""
+    page.locator(".bar .stop").click()
     panel = page.locator("#kill-switch")
     panel.get_by_label("Reason").fill(reason)
     panel.get_by_role("button", name=button).click()
 
 
 def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(released: Server, viewer: Viewer) -> None:
-    acting, watching = viewer.open("/ops"), viewer.open("/ops", width=390)
+    acting, watching = viewer.open("/ops/practice"), viewer.open("/transparency", width=390)
     expect(watching.locator("#kill-banner")).to_have_count(0)
     expect(watching.locator("#kill-switch")).to_contain_text("Sign in to switch it")
     sign_in(acting)
@@ -63,18 +64,19 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
         expect(page.locator("#kill-banner")).to_contain_text("Switched on by Ada Lovelace")
         expect(page.locator("#kill-banner")).to_contain_text("a migration runs")
         assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
-    expect(acting.locator("[data-control=kill-switch]")).to_contain_text("The kill switch is on.")
+    expect(acting.locator("#result")).to_contain_text("The kill switch is on.")
 
     stopped = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert stopped["status"] == "escalated"
     assert "action.received" not in kinds(released, stopped["id"])
-    acting.goto(f"{released.url}/ops?incident={stopped['id']}")
+    acting.goto(f"{released.url}/ops/incidents/{stopped['id']}?tab=timeline")
     expect(acting.locator("#timeline")).to_contain_text("kill switch")
 
     throw(acting, "Allow actions again", "the migration is done")
     for page in (acting, watching):
         expect(page.locator("#kill-banner")).to_have_count(0)
         expect(page.locator("#kill-switch")).to_contain_text("Switched off by Ada Lovelace")
+    acting.get_by_role("link", name="Practice").click()
     went_on = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert went_on["status"] == "resolved", reasons(released, went_on["id"])
     assert "action.received" in kinds(released, went_on["id"])
@@ -85,12 +87,12 @@ def test_a_reason_is_asked_for(released: Server, viewer: Viewer) -> None:
     page = viewer.open("/ops")
     sign_in(page)
     throw(page, "Stop all actions", "   ")
-    expect(page.locator("[data-control=kill-switch]")).to_contain_text("A reason is needed")
+    expect(page.locator("#result")).to_contain_text("A reason is needed")
     assert released.get("/api/kill-switch").json()["on"] is False
 
 
 def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server, viewer: Viewer) -> None:
-    acting, watching = viewer.open("/ops"), viewer.open("/ops")
+    acting, watching = viewer.open("/ops/automation"), viewer.open("/ops/automation")
     sign_in(acting)
     trust = acting.locator("#trust")
     trust.get_by_text("Set a level", exact=True).click()
@@ -101,7 +103,7 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
         trust.get_by_label("Reason").fill(reason)
         trust.get_by_role("button", name="Set the level").click()
         row = watching.locator("#trust li[data-action=block_sources]")
-        expect(row.locator(".trust-level")).to_have_text(level)
+        expect(row.locator(".trust-level")).to_have_attribute("data-state", level)
     row.locator("summary").click()
     expect(row).to_contain_text("observe to approve, set by hand by Ada Lovelace")
     expect(row).to_contain_text("we learn what it would do")
@@ -114,7 +116,7 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
 
 
 def test_a_reset_of_practice_is_for_operators(server: Server, viewer: Viewer) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     page.get_by_text("Reset the practice data").click()
     expect(page.get_by_role("button", name="End all practice runs")).to_have_count(0)
     sign_in(page)

@@ -12,7 +12,6 @@ from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e
 
-SCENARIOS = ("memory_leak", "api_overload", "database_cascade")
 WIDTHS = (390, 768, 1440, 2560)
 
 
@@ -42,7 +41,7 @@ def test_every_link_of_the_landing_page_leads_somewhere(viewer: Viewer, server: 
     expect(page.get_by_role("link", name="Open operations")).to_be_visible()
     found = [link.get_attribute("href") or "" for link in page.get_by_role("link").all()]
     paths = {path for path in found if not path.endswith("#content")}
-    assert paths == {"/", "/demo", "/ops", "/transparency", "/docs"}
+    assert paths == {"/", "/demo", "/ops", "/ops/automation", "/ops/practice", "/ops/system", "/transparency", "/docs"}
     assert {path: server.get(path).status_code for path in paths} == dict.fromkeys(paths, 200)
 
 
@@ -68,62 +67,47 @@ def test_hostile_text_is_shown_as_text(viewer: Viewer, server: Server) -> None:
         "/api/alerts/alertmanager", alert_body(f"{name} {hostile}", f"svc {hostile}", f"{hostile} {'long' * 200}")
     )
     assert answer.status_code < 300, answer.text
-    page.locator("#incidents li").filter(has_text=name).first.get_by_role("button").click()
+    page.locator("#incidents li").filter(has_text=name).first.get_by_role("link").click()
+    page.get_by_role("link", name="Evidence", exact=True).click()
     expect(page.locator("#alerts")).to_contain_text(hostile)
     assert page.locator("main img, main script").count() == 0
-    assert page.title() == "Operations · Incident Commander"
+    assert page.title().endswith("Incident · Incident Commander")
     assert viewer.errors == []
 
 
-def test_a_scenario_started_here_is_pushed_from_its_alerts_to_its_ballots_and_end(viewer: Viewer) -> None:
-    page = viewer.open("/ops")
-    start_scenario(page, "database_cascade", 1)
+def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_checks_and_evidence(
+    viewer, server
+) -> None:
+    page = viewer.open("/ops/practice")
+    run = start_scenario(page, "memory_leak", 1)
+    (incident,) = wait_until(lambda: server.get(f"/api/incidents?practice_run={run}").json()["incidents"], 90, run)
+    page.locator(f"[data-incident='{incident['id']}']").get_by_role("link").first.click()
     expect(page.locator("#incident .clock[data-state=simulated]")).to_be_visible()
+    page.get_by_role("link", name="Decision").click()
     expect(page.locator(".votes > li")).to_have_count(5)
     expect(page.locator("#quorum-text")).to_contain_text("4 needed")
-    expect(page.locator("#incident .head-marks .status")).not_to_have_text("Open", timeout=300_000)
-    expect(page.locator("#figures .figure-value").first).to_be_visible()
-    assert viewer.errors == []
+    expect(page.locator("#incident .head-marks .status")).to_have_text("Fixed", timeout=300_000)
+    expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
+    expect(page.locator("#action")).to_contain_text("signed ballots")
+    assert page.locator(".checks > li").count() > 0
 
-
-def test_an_action_is_pushed_with_its_certificate_and_checks(viewer: Viewer, server: Server) -> None:
-    """Not every seed is one to act on; among the first of each scenario at least one is."""
-    page = viewer.open("/ops")
-    for scenario, seed in ((scenario, seed) for seed in range(1, 6) for scenario in SCENARIOS):
-        run = start_scenario(page, scenario, seed)
-        expect(page.locator("#incident")).to_contain_text(run)
-        expect(page.locator("#incident .head-marks .status")).not_to_have_text("Open", timeout=300_000)
-        if page.locator("#action .status[data-state=applied]").count():
-            expect(page.locator("#action")).to_contain_text("signed ballots")
-            assert page.locator(".checks > li").count() > 0
-            return
-    pytest.fail("no scenario was acted upon")
-
-
-def test_the_evidence_opens_on_demand(viewer: Viewer, server: Server) -> None:
-    incident = diagnosed(server)
-    page = viewer.open("/ops")
-    page.locator("#incidents li").filter(has_text=incident).first.get_by_role("button").click()
+    page.get_by_role("link", name="Evidence").click()
     first = page.locator("#hypotheses details").first
-    expect(first.locator(".evidence").first).to_be_hidden()
-    first.locator("summary").click()
     expect(first.locator(".evidence li").first).to_be_visible()
+    first.locator("summary").click()
+    expect(first.locator(".evidence").first).to_be_hidden()
+    page.get_by_role("link", name="Automation").click()
+    page.get_by_role("link", name="Results").click()
+    expect(page.locator("#practice-figures .figure-value").first).to_be_visible()
+    assert viewer.errors == []
 
 
 def test_a_seed_that_is_none_is_refused_with_a_reason(viewer: Viewer) -> None:
-    page = viewer.open("/ops")
-    page.get_by_label("Seed").fill("seven")
+    page = viewer.open("/ops/practice")
+    page.get_by_label("Case number").fill("seven")
     page.get_by_role("button", name="Start scenario").click()
     expect(page.locator(".practice-notice .problem")).to_contain_text("not a whole number")
     expect(page.get_by_role("button", name="Start scenario")).to_be_enabled()
-
-
-@pytest.mark.parametrize("path", ["/", "/ops"])
-@pytest.mark.parametrize("width", WIDTHS)
-def test_nothing_scrolls_sideways(viewer: Viewer, path: str, width: int) -> None:
-    page = viewer.open(path, width=width)
-    expect(page.locator("main")).to_be_visible()
-    assert page.evaluate("document.documentElement.scrollWidth") <= width
 
 
 @pytest.mark.parametrize("dark", [False, True])
@@ -141,7 +125,7 @@ def test_the_theme_follows_the_system_until_the_user_chooses_and_is_then_remembe
 
 
 def test_everything_can_be_reached_and_seen_by_keyboard(viewer: Viewer) -> None:
-    page = viewer.open("/ops")
+    page = viewer.open("/ops/practice")
     page.keyboard.press("Tab")
     assert page.evaluate("document.activeElement.textContent") == "Skip to content"
     seen: set[str] = set()
@@ -158,10 +142,10 @@ def start_scenario(page: Page, scenario: str, seed: int) -> str:
     notice = page.locator(".practice-notice")
     before = notice.inner_text()
     page.get_by_label("Scenario").select_option(scenario)
-    page.get_by_label("Seed").fill(str(seed))
+    page.get_by_label("Case number").fill(str(seed))
     page.get_by_role("button", name="Start scenario").click()
     expect(notice).not_to_have_text(before)
-    expect(notice).to_contain_text(f"started: {scenario}, seed {seed}")
+    expect(notice).to_contain_text(f"started: {scenario}, case {seed}")
     return notice.locator("code").inner_text()
 
 
@@ -169,17 +153,3 @@ def is_dark(page: Page) -> bool:
     """Whether the page's ground is darker than its text."""
     ground = "getComputedStyle(document.body).backgroundColor.match(/\\d+/g).slice(0, 3)"
     return bool(page.evaluate(f"{ground}.reduce((sum, part) => sum + +part, 0) < 200"))
-
-
-def diagnosed(server: Server) -> str:
-    """The title of an incident that has been diagnosed with evidence."""
-    started = server.post("/api/incidents/demo", {"scenario": "database_cascade", "seed": 2})
-    assert started.status_code < 300, started.text
-
-    def found() -> str | None:
-        for incident in server.get("/api/incidents").json()["incidents"]:
-            if incident["practice_run"] and incident["verdict"] in ("confirmed", "likely"):
-                return str(incident["title"])
-        return None
-
-    return wait_until(found, 60, "a diagnosed incident")

@@ -46,18 +46,19 @@ def test_prometheus_alerts_we_mend_and_prometheus_says_that_it_is_over(
             alertmanagers=[notifier.url, server.url],
         ),
     ):
-        page = viewer.open("/ops")
+        page = viewer.open("/ops/practice")
         run = start(server)
         opened = wait_until(lambda: incident_of(server, run), FIRST_ALERT_SECONDS, "an incident from outside alerts")
-        shown = page.locator("#incidents li").filter(has_text=opened.title).first
+        shown = page.locator(f"#incidents [data-incident='{opened.id}']")
         expect(shown).to_be_visible()
-        shown.get_by_role("button").click()
+        shown.get_by_role("link").first.click()
+        page.get_by_role("link", name="Decision").click()
         expect(page.locator(".votes > li")).to_have_count(5)
         expect(page.locator("#action .status").first).to_be_visible()
         ended = wait_until(lambda: ended_incident(server, run), ENDED_SECONDS, "the end of the incident")
         events = timeline(server, ended)
         assert ended.status == "resolved", [event.payload for event in of_kind(events, "incident.status_changed")]
-        expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved")
+        expect(page.locator("#incident .head-marks .status")).to_have_text("Fixed")
 
     assert ended.practice_run == run
     assert set(ended.sources) == {"alertmanager", "prometheus"}

@@ -235,7 +235,7 @@ async def test_what_the_response_refuses_is_told_beside_the_control(pages: Pages
     await sign_in(session, pages.token)
     pages.operations.approvals.answer.side_effect = NotAwaiting("the question is closed: denied by Grace")
     await call(session, "approve")
-    assert (session.told_by, session.problem) == ("approvals", "The question is closed: denied by Grace")
+    assert (session.told_by, session.problem) == ("toast:approvals", "The question is closed: denied by Grace")
 
 
 async def test_while_one_control_works_no_other_begins(pages: Pages, session: ControlState) -> None:

@@ -2,9 +2,9 @@
 
 import reflex as rx
 
-from ..operator import OperatorState
+from ..operator import TOAST, OperatorState
 from ..ops import controls
-from ..ops.people_state import TOAST, PeopleState
+from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Shell
 from .dialogs import dialog, opener

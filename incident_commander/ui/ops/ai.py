@@ -19,6 +19,9 @@ def ai() -> rx.Component:
             class_name="muted",
         ),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
+        _part(
+            "Q Business insights", "insights", empty("They are in each incident's evidence."), LiveState.ai.insights_how
+        ),
         _part("Models", "models", _models(), LiveState.ai.models_how),
         _part("Bedrock usage and budget", "usage", _usage(), LiveState.ai.models_how),
         _part("Guardrails", "guardrails", _guardrails(), LiveState.ai.guardrails_how),
@@ -33,7 +36,7 @@ def ai_of_incident() -> rx.Component:
     return panel(
         "AI services",
         insights(),
-        rx.cond(shown.rows & (shown.budget.name != ""), _budget(shown.budget, shown.calls)),
+        rx.cond(shown.rows, _budget(shown.budget, shown.calls)),
         rx.cond(shown.guarded, guarded()),
         name="insights",
     )

@@ -78,6 +78,8 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
             await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
             return Done("The postmortem is saved.")
+        case "issue":
+            return Done(f"Created: {(await operations.action_items.create(key, form['item'], by)).url}")
         case "order" | "plan":
             order = await operations.orders.give(key, by, _order(form))
             return Done(f"Ordered: {text.plan_text(order.plan)}.")

@@ -13,8 +13,7 @@ from ...domain.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from ...response.assignment import take
 from ...response.pending_approval import PendingApproval
 from ...views.operations import Operations
-from ..operator import OperatorState, act
-from .people_state import TOAST
+from ..operator import TOAST, OperatorState, act
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 ARGUMENT = "argument:"

@@ -10,7 +10,7 @@ from ..components.badges import provenance
 from ..components.browser import LocalTime
 from ..components.charts import plot
 from ..components.dialogs import opener
-from ..components.operator import hidden
+from ..components.operator import hidden, outcome
 from ..components.panels import empty, fact, panel, rows
 from ..components.timeline import event
 from ..live import by_row
@@ -173,6 +173,7 @@ def _ask() -> rx.Component:
             role="status",
             class_name="control-outcome",
         ),
+        outcome("ask"),
         name="ask",
     )
 

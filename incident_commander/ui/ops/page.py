@@ -159,7 +159,10 @@ def _tab() -> rx.Component:
             rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), incident.stages()),
         ),
         "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
-        "postmortem": ("What do we learn from it?", review.postmortem()),
+        "postmortem": (
+            "What do we learn from it?",
+            rx.el.div(review.postmortem(), review.action_items(), class_name="main-and-side"),
+        ),
         "what-if": ("What did the decision depend on?", review.what_if()),
     }
     cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())

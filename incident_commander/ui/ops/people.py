@@ -12,8 +12,9 @@ from ...response.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
 from ..components.dialogs import dialog, opener
 from ..components.operator import SIGNED_IN, choice, control_form, field, for_operators, hidden, problem, reason, submit
 from ..components.panels import expandable
+from ..operator import TOAST
 from .commands import DURATIONS
-from .people_state import TOAST, PeopleState
+from .people_state import PeopleState
 from .state import LiveState
 
 IS_REAL = LiveState.about.kind == "real"

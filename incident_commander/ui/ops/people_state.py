@@ -6,13 +6,10 @@ from ...domain.base import IncidentId, Value
 from ...replay.recording import UnreadableRecording
 from ...store import UnknownIncident
 from ...views.operations import Operations
-from ...views.pages.questions import LONGEST_QUESTION, Answer, search
-from ..operator import OperatorState, act
+from ...views.pages.questions import LONGEST_QUESTION, Answer, ask_model, search
+from ..operator import TOAST, OperatorState, act
 from ..services import NotRunning, running
 from .commands import Form, carry_out
-
-TOAST = "toast:"
-"""Precedes the name of a control whose result is shown at the edge of the page."""
 
 
 class PeopleState(OperatorState):
@@ -69,7 +66,7 @@ class InquiryState(OperatorState):
 
     @rx.event(background=True)
     async def ask(self, form: Form) -> None:
-        """Answer a question from the incident's evidence."""
+        """Answer a question from the incident's evidence: by search, then for an operator by a model, which costs."""
         name, question = str(form.get("incident"))[:200], str(form.get("question", ""))[:LONGEST_QUESTION]
         try:
             data = await running().live.pages.incident(name)
@@ -79,6 +76,17 @@ class InquiryState(OperatorState):
             return
         async with self:
             self.asked_about, self.answer = name, search(question, data)
+            advisor = running().operations.advisor if self.operator else None
+        if advisor is None or not advisor.hears(data.record.incident):
+            return
+
+        async def work(operations: Operations, by: str) -> str:
+            answer = await ask_model(advisor, question, data)
+            async with self:
+                self.asked_about, self.answer = name, answer or search(question, data)
+            return "" if answer else "No language model answered from the evidence."
+
+        await act(self, "ask", work)
 
     @rx.event(background=True)
     async def repeat_vote(self, form: Form) -> None:

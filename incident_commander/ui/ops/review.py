@@ -2,11 +2,12 @@
 
 import reflex as rx
 
+from ...response.people.action_items import ActionItem
 from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import control_form, for_operators, hidden, outcome, submit
 from ..components.panels import empty, panel, rows
-from .people import IS_REAL
+from .people import IS_REAL, command
 from .people_state import InquiryState, VariantRow
 from .state import LiveState
 
@@ -14,7 +15,10 @@ from .state import LiveState
 def postmortem() -> rx.Component:
     """The postmortem, to read, edit, copy and download."""
     shown = LiveState.postmortem
-    download = rx.download(data=shown.markdown, filename=LiveState.head.id + "-postmortem.md")
+    encoded = rx.vars.FunctionStringVar.create("encodeURIComponent").call(shown.markdown).to(str)
+    download = rx.download(
+        data="data:text/markdown;charset=utf-8," + encoded, filename=LiveState.head.id + "-postmortem.md"
+    )
     buttons = rx.el.div(
         rx.cond(IS_REAL, opener("Edit", "postmortem", "quiet-button", revision=shown.revision)),
         rx.el.button("Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
@@ -31,6 +35,25 @@ def postmortem() -> rx.Component:
         name="postmortem",
         aside=rx.cond(shown.html != "", buttons),
     )
+
+
+def action_items() -> rx.Component:
+    """The open tasks of the postmortem, each with its issue or the button that creates one."""
+    how = "To create GitHub or Jira issues from them, see docs/action-items.md."
+    return panel(
+        "Action items",
+        rows(LiveState.action_items, _item, empty("None.")),
+        rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
+        name="action-items",
+    )
+
+
+def _item(item: ActionItem) -> rx.Component:
+    create = rx.cond(
+        IS_REAL & (LiveState.tracker != ""), command(f"Create in {LiveState.tracker}", "issue", item=item.id)
+    )
+    link = rx.el.a("Open the issue", href=item.url, target="_blank", rel="noreferrer")
+    return rx.el.li(rx.el.p(item.text), rx.cond(item.url != "", link, create))
 
 
 def what_if() -> rx.Component:

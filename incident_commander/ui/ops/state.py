@@ -8,6 +8,7 @@ from reflex_base.event import EventSpec
 
 from ...domain.health import HealthRow
 from ...domain.practice import ApproverKind
+from ...response.people.action_items import ActionItem
 from ...views.ai import AiView
 from ...views.alerts import AlertRow
 from ...views.board import AgentRow, FigureRow
@@ -92,6 +93,8 @@ class LiveState(rx.State):
     gaps: list[GapRow] = []
     insights: InsightsView = InsightsView()
     postmortem: PostmortemView = PostmortemView()
+    action_items: list[ActionItem] = []
+    tracker: str = ""
 
 
 class LinkState(rx.State):

@@ -1,4 +1,4 @@
-"""Answers a question about an incident by searching its own evidence."""
+"""Answers a question about an incident from its own evidence, by search or with a language model."""
 
 import math
 import re
@@ -10,6 +10,7 @@ from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import Value
 from ...domain.texts import wording as text
+from ...response.ai_advisor import AiAdvisor
 from .address import incident_href
 from .incident import IncidentData
 from .now import answers_view
@@ -76,6 +77,21 @@ def search(question: str, data: IncidentData) -> Answer:
     read = f"from {snapshot.window.start:%d %b %H:%M} to {snapshot.window.end:%H:%M} UTC"
     said = f"{count} of {', '.join(asked) or 'any service'} on record {read}. Other times were not read."
     return Answer(text=said, by=by, facts=tuple(found[:MOST_CITED]))
+
+
+async def ask_model(advisor: AiAdvisor, question: str, data: IncidentData) -> Answer | None:
+    """A model's answer with the facts that it cites; None if no model gave one that rests on them."""
+    known, window = facts_of(data), data.snapshot.window
+    facts = list(dict.fromkeys((*ranked(question, known), *known)))
+    if window is not None:
+        read = f"Telemetry was read only from {text.date_time(window.start)} to {text.date_time(window.end)} UTC"
+        facts.insert(0, Fact(text=read, href=incident_href(data.name, "evidence")))
+    said = await advisor.on_question(data.record.incident, question, [fact.text for fact in facts])
+    return (
+        None
+        if said is None
+        else Answer(text=said.text, by=said.model, facts=tuple(facts[index] for index in said.cited))
+    )
 
 
 def ranked(question: str, facts: Sequence[Fact]) -> list[Fact]:

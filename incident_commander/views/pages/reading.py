@@ -10,6 +10,7 @@ from ...domain.event import AgentRun
 from ...domain.manual import Silence
 from ...domain.record import IncidentRecord
 from ...replay.recording import UnreadableRecording
+from ...response.people.action_items import action_items
 from ...response.people.silences import moment, silences
 from ...response.snapshots import load_snapshot
 from ...store import UnknownIncident
@@ -101,6 +102,8 @@ class Pages:
         if address.tab == "evidence":
             usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
             view |= OpsView(insights=insights_view(data.record, usage))
+        if address.tab == "postmortem":
+            view |= OpsView(action_items=action_items(data.record), tracker=operations.action_items.tracker)
         return view | top_view(data, datetime.now(UTC)) | tab_view(data, address.tab, operations.rule)
 
     async def _automation(self, tab: str) -> OpsView:

@@ -8,6 +8,7 @@ import pytest
 
 from incident_commander.actions.catalogue import OutOfBounds
 from incident_commander.actions.gate import Expired, Stopped, Uncertified
+from incident_commander.domain.manual import Silence
 from incident_commander.domain.plan import Authorisation
 from incident_commander.response.people.events import NotPossible, append
 from incident_commander.response.people.orders import ORDER_LIFE, Orders, order_refusal
@@ -15,9 +16,9 @@ from incident_commander.response.people.requests import OrderAsked
 from tests.actions.sites import says
 from tests.consensus.ballot_box import INCIDENT
 from tests.response.scripted import CATALOGUE, SCALED, plan, scene
+from tests.ui.story import alert
 
 ASKED = OrderAsked(plan=plan().digest, reason="it helped last week")
-STAGES = ("deliberate", "authorise", "execute", "verify")
 
 
 @pytest.fixture
@@ -28,6 +29,18 @@ async def at(tmp_path):
 
 async def give(at, asked=ASKED):
     return await Orders(at.database, at, CATALOGUE, at._stages().gate, AsyncMock()).give(INCIDENT, "Ada", asked)
+
+
+async def alert_is(at, status):
+    async with at.database.write() as unit:
+        await unit.alerts.save(alert(status=status), INCIDENT)
+
+
+async def to_the_end(at):
+    await alert_is(at, "firing")
+    await at.run("deliberate", "authorise", "execute")
+    await alert_is(at, "resolved")
+    return await at.run("verify")
 
 
 async def through_the_gate(at, order):
@@ -42,7 +55,7 @@ async def accept(at, order):
 
 async def test_an_order_runs_without_a_vote_and_is_checked(at):
     await give(at)
-    record = await at.run(*STAGES)
+    record = await to_the_end(at)
     assert (record.ballots, record.actions_taken, record.incident.status) == ((), (SCALED,), "resolved")
     assert [outcome.met for outcome in record.check_outcomes] == [True, True]
     assert record.status_reason.startswith("an ordered action ran")
@@ -51,7 +64,7 @@ async def test_an_order_runs_without_a_vote_and_is_checked(at):
 async def test_an_order_that_does_not_help_is_rolled_back_and_costs_the_agents_no_trust(at):
     at.gauges.latency, before = (400.0, lambda _: 400.0), await at.trusted("scale_out")
     await give(at)
-    record = await at.run(*STAGES)
+    record = await to_the_end(at)
     assert (record.actions_taken, record.incident.status) == ((SCALED, plan().undo), "escalated")
     assert await at.trusted("scale_out") == before
 
@@ -108,3 +121,15 @@ async def test_an_order_is_good_for_one_round(at):
     await accept(at, again)
     with pytest.raises(Uncertified):
         await through_the_gate(at, again)
+
+
+async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
+    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    await alert_is(at, "firing")
+    silence = Silence(
+        id="s", alert=alert().name, starts_at=at.clock.at, ends_at=at.clock.at + ORDER_LIFE, by="A", reason="work"
+    )
+    async with at.database.write() as unit:
+        await unit.values.put("silences", {"s": silence.model_dump(mode="json")})
+    record = await at.run("authorise", "execute")
+    assert (record.actions_taken, record.status_reason) == ((), "its alerts are silenced, so the agents do not act")

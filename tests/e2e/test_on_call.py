@@ -1,0 +1,112 @@
+"""The engineer on call finds a real incident, takes it, works on it and closes it."""
+
+import re
+from uuid import uuid4
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.operators import press, sign_in
+from tests.e2e.test_pages import alert_body
+
+pytestmark = pytest.mark.e2e
+
+
+def opened(server):
+    """The id and the alert's name of a new incident."""
+    name = f"Broken{uuid4().hex}"
+    return server.post("/api/alerts/alertmanager", alert_body(name, "shop")).json()["outcomes"][0]["incident_id"], name
+
+
+def do(page, buttons, fields, said):
+    """Open a dialog, fill it in and send it."""
+    dialog = press(page, *buttons)
+    for label, text in fields.items():
+        dialog.get_by_label(label).fill(text)
+    dialog.locator("[type=submit]").click()
+    expect(page.locator("#result")).to_contain_text(said)
+    expect(dialog).to_have_count(0)
+    page.wait_for_function("document.activeElement !== document.body")
+
+
+def test_from_the_search_to_the_postmortem(server, viewer, axe):
+    _, name = opened(server)
+    page = viewer.open("/ops")
+    sign_in(page)
+    page.get_by_label("Search incidents").fill(name.upper())
+    page.keyboard.press("Enter")
+    expect(page).to_have_url(f"{server.url}/ops?q={name.upper()}")
+    expect(page.locator("#incidents li")).to_have_count(1)
+    expect(page).to_have_title(re.compile(r"^\(\d+\) Incidents"))
+    press(page, "I have it")
+    page.locator("[data-group=taken]").get_by_role("link").click()
+    state = page.locator("#incident .status")
+    expect(state).to_have_text("On it: Ada Lovelace")
+
+    do(page, ["More", "Hand over"], {"To": "Grace"}, "Grace has it")
+    expect(state).to_have_text("On it: Grace")
+    press(page, "Undo")
+    expect(state).to_have_text("On it: Ada Lovelace")
+    do(page, ["Write a note"], {"Note": "<b>the provider</b> is down"}, "on the timeline")
+    expect(page.locator("#latest")).to_contain_text("<b>the provider</b> is down")
+    page.get_by_label("Question").fill("what about the provider?")
+    press(page, "Ask")
+    expect(page.locator("#ask li")).to_contain_text("Note by Ada Lovelace")
+    do(page, ["More", "Change title or severity"], {"Title": f"Cards fail {name}"}, "Saved")
+    expect(page.locator("h1")).to_have_text(f"Cards fail {name}")
+    for control, fields, shown in (("Snooze", {}, "Snoozed"), ("Silence", {"Reason": "work"}, "Silenced")):
+        do(page, ["More", control], fields, re.compile(shown, re.IGNORECASE))
+        expect(state).to_contain_text(shown)
+        press(page, "Undo")
+        expect(state).to_have_text("On it: Ada Lovelace")
+    press(page, "More", "Run an action").get_by_label("Action").select_option("scale_out")
+    press(page).get_by_label("Arguments").fill("factor=3")
+    press(page).get_by_label("Reason").fill("more load")
+    expect(press(page, "Run the action")).to_contain_text("Nothing is set up to run this: Scale out")
+    assert axe(page) == []
+    page.keyboard.press("Escape")
+
+    page.get_by_role("link", name="What if").click()
+    press(page, "Vote again")
+    expect(page.locator(".variants li")).to_have_count(12)
+    do(page, ["Close"], {}, "Closed")
+    page.get_by_role("link", name="Postmortem").click()
+    expect(page.locator(".prose")).to_contain_text("false alarm")
+    written = "# Ours, 100 %\n\n<script>x</script>\n\n- [ ] Call them"
+    do(page, ["Edit"], {"Markdown": written}, "saved")
+    expect(page.locator("#action-items li")).to_have_text("Call them")
+    expect(page.locator(".prose")).to_contain_text("<script>x</script>")
+    with page.expect_download() as download:
+        press(page, "Download")
+    assert download.value.path().read_text() == written
+    assert viewer.errors == []
+
+
+def test_a_new_incident_announces_itself_and_can_be_merged_and_split_off_again(server, viewer):
+    first, name = opened(server)
+    page = viewer.open(f"/ops/incidents/{first}?tab=evidence")
+    sign_in(page)
+    second, other = opened(server)
+    expect(page.locator("#news")).to_contain_text(other)
+    expect(page.locator("h1")).to_contain_text(name)
+    fields = {"link or id": f"{server.url}/ops/incidents/{second}?tab=now", "Reason": "one outage"}
+    do(page, ["More", "Merge another into this one"], fields, "in this incident now")
+    expect(page.locator("#alerts li")).to_have_count(2)
+    do(page, ["Move or split off"], {"Reason": "two after all"}, "Split off")
+    expect(page.locator("#alerts li")).to_have_count(1)
+    assert viewer.errors == []
+
+
+def test_transparency_lists_a_real_incident_for_visitors_only_once_it_is_public(server, viewer):
+    (public, _), (private, _) = opened(server), opened(server)
+    assert server.act("POST", f"/api/incidents/{public}/edit", {"public": True}).is_success
+    page = viewer.open("/transparency")
+    expect(page.locator(f"[data-incident='{public}']")).to_be_visible()
+    expect(page.locator("[data-incident]")).to_have_count(1)
+    sign_in(page)
+    expect(page.locator(f"[data-incident='{private}']")).to_be_visible()
+    server.act("POST", f"/api/incidents/{public}/edit", {"public": False})
+
+
+def test_an_unknown_incident_is_said_to_be_unknown(viewer):
+    expect(viewer.open("/ops?incident=<b>none").locator("h1")).to_have_text("There is no such incident")
