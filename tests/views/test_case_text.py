@@ -177,7 +177,7 @@ def test_an_alert_alone_is_inconclusive_and_asks_a_question(tmp_path: Path) -> N
 def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Path) -> None:
     report = found_guilty(folder).report().model_dump(mode="json")
     assert set(report) == {
-        "verdict", "hypotheses", "first_failing_service", "blast_radius", "remediation", "gaps", "seconds",
+        "verdict", "hypotheses", "first_failing_service", "blast_radius", "remediation", "gaps", "seconds", "location",
     }  # fmt: skip
     first = report["hypotheses"][0]
     assert set(first) == {"rank", "service", "fault", "commit", "probability", "evidence", "against"}
