@@ -104,6 +104,14 @@ class Flow(Value):
     per_second: tuple[float, ...]
 
 
+class Handover(Value):
+    """What the modelled engineer did after this system called a person; `acted_at` is None if no action fixed it."""
+
+    called_at: UtcDatetime
+    acknowledged_at: UtcDatetime
+    acted_at: UtcDatetime | None
+
+
 class Course(Value):
     """Customer impact over time with one responder: this system, the simulated human, or nobody.
 
@@ -116,6 +124,7 @@ class Course(Value):
         acknowledged_at: When the incident was acknowledged; None for nobody.
         acted_at: When the first action was received; None if there was none.
         well_at: When customer impact ended for good; None if not within the period.
+        handover: None if no person was called, and in recordings that do not simulate that person.
     """
 
     name: Literal["ours", "human", "nobody"]
@@ -124,6 +133,8 @@ class Course(Value):
     acknowledged_at: UtcDatetime | None = None
     acted_at: UtcDatetime | None = None
     well_at: UtcDatetime | None = None
+    # Not serialised when None, so that recordings without this field keep their digest.
+    handover: Handover | None = Field(default=None, exclude_if=lambda handover: handover is None)
 
 
 class Courses(Value):

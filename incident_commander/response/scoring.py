@@ -10,6 +10,7 @@ from ..domain.practice import PracticeRun
 from ..domain.provenance import Provenance
 from ..domain.record import Comparison
 from ..sandbox import Assumptions, PracticeCompany, Received
+from ..sandbox.courses import Escalation
 from .workers import Workers
 
 SOURCE = Provenance(
@@ -42,7 +43,7 @@ async def score_predictions(
                 for prediction in predictions
             )
         )
-    seen = await company.outcome(incident.practice_run, predictions)
+    seen = await company.outcome(incident.practice_run, predictions, incident)
     return Scores(
         outcomes=tuple(
             PredictionOutcome(
@@ -73,7 +74,7 @@ async def compare_run(
     """
     answer = await company.answer(run.id)
     baseline = await company.baseline(run.scenario, run.seed)
-    ours = await company.outcome(run.id, predictions)
+    ours = await company.outcome(run.id, predictions, incident)
     onset = answer.onset or (incident.began_at if incident else None)
     ended_at = incident.ended_at if incident and incident.status == "resolved" else None
     return Comparison(
@@ -104,6 +105,9 @@ class Hindsight:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
+        escalation: Escalation | None = None,
     ) -> sandbox.Outcome:
         """See sandbox.outcome_of."""
-        return (await self._workers.run(sandbox.outcome_of, scenario, seed, received, predictions, figures)).value
+        return (
+            await self._workers.run(sandbox.outcome_of, scenario, seed, received, predictions, figures, escalation)
+        ).value

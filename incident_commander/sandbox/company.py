@@ -13,6 +13,7 @@ from ..domain.ballot import Voter
 from ..domain.base import Digest, JsonObject, RunId
 from ..domain.fault import VoterFault
 from ..domain.findings import Prediction
+from ..domain.incident import Incident
 from ..domain.ports import Environment, Policy
 from ..domain.practice import Answer, ApproverKind, Baseline, Courses, PracticeRun
 from ..store import Database
@@ -20,6 +21,7 @@ from .alarms import Alarms
 from .archive import Archive
 from .assumptions import Assumptions, load_assumptions
 from .clock import Dial
+from .courses import Escalation
 from .hindsight import Hindsight, Outcome, courses, hindsight_of, outcome_of
 from .ports import environment_of
 from .remedies import Received
@@ -58,6 +60,7 @@ class Compute(Protocol):
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
+        escalation: Escalation | None = None,
     ) -> Outcome:
         """See outcome_of."""
         ...
@@ -74,8 +77,9 @@ class _Here:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
+        escalation: Escalation | None = None,
     ) -> Outcome:
-        return await asyncio.to_thread(outcome_of, scenario, seed, received, predictions, figures)
+        return await asyncio.to_thread(outcome_of, scenario, seed, received, predictions, figures, escalation)
 
 
 _HERE = _Here()
@@ -122,7 +126,7 @@ class PracticeCompany:
         self._building = asyncio.Lock()
         self._resumed = False
         self._hindsight: dict[tuple[str, int], asyncio.Future[Hindsight]] = {}
-        self._outcomes: dict[tuple[RunId, int, tuple[Digest, ...]], Outcome] = {}
+        self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], Outcome] = {}
 
     def scenarios(self) -> tuple[Scenario, ...]:
         """Return all scenarios."""
@@ -246,29 +250,40 @@ class PracticeCompany:
         """
         return (await self._derive(scenario, seed)).baseline
 
-    async def outcome(self, run: RunId, predictions: tuple[Prediction, ...]) -> Outcome:
+    async def outcome(
+        self, run: RunId, predictions: tuple[Prediction, ...], incident: Incident | None = None
+    ) -> Outcome:
         """Return what the run's incident cost its customers, and which predictions come true without a response.
+
+        If `incident` was handed to a person, the modelled engineer continues from its end.
 
         Raises:
             UnknownPracticeRun: there is no such run.
         """
         stored = await self._runs.get(run)
         received = await self._journal(stored)
-        asked = (run, len(received), tuple(prediction.reference() for prediction in predictions))
+        escalation = None
+        if incident is not None and incident.status == "escalated" and incident.ended_at is not None:
+            escalation = Escalation(incident.ended_at, (await self.answer(run)).acceptable)
+        asked = (run, len(received), escalation, tuple(prediction.reference() for prediction in predictions))
         known = self._outcomes.get(asked)
         if known is None:
-            known = await self._compute.outcome(stored.scenario, stored.seed, received, predictions, self.assumptions)
+            known = await self._compute.outcome(
+                stored.scenario, stored.seed, received, predictions, self.assumptions, escalation
+            )
             _remember(self._outcomes, asked, known)
         return known
 
-    async def courses(self, run: RunId, predictions: tuple[Prediction, ...]) -> Courses:
+    async def courses(
+        self, run: RunId, predictions: tuple[Prediction, ...], incident: Incident | None = None
+    ) -> Courses:
         """Return the three courses of a run, whose sums are the costs in `baseline` and `outcome`.
 
         Raises:
             UnknownPracticeRun: there is no such run.
         """
         stored = await self._runs.get(run)
-        return courses(await self._derive(stored.scenario, stored.seed), await self.outcome(run, predictions))
+        return courses(await self._derive(stored.scenario, stored.seed), await self.outcome(run, predictions, incident))
 
     def exposition(self) -> str:
         """Return the Prometheus text of every run that has a pace."""

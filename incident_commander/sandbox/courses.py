@@ -10,9 +10,17 @@ from typing import Literal
 
 from ..domain.findings import Prediction
 from ..domain.plan import Action
-from ..domain.practice import Answer, Baseline, Flow
+from ..domain.practice import Answer, Baseline, Flow, Handover
 from ..domain.practice import Course as ShownCourse
-from .answers import HORIZON_SECONDS, Course, Work, mended_from, up_to_decision
+from .answers import (
+    HORIZON_SECONDS,
+    QUIET_AT_THE_END_SECONDS,
+    Course,
+    TargetedAction,
+    Work,
+    mended_from,
+    up_to_decision,
+)
 from .assumptions import Assumed, Assumptions, assumed, load_assumptions
 from .remedies import Impossible, Received
 from .scenarios import draw, scenario_named
@@ -48,6 +56,23 @@ class CourseResult:
     happened: tuple[bool, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class Escalation:
+    """When this system called a person, and the actions that fix the fault, which the modelled engineer finds."""
+
+    at: datetime
+    fixes: tuple[TargetedAction, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Repair:
+    """A course that the engineer fixed; times in seconds since the epoch."""
+
+    course: Course
+    acted: float
+    recovered: float
+
+
 def untouched(scenario: str, seed: int, right: Answer, figures: Assumptions | None = None) -> Work[SeedWithoutUs]:
     """Simulate the same seed with the modelled human, who finds the right action, and without any response.
 
@@ -68,22 +93,9 @@ def untouched(scenario: str, seed: int, right: Answer, figures: Assumptions | No
     acted: float | None = None
     mended: float | None = None
     if alarmed is not None:
-        acknowledged = alarmed + figures.human_notice_seconds.value + figures.human_acknowledge_seconds.value
-    if acknowledged is not None and right.acceptable:
-        acts = acknowledged + figures.human_diagnose_seconds.value + figures.human_repair_seconds.value
-        waiting = course.fork()
-        yield from waiting.run(acts)
-        for name, target in right.acceptable:
-            attempt = waiting.fork()
-            try:
-                attempt.world.accept(Action(name=name, target=target), attempt.world.seconds)
-            except Impossible:
-                continue
-            yield from attempt.run(end)
-            mended = mended_from(attempt, acts)
-            if mended is not None:
-                human, acted = attempt, acts
-                break
+        acknowledged, repair = yield from _engineer(course, alarmed, right.acceptable, end)
+        if repair is not None:
+            human, acted, mended = repair.course, repair.acted, repair.recovered
     by_human = _shown("human", human, since, end, acknowledged=acknowledged, acted=acted)
     by_nobody = _shown("nobody", nobody, since, end)
     interval = course.world.archive.interval
@@ -113,8 +125,11 @@ def fared(
     received: Sequence[Received],
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
+    escalation: Escalation | None = None,
 ) -> Work[CourseResult]:
     """Simulate the customer impact of these actions, from the onset on and over the same time as a baseline.
+
+    After an escalation, the modelled engineer of the baseline takes over, with the same times counted from the call.
 
     Raises:
         ValueError: there is no such scenario.
@@ -126,9 +141,13 @@ def fared(
     course = Course.start(company, episode, figures)
     for each in received:
         course.world.replay(each)
+    handover = None
+    if escalation is not None:
+        course, handover = yield from _hand_over(course, escalation, end)
     yield from course.run(end)
     acted = min((each.received_at for each in received), default=None)
     shown = _shown("ours", course, episode.onset, end, acknowledged=before.first_firing, acted=acted)
+    shown = shown.model_copy(update={"handover": handover})
     yield from course.run(max([end, *(_by(course, prediction) for prediction in predictions)]))
     cost = cost_usd(shown, course.world.archive.interval, course.world.assumptions)
     return CourseResult(shown, round(cost, 2), _crossings(course, before.first_firing, predictions))
@@ -157,6 +176,42 @@ def untouched_crosses(scenario: str, seed: int, predictions: Sequence[Prediction
     if predictions:
         yield from course.run(max(_by(course, prediction) for prediction in predictions))
     return _crossings(course, alarmed, predictions)
+
+
+def _engineer(
+    course: Course, paged: float, fixes: Sequence[TargetedAction], end: float
+) -> Work[tuple[float, _Repair | None]]:
+    """When the modelled engineer acknowledges a page, and the repair if one works. `course` is not changed."""
+    figures = course.world.assumptions
+    acknowledged = paged + figures.human_notice_seconds.value + figures.human_acknowledge_seconds.value
+    acts = acknowledged + figures.human_diagnose_seconds.value + figures.human_repair_seconds.value
+    if not fixes or acts >= end - QUIET_AT_THE_END_SECONDS:
+        return acknowledged, None
+    waiting = course.fork()
+    yield from waiting.run(acts)
+    for name, target in fixes:
+        attempt = waiting.fork()
+        try:
+            attempt.world.accept(Action(name=name, target=target), attempt.world.seconds)
+        except Impossible:
+            continue
+        yield from attempt.run(end)
+        recovered = mended_from(attempt, acts)
+        if recovered is not None:
+            return acknowledged, _Repair(attempt, acts, recovered)
+    return acknowledged, None
+
+
+def _hand_over(course: Course, escalation: Escalation, end: float) -> Work[tuple[Course, Handover]]:
+    """The course as the engineer continues it, and the engineer's times."""
+    world = course.world
+    acknowledged, repair = yield from _engineer(course, world.seconds_at(escalation.at), escalation.fixes, end)
+    handover = Handover(
+        called_at=escalation.at,
+        acknowledged_at=world.moment(acknowledged),
+        acted_at=world.moment(repair.acted) if repair else None,
+    )
+    return repair.course if repair else course, handover
 
 
 def _costs_end(course: Course, decided: float) -> float:

@@ -7,7 +7,7 @@ from ..domain.findings import Prediction
 from ..domain.practice import Answer, Baseline, Course, Courses
 from .answers import answer, finish
 from .assumptions import Assumptions
-from .courses import fared, untouched, untouched_crosses
+from .courses import Escalation, fared, untouched, untouched_crosses
 from .remedies import Received
 
 
@@ -72,13 +72,14 @@ def outcome_of(
     received: Sequence[Received],
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
+    escalation: Escalation | None = None,
 ) -> Outcome:
     """Compute the cost of a run with the actions it received, and score predictions against a run without actions.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    ours = finish(fared(scenario, seed, received, predictions, figures))
+    ours = finish(fared(scenario, seed, received, predictions, figures, escalation))
     crossed = finish(untouched_crosses(scenario, seed, predictions)) if predictions else ()
     return Outcome(cost_usd=ours.cost_usd, course=ours.course, untouched=crossed, happened=ours.happened)
 

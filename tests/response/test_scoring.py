@@ -11,6 +11,7 @@ from incident_commander.domain.practice import Answer, Baseline, Course
 from incident_commander.domain.provenance import Provenance
 from incident_commander.response.scoring import compare_run
 from incident_commander.sandbox import POLICY_FILE, Assumptions, Hindsight, Outcome, PracticeCompany, Received
+from incident_commander.sandbox.courses import Escalation
 from tests.sandbox.worlds import office
 from tests.store.databases import NOON, incident
 
@@ -40,6 +41,7 @@ class Nothing:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
+        escalation: Escalation | None = None,
     ) -> Outcome:
         """See Compute."""
         return Outcome(cost_usd=1, course=quiet("ours"), untouched=(), happened=())

@@ -9,7 +9,8 @@ from incident_commander.domain.findings import Prediction
 from incident_commander.domain.plan import Action
 from incident_commander.sandbox import Received, assume, courses, hindsight_of, load_assumptions, outcome_of
 from incident_commander.sandbox.answers import answer, answer_on, finish
-from incident_commander.sandbox.courses import cost_usd, untouched_crosses
+from incident_commander.sandbox.courses import Escalation, cost_usd, untouched_crosses
+from incident_commander.sandbox.courses import untouched as baseline_courses
 from incident_commander.sandbox.rehearsal import build_world
 from incident_commander.sandbox.scenarios import is_calm, load_scenarios
 
@@ -82,6 +83,21 @@ def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than
     assert shown.nobody.well_at is None
     untouched = outcome_of(name, seed, [], ())
     assert (untouched.cost_usd, untouched.course.flows) == (baseline.customer_cost_usd["nobody"], shown.nobody.flows)
+
+
+def test_the_person_who_is_called_is_the_same_engineer_from_that_minute_on() -> None:
+    name, seed = "database_cascade", 3
+    right = finish(answer_on(name, seed, [("rollback", "accounts")]))
+    alone = finish(baseline_courses(name, seed, right))
+    at_once = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at, right.acceptable))
+    assert at_once.course.flows == alone.human.flows
+    delay = timedelta(minutes=5)
+    later = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at + delay, right.acceptable))
+    assert later.course.handover.acknowledged_at == alone.human.acknowledged_at + delay
+    assert later.course.handover.acted_at == alone.human.acted_at + delay
+    assert at_once.cost_usd < later.cost_usd < alone.baseline.customer_cost_usd["nobody"]
+    too_late = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at + 24 * delay, right.acceptable))
+    assert (too_late.course.flows, too_late.course.handover.acted_at) == (alone.nobody.flows, None)
 
 
 def test_a_viewer_may_assume_another_person_and_other_prices_but_not_another_world() -> None:

@@ -19,6 +19,7 @@ from incident_commander.sandbox import (
     Received,
     outcome_of,
 )
+from incident_commander.sandbox.courses import Escalation
 from incident_commander.store import Database, migrate
 
 
@@ -49,8 +50,9 @@ class Later:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
+        escalation: Escalation | None = None,
     ) -> Outcome:
-        return outcome_of(scenario, seed, received, predictions, figures)
+        return outcome_of(scenario, seed, received, predictions, figures, escalation)
 
 
 @dataclass(slots=True)

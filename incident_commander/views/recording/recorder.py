@@ -103,7 +103,9 @@ class Recorder:
             public_keys=dict(self._public_keys()),
             answer=await self._company.answer(run.id),
             baseline=await self._company.baseline(run.scenario, run.seed),
-            courses=await self._company.courses(run.id, record.predictions if record else ()),
+            courses=await self._company.courses(
+                run.id, record.predictions if record else (), record.incident if record else None
+            ),
             assumptions=_assumed_figures(self._company.assumptions),
             traces=kept_traces(record, scraped, self._company.assumptions.scrape_interval_seconds.value)
             if record
