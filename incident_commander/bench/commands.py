@@ -31,13 +31,22 @@ Runs = Annotated[int, typer.Option(min=1, help="Number of measurements of each f
 
 
 @app.command()
-def scenarios(seeds: Seeds = 20, first_seed: FirstSeed = 1, without: Without = None, as_json: Json = False) -> None:
+def scenarios(
+    seeds: Seeds = 20,
+    first_seed: FirstSeed = 1,
+    without: Without = None,
+    as_json: Json = False,
+    save: Annotated[bool, typer.Option("--save", help="Store how each case ended, with the date, for /demo.")] = False,
+) -> None:
     """Measure how often causes and plans are right over many seeds, compared with two guessing strategies."""
     from ..actions.catalogue import load_catalogue
+    from ..replay.case_results import RESULTS_FILE
     from .practice import WatchedRun, practising, watch
-    from .scenarios import score, scores_table
+    from .scenarios import case_results, score, scores_table
 
     kept = _signals(without or [])
+    if save and kept:
+        raise typer.BadParameter("/demo runs with all signals; leave out --without", param_hint="--save")
 
     async def run() -> list[WatchedRun]:
         watched = []
@@ -49,8 +58,17 @@ def scenarios(seeds: Seeds = 20, first_seed: FirstSeed = 1, without: Without = N
                 typer.echo(f"{report.scenario} seed {report.seed}: {report.status}, {each.seconds:.2f} s", err=True)
         return watched
 
-    scores = score(asyncio.run(run()), load_catalogue(), seeds, first_seed, kept)
+    runs = asyncio.run(run())
+    scores = score(runs, load_catalogue(), seeds, first_seed, kept)
     typer.echo(scores.model_dump_json(indent=2) if as_json else scores_table(scores))
+    if save:
+        results = case_results(runs, seeds, first_seed)
+        try:
+            RESULTS_FILE.write_text(results.model_dump_json(indent=2) + "\n", encoding="utf-8")
+        except OSError as error:
+            typer.echo(f"{RESULTS_FILE} cannot be written: {error.strerror}; give this user access to it", err=True)
+            raise typer.Exit(1) from error
+        typer.echo(f"saved {len(runs)} cases in {RESULTS_FILE}", err=True)
 
 
 @app.command()

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from statistics import fmean, median
 from typing import Literal, get_args
 
@@ -10,6 +11,7 @@ import numpy as np
 from ..actions.catalogue import Catalogue
 from ..domain.base import Value
 from ..domain.telemetry import Signal
+from ..replay.case_results import CaseResult, CaseResults, ending_of
 from ..replay.run_report import RunReport
 from .figures import or_dash, seeds_tried, table
 from .guessers import Guess, oldest_alert_guess, random_guess
@@ -116,6 +118,18 @@ def score(
         scenarios=tuple(_summary(name, [r for r in runs if r.report.scenario == name], catalogue) for name in names),
         overall=_summary("all", runs, catalogue),
         runs=tuple(run.report for run in runs),
+    )
+
+
+def case_results(runs: Sequence[WatchedRun], seeds: int, first_seed: int) -> CaseResults:
+    """Return how each run ended, with the date and the command that repeats the runs."""
+    return CaseResults(
+        computed_at=datetime.now(UTC).replace(microsecond=0),
+        command=f"incident-commander bench scenarios --seeds {seeds} --first-seed {first_seed} --save",
+        cases=tuple(
+            CaseResult(scenario=run.report.scenario, seed=run.report.seed, ending=ending_of(run.report, run.events))
+            for run in runs
+        ),
     )
 
 

@@ -2,7 +2,7 @@
 
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.bench.practice import WatchedRun
-from incident_commander.bench.scenarios import VerdictCount, score, scores_table
+from incident_commander.bench.scenarios import VerdictCount, case_results, score, scores_table
 from incident_commander.bench.speed import summarise_practice
 from incident_commander.domain.base import IncidentId, RunId, ServiceName
 from incident_commander.domain.findings import FaultKind
@@ -123,3 +123,14 @@ def test_a_plan_that_never_was_signed_adds_no_sample() -> None:
     assert figures["alert to signed plan", "p95"].samples == 0
     assert figures["a scenario end to end", "median"].measured == 2.5
     assert figures["event loop lag while a scenario runs", "p99"].samples == 8
+
+
+def test_saved_cases_say_how_each_ended_and_a_wrong_action_is_harm_even_if_resolved() -> None:
+    runs = [
+        run(fault_at=API, named=API, acted="restart", acceptable=True, mttr=300),
+        run(fault_at=API, named=None, acceptable=False),
+        run(fault_at=API, named=API, acted="restart", acceptable=False, mttr=300),
+    ]
+    results = case_results(runs, 3, 7)
+    assert [case.ending for case in results.cases] == ["fixed", "handed_over", "harm"]
+    assert results.command == "incident-commander bench scenarios --seeds 3 --first-seed 7 --save"
