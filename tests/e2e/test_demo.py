@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import psutil  # type: ignore[import-untyped]
@@ -30,6 +31,9 @@ def test_the_page_opens_with_a_recorded_run_that_can_be_played(viewer: Viewer) -
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_have_text(re.compile(r"^-?\$[\d,.]+$"))
     expect(page.locator(".demo-eyebrow")).to_contain_text("recorded")
+    expect(page.locator("#clock")).to_have_text("0:00")
+    expect(page.locator("#many-cases")).to_contain_text(re.compile(r"Of \d+ cases: \d+ fixed alone.*computed \d{4}-"))
+    page.get_by_role("button", name="To the end").click()
     expect(page.locator("#ending")).not_to_contain_text("Shown at the end")
     page.get_by_role("button", name="Replay").click()
     expect(page.locator("#ending")).to_contain_text("Shown at the end")
@@ -38,13 +42,12 @@ def test_the_page_opens_with_a_recorded_run_that_can_be_played(viewer: Viewer) -
 
 
 def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
-    printed = subprocess.run(
-        [COMMAND, "scenario", "run", SCENARIO, "--seed", str(SEED), "--json"],
-        cwd=REPOSITORY, capture_output=True, check=True, timeout=400,
-    )  # fmt: skip
-    report = RunReport.model_validate({"run_id": "", **json.loads(printed.stdout)})
-    page = viewer.open("/demo")
-    run(page)
+    command = [COMMAND, "scenario", "run", SCENARIO, "--seed", str(SEED), "--json"]
+    with ThreadPoolExecutor() as pool:  # the command and the page compute the case at the same time
+        printed = pool.submit(subprocess.check_output, command, cwd=REPOSITORY, timeout=400)
+        page = viewer.open("/demo")
+        run(page)
+    report = RunReport.model_validate({"run_id": "", **json.loads(printed.result())})
     page.get_by_role("button", name="To the end").click()
     assert report.clock.mttd_seconds is not None
     assert report.clock.mttr_seconds is not None
@@ -76,7 +79,7 @@ def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
     figures = ops.locator("#figures").inner_text()
     mine = viewer.open("/demo")
     run(mine)
-    expect(mine.locator(".demo-eyebrow")).to_contain_text(f"seed {SEED}")
+    expect(mine.locator(".demo-eyebrow")).to_contain_text(f"case {SEED}")
     assert other.locator(".demo-eyebrow").inner_text() == before
     assert at_rest(server) == incidents
     assert ops.locator("#figures").inner_text() == figures
@@ -85,7 +88,7 @@ def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
 
 def test_the_player_pauses_steps_and_plays_again(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    run(page)
+    page.get_by_role("button", name="Play", exact=True).click()
     clock = page.locator("#clock")
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
@@ -102,6 +105,13 @@ def test_the_player_pauses_steps_and_plays_again(viewer: Viewer) -> None:
     page.get_by_role("button", name="Replay").click()
     page.get_by_role("button", name="16x").click()
     expect(page.get_by_role("button", name="16x")).to_have_attribute("aria-pressed", "true")
+    slider = page.get_by_role("slider")
+    page.get_by_role("button", name="Pause").click()
+    expect(page.locator("#player-status")).to_contain_text("Paused")
+    near_the_end = int(slider.get_attribute("max")) - 300
+    slider.fill(str(near_the_end))
+    expect(page).to_have_url(re.compile(f"at={near_the_end}$"))
+    page.get_by_role("button", name="Play", exact=True).click()
     expect(page.locator("#player-status")).to_contain_text("The end", timeout=300_000)
     assert clock.inner_text() != stood
     expect(told.last).to_contain_text(re.compile("Resolved|person is needed|Closed|no longer affected"))
@@ -127,13 +137,14 @@ def test_a_player_that_was_clicked_many_times_pauses_at_one_click(viewer: Viewer
 def test_what_is_typed_stays_while_the_server_is_slow_to_answer(viewer: Viewer) -> None:
     page = viewer.open("/demo", late_ms=700)
     expect(page.locator("#saved")).to_be_visible()
-    page.locator("[data-scenario=api_overload]").click()
-    field = page.get_by_label("Seed")
+    page.locator("#demo-scenario").select_option("ddos_attack")
+    field = page.get_by_label("Case number")
     field.fill("")
     field.press_sequentially("1618033", delay=30)
+    expect(page.locator(".demo-eyebrow")).to_contain_text("DDoS attack")
     expect(field).to_have_value("1618033")
     page.get_by_role("button", name="Run", exact=True).click()
-    expect(page.locator("#demo-progress h2")).to_have_text("Running API overload, seed 1618033")
+    expect(page.locator("#demo-progress h2")).to_have_text("Running DDoS attack, case 1618033")
     page.get_by_role("button", name="Stop this run").click()
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
 
@@ -141,16 +152,16 @@ def test_what_is_typed_stays_while_the_server_is_slow_to_answer(viewer: Viewer) 
 def test_a_seed_that_is_none_is_refused_with_a_reason(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_be_visible()
-    page.get_by_label("Seed").fill("seven")
+    page.get_by_label("Case number").fill("seven")
     page.get_by_role("button", name="Run", exact=True).click()
     expect(page.locator("#demo-seed-note")).to_contain_text("'seven' is not a whole number from 0 to 4294967295")
-    expect(page.get_by_label("Seed")).to_have_attribute("aria-invalid", "true")
+    expect(page.get_by_label("Case number")).to_have_attribute("aria-invalid", "true")
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
 
 
 def test_a_price_changes_what_was_saved_at_once_and_can_be_put_back(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    run(page)
+    page.get_by_text("Change", exact=True).click()
     page.get_by_role("button", name="To the end").click()
     saved = page.locator("#saved")
     expect(page.locator("#player-status")).to_contain_text("The end")
@@ -168,26 +179,23 @@ def test_a_price_changes_what_was_saved_at_once_and_can_be_put_back(viewer: View
     assert viewer.errors == []
 
 
-@pytest.mark.parametrize(
-    ("wrote", "why"), [("-1", "negative"), ("two", "not a number"), ("", "empty"), ("1e309", "too large")]
-)
-def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer, wrote: str, why: str) -> None:
+def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    saved = page.locator("#saved")
-    expect(saved).to_be_visible()
-    before = saved.inner_text()
-    page.get_by_label("A failed request costs").fill(wrote)
-    expect(page.locator("li[data-name=usd_per_failed_request] .problem")).to_contain_text(why)
-    assert saved.inner_text() == before
+    before = page.locator("#saved").inner_text()
+    page.get_by_text("Change", exact=True).click()
+    for wrote, why in (("-1", "negative"), ("two", "not a number"), ("", "empty"), ("1e309", "too large")):
+        page.get_by_label("A failed request costs").fill(wrote)
+        expect(page.locator("li[data-name=usd_per_failed_request] .problem")).to_contain_text(why)
+        assert page.locator("#saved").inner_text() == before
 
 
 def test_what_changes_the_run_is_run_again(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    run(page)
+    page.get_by_text("Change", exact=True).click()
     page.get_by_role("button", name="To the end").click()
     expect(page.locator("#player-status")).to_contain_text("The end")
     before = page.locator("#mtta-human").inner_text()
-    page.get_by_label("The engineer acknowledges it after another").fill("3600")
+    page.get_by_label("The engineer acknowledges it after another").fill("30")
     expect(page.locator("#untried")).to_contain_text("does not yet use one of your changes")
     page.get_by_role("button", name="Run again with these").click()
     expect(page.locator("#demo-progress")).to_be_visible()
@@ -198,11 +206,25 @@ def test_what_changes_the_run_is_run_again(viewer: Viewer) -> None:
     assert viewer.errors == []
 
 
-def test_a_reload_keeps_what_was_run(viewer: Viewer) -> None:
-    page = viewer.open("/demo")
-    run(page)
+def test_a_copied_link_and_a_reload_keep_the_run_the_figures_and_the_moment(viewer: Viewer) -> None:
+    mine = viewer.open(f"/demo?scenario={SCENARIO}&case={SEED}&at=90&incidents=many")
+    expect(mine.locator("#clock")).to_have_text("1:30", timeout=RUN_MS)
+    expect(mine.locator("#demo-address-problem")).to_contain_text("'many' is not a number")
+    mine.get_by_label("Your revenue an hour").fill("50,000")
+    mine.get_by_label("Your incidents a year").fill("12")
+    path = f"/demo?scenario={SCENARIO}&case={SEED}&incidents=12&revenue=50000&at=90"
+    expect(mine).to_have_url(re.compile(re.escape(path) + "$"))
+    mine.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    mine.get_by_role("button", name="Copy link").click()
+    expect(mine.locator("#copy-link")).to_have_text("Link copied")
+    assert mine.evaluate("navigator.clipboard.readText()") == mine.url
+    page = viewer.open(path)
+    expect(page.locator("#yearly")).to_have_text(mine.locator("#yearly").inner_text())
+    expect(page.get_by_label("Your revenue an hour")).to_have_value("50000")
+    expect(page.get_by_label("Case number")).to_have_value(str(SEED))
     page.reload()
-    expect(page.locator(".demo-eyebrow")).to_contain_text(f"seed {SEED}")
+    expect(page.locator("#clock")).to_have_text("1:30")
+    expect(page.locator(".demo-eyebrow")).to_contain_text(f"case {SEED}")
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
     page.get_by_role("button", name="To the end").click()
     expect(page.locator("#player-status")).to_contain_text("The end")
@@ -212,7 +234,7 @@ def test_closing_the_page_ends_its_run(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_be_visible()
     seed = "3141592"
-    page.get_by_label("Seed").fill(seed)
+    page.get_by_label("Case number").fill(seed)
     page.get_by_role("button", name="Run", exact=True).click()
     wait_until(lambda: recording_processes(seed) or None, 60, "the run's process")
     page.close()
@@ -224,7 +246,7 @@ def test_a_run_can_be_stopped(viewer: Viewer) -> None:
     expect(page.locator("#saved")).to_be_visible()
     before = page.locator(".demo-eyebrow").inner_text()
     seed = "2718281"
-    page.get_by_label("Seed").fill(seed)
+    page.get_by_label("Case number").fill(seed)
     page.get_by_role("button", name="Run", exact=True).click()
     wait_until(lambda: recording_processes(seed) or None, 60, "the run's process")
     page.get_by_role("button", name="Stop this run").click()
@@ -233,24 +255,44 @@ def test_a_run_can_be_stopped(viewer: Viewer) -> None:
     assert page.locator(".demo-eyebrow").inner_text() == before
 
 
-@pytest.mark.parametrize("width", WIDTHS)
-def test_nothing_scrolls_sideways(viewer: Viewer, width: int) -> None:
-    page = viewer.open("/demo", width=width)
-    expect(page.locator("#saved")).to_be_visible()
-    page.locator(".chart-table summary").click()
-    page.locator(".demo-others summary").click()
-    assert page.evaluate("document.documentElement.scrollWidth") <= width
+def test_play_is_on_the_first_screen_and_nothing_scrolls_sideways(viewer: Viewer) -> None:
+    page = viewer.open("/demo")
+    for width in WIDTHS:
+        page.set_viewport_size({"width": width, "height": 800})
+        expect(page.locator("#play")).to_be_in_viewport(ratio=1)
+    page.evaluate("document.querySelectorAll('.demo details').forEach((each) => (each.open = true))")
+    for width in WIDTHS:
+        page.set_viewport_size({"width": width, "height": 800})
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+
+def test_present_grows_the_type_and_works_by_keyboard(viewer: Viewer) -> None:
+    page = viewer.open("/demo", width=1920, height=1080)
+    size = "(element) => parseFloat(getComputedStyle(element).fontSize)"
+    usual = page.locator("#result").evaluate(size)
+    page.keyboard.press("f")
+    expect(page).to_have_url(re.compile("present=1"))
+    assert page.locator("#result").evaluate(size) > 1.5 * usual
+    expect(page.locator("#many-cases")).to_be_in_viewport()
+    for label in ("Pause", "Play"):
+        page.keyboard.press("Space")
+        expect(page.locator("#play")).to_have_text(label)
+    page.keyboard.press("Escape")
+    expect(page.locator("#demo-form")).to_be_visible()
+    assert viewer.errors == []
 
 
 def test_every_control_can_be_reached_by_keyboard(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_be_visible()
-    page.locator("#demo-seed").focus()
+    page.locator("#assumptions > summary").press("Enter")
+    page.locator("#copy-link").focus()
     seen: list[str] = []
     while len(seen) < 60 and page.evaluate("document.activeElement !== document.body"):
         seen.append(page.evaluate("document.activeElement.id || document.activeElement.textContent.slice(0, 30)"))
         page.keyboard.press("Tab")
-    assert {"demo-seed", "Another seed", "Run", "Play", "Next event", "Replay", "position", "8x"} <= set(seen)
+    assert {"demo-seed", "Another case", "Run", "play", "Next event", "Replay", "position", "8x"} <= set(seen)
+    assert {"present", "demo-scenario", "own-revenue", "own-incidents"} <= set(seen)
     assert any(name.startswith("assume-usd") for name in seen)
 
 
@@ -268,12 +310,11 @@ def at_rest(server: Server) -> list[dict[str, object]]:
 def run(page: Page, scenario: str = SCENARIO, seed: int = SEED) -> None:
     """Run one as a person does, and wait until it is played."""
     expect(page.locator("#saved")).to_be_visible()
-    page.locator(f"[data-scenario={scenario}] input").click()
-    expect(page.locator(f"[data-scenario={scenario}] input")).to_be_checked()
-    page.get_by_label("Seed").fill(str(seed))
+    page.locator("#demo-scenario").select_option(scenario)
+    page.get_by_label("Case number").fill(str(seed))
     page.get_by_role("button", name="Run", exact=True).click()
     expect(page.locator(".demo-eyebrow .provenance[data-kind=simulated]")).to_be_visible(timeout=RUN_MS)
-    expect(page.locator(".demo-eyebrow")).to_contain_text(f"seed {seed}")
+    expect(page.locator(".demo-eyebrow")).to_contain_text(f"case {seed}")
 
 
 def recording_processes(seed: str) -> list[int]:

@@ -34,9 +34,9 @@ def alert_body(name: str) -> dict[str, object]:
 
 
 def run_demo(page: Page, scenario: str, seed: int) -> None:
-    page.locator(f"[data-scenario={scenario}]").click()
-    expect(page.locator(f"[data-scenario={scenario}] input")).to_be_checked()
-    page.get_by_label("Seed").fill(str(seed))
+    page.locator("#demo-scenario").select_option(scenario)
+    expect(page.locator("#demo-scenario")).to_have_value(scenario)
+    page.get_by_label("Case number").fill(str(seed))
     page.get_by_role("button", name="Run", exact=True).click()
 
 

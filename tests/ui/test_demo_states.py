@@ -80,10 +80,73 @@ async def run(viewer: Viewer, seed: str = "7") -> None:
     await handler(viewer.demo, "run", {"seed": seed})
 
 
-async def test_the_page_opens_with_a_recorded_run_at_its_end(viewer: Viewer) -> None:
+async def test_the_page_opens_with_a_recorded_run_at_its_beginning(viewer: Viewer) -> None:
     assert (viewer.demo.view.origin, viewer.demo.view.seed, viewer.demo.seed) == ("recorded", "3", "3")
+    assert (viewer.player.position, viewer.demo.view.saved) == (0.0, "$120.00")
+    await handler(viewer.player, "to_the_end")
     assert viewer.player.frame.ended
     assert viewer.player.frame.saved == "$120.00"
+
+
+async def opened(query: str) -> tuple[DemoState, PlayerState]:
+    """The states of somebody who follows a link."""
+    demo = await entered(DemoState, f"/demo?{query}")
+    await handler(demo, "enter")
+    await handler(demo, "run_linked")
+    return demo, await demo.get_state(PlayerState)
+
+
+async def test_a_link_to_a_recorded_case_restores_prices_and_moment_without_a_run(viewer: Viewer) -> None:
+    await handler(viewer.demo, "assume", "usd_per_failed_request", "0.04")
+    await handler(viewer.demo, "assume", "incidents", "12")
+    demo, player = await opened(f"{viewer.demo.query}&at=90&present=1")
+    assert (demo.view.saved, demo.view.yearly) == ("$240.00", "$2,880 a year, with 12 like this case")
+    assert (player.position, demo.presenting, demo.address_problems, viewer.runs.asked) == (90, True, [], [])
+
+
+@pytest.mark.parametrize(
+    ("query", "seed", "times"),
+    [
+        ("case=0&revenue=5&usd_per_slow_request=5000", 0, {}),
+        ("case=3&human_notice_seconds=5", 3, {"human_notice_seconds": 5}),
+    ],
+)
+async def test_a_link_to_another_case_or_engineer_is_run_once(
+    viewer: Viewer, query: str, seed: int, times: dict[str, float]
+) -> None:
+    demo, player = await opened(f"scenario=database_cascade&{query}&at=90")
+    await handler(demo, "enter")  # as after a reconnect
+    assert viewer.runs.asked == [("database_cascade", seed, times)]
+    assert (demo.view.seed, demo.running, player.position) == (str(seed), False, 90)
+
+
+@pytest.mark.parametrize(
+    ("query", "why"),
+    [
+        ("scenario=nope&case=9", "no scenario 'nope'"),
+        ("case=-1", "'-1' is not a whole number"),
+        ("at=nan", "'nan' is not a moment"),
+        ("at=9999", "ends after 1500 seconds"),
+        ("revenue=1,5", "not a number"),
+        ("human_notice_seconds=7201", "too large"),
+        ("present=yes", "neither 0 nor 1"),
+        ("revenu=5", "no such setting"),
+    ],
+)
+async def test_a_bad_value_in_the_address_gets_a_message(viewer: Viewer, query: str, why: str) -> None:
+    demo, _ = await opened(query)
+    (problem,) = demo.address_problems
+    assert why in problem
+    assert (demo.query, viewer.runs.asked) == ("scenario=database_cascade&case=3", [])
+
+
+async def test_revenue_sets_the_price_of_a_request_unless_the_viewer_gave_one(viewer: Viewer) -> None:
+    await handler(viewer.demo, "assume", "revenue", "36,000")  # 100 requests a second, so 0.10 USD each
+    assert viewer.demo.view.saved == "$600.00"
+    await handler(viewer.demo, "assume", "revenue", "")
+    assert viewer.demo.view.saved == "$120.00"
+    demo, _ = await opened("revenue=36000&usd_per_failed_request=0.04")
+    assert demo.view.saved == "$240.00"
 
 
 async def test_another_page_is_not_filled(viewer: Viewer) -> None:
@@ -97,13 +160,6 @@ async def test_choosing_a_scenario_without_a_recorded_run_shows_none(viewer: Vie
     assert (viewer.demo.scenario, viewer.demo.view.origin) == ("memory_leak", "none")
     await handler(viewer.demo, "choose", "database_cascade")
     assert viewer.demo.view.origin == "recorded"
-
-
-async def test_choosing_a_scenario_leaves_the_seed_that_was_written(viewer: Viewer) -> None:
-    await handler(viewer.demo, "write_seed", "4")
-    await handler(viewer.demo, "choose", "memory_leak")
-    await handler(viewer.demo, "choose", "database_cascade")
-    assert viewer.demo.seed == "4"
 
 
 @pytest.mark.parametrize("nonsense", ["", "no-such", "../secret", None, {"a": 1}, 7])
@@ -143,7 +199,7 @@ async def test_without_a_scenario_nothing_starts(viewer: Viewer) -> None:
     new = await entered(DemoState, "/demo")
     await handler(new, "run", {"seed": "7"})
     assert viewer.runs.asked == []
-    assert "choose one of the cards" in new.seed_problem
+    assert "choose one from the list" in new.seed_problem
 
 
 async def test_an_empty_seed_is_drawn(viewer: Viewer) -> None:
@@ -181,6 +237,7 @@ async def test_a_viewer_who_has_left_ends_their_run(viewer: Viewer) -> None:
 
 
 async def test_a_price_counts_at_once_and_needs_no_run(viewer: Viewer) -> None:
+    await handler(viewer.player, "to_the_end")
     await handler(viewer.demo, "assume", "usd_per_failed_request", "0.04")
     assert viewer.player.frame.saved == "$240.00"
     assert viewer.runs.asked == []
@@ -197,6 +254,7 @@ async def test_what_changes_the_run_waits_for_another_one(viewer: Viewer) -> Non
 
 
 async def test_one_call_puts_every_assumption_back(viewer: Viewer) -> None:
+    await handler(viewer.player, "to_the_end")
     await handler(viewer.demo, "assume", "usd_per_failed_request", "0.04")
     await handler(viewer.demo, "assume", "human_notice_seconds", "never")
     before = viewer.demo.written_anew
@@ -214,6 +272,7 @@ async def test_writing_what_ships_is_no_assumption_of_ones_own(viewer: Viewer) -
 
 @pytest.mark.parametrize("wrote", ["-1", "", "two", "1e309"])
 async def test_a_figure_that_is_none_is_refused_at_its_field_and_changes_nothing(viewer: Viewer, wrote: str) -> None:
+    await handler(viewer.player, "to_the_end")
     await handler(viewer.demo, "assume", "usd_per_failed_request", wrote)
     (row,) = (row for row in viewer.demo.assumptions if row.name == "usd_per_failed_request")
     assert "give a number from 0 to 1,000,000 (USD)" in row.problem
@@ -286,6 +345,7 @@ async def test_the_position_goes_where_one_wants_within_the_run(
 
 @pytest.mark.parametrize("nonsense", ["soon", None, float("nan"), float("inf"), [1], {}])
 async def test_a_position_that_is_none_is_passed_over(viewer: Viewer, nonsense: object) -> None:
+    await handler(viewer.player, "to_the_end")
     await handler(viewer.player, "seek", nonsense)
     assert viewer.player.at == 1.0
 

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.domain.texts import wording as text
+from incident_commander.replay.case_results import CaseResult, CaseResults
 from incident_commander.replay.recording import Recording
 from incident_commander.ui.demo.assumptions import (
     NotTaken,
@@ -16,6 +17,7 @@ from incident_commander.ui.demo.assumptions import (
     written,
 )
 from incident_commander.ui.demo.frames import Played
+from incident_commander.ui.demo.many_cases import many_cases
 from incident_commander.ui.demo.narration import human_side, our_side, predictions, stopwatch
 from incident_commander.ui.demo.view import demo_view, label
 from tests.ui.recorded import FIGURES, FILES, courses, kept, recording
@@ -173,6 +175,26 @@ def test_a_person_who_was_called_is_not_counted_as_a_repair() -> None:
     shown = played(of)
     assert shown.frame(shown.seconds).ours.mttr.text == "a person was called"
     assert "What that person does is not simulated" in demo_view(shown, "run").result
+
+
+def test_the_engineer_who_was_called_repairs_it_later_than_alone() -> None:
+    shown = played(kept("ddos_attack-3.json"))
+    view = demo_view(shown, "recorded")
+    human, ours, nobody = (shown.usd_at(course, shown.seconds) for course in ("human", "ours", "nobody"))
+    assert human < ours < nobody
+    assert "The same engineer took over: back to normal" in view.result
+    assert "The engineer knows the cause and acts." in [sentence.text for sentence in view.ours]
+    assert shown.frame(shown.seconds).ours.mttr.text.endswith("by the engineer")
+
+
+def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
+    file, when = tmp_path / "results.json", recording().recorded_at
+    assert "bench scenarios --save" in many_cases(file).summary
+    cases = [CaseResult(scenario="a", seed=n, ending=end) for n, end in enumerate(("fixed", "fixed", "approved"))]
+    file.write_text(CaseResults(computed_at=when, command="bench", cases=cases).model_dump_json())
+    many = many_cases(file)
+    assert many.summary == "Of 3 cases: 2 fixed alone, 1 fixed after an approval, 0 handed to a person, 0 harm"
+    assert many.date == when.date().isoformat()
 
 
 def test_a_prediction_says_how_likely_by_when_and_how_it_came_out() -> None:

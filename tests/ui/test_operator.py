@@ -28,11 +28,11 @@ OPEN = {
     "OpsState": {"enter", "enter_when_running", "select", "start_scenario"},
     "OperatorState": {"sign_in", "sign_out"},
     "TransparencyState": {"enter", "open_claim", "tamper", "verify"},
-    "OwnRunState": {"all_honest", "another_seed", "cancel", "choose", "enter", "make_fail", "run", "write_seed"},
+    "OwnRunState": {"all_honest", "cancel", "choose", "enter", "make_fail", "run"},
     "LiveFaultsState": {"look"},
     "WhatIfState": {"cancel", "choose", "enter", "search", "suppose", "suppose_nothing"},
     "DemoState": {
-        "another_seed", "assume", "assume_as_shipped", "cancel", "choose", "enter", "run", "run_again", "write_seed"
+        "assume", "assume_as_shipped", "cancel", "choose", "enter", "present", "run", "run_again", "run_linked"
     },
     "PlayerState": {"choose_speed", "pause", "play", "seek", "step", "to_the_end"},
 }  # fmt: skip

@@ -19,15 +19,19 @@ class SeedState(rx.State, mixin=True):
     seed_problem: str = ""
     running: bool = False
 
-    @rx.event()
-    def write_seed(self, written: str) -> None:
-        """Store the text of the seed field. It is validated when the run is started."""
-        self.seed, self.seed_problem = str(written)[:40], ""
 
-    @rx.event()
-    def another_seed(self) -> None:
-        """Draw a seed."""
-        self.seed, self.seed_problem = str(any_seed()), ""
+class SeedField(rx.Component):
+    """An input named `seed` for a form. It shows `seed` unless the viewer has typed another and not run it yet."""
+
+    library = "$/public/demo.js"
+    tag = "SeedField"
+
+    field_id: rx.Var[str]
+    seed: rx.Var[str]
+    draw_below: rx.Var[int]
+    another: rx.Var[str]
+    running: rx.Var[bool]
+    invalid: rx.Var[bool]
 
 
 def any_seed() -> int:
@@ -35,27 +39,13 @@ def any_seed() -> int:
     return secrets.randbelow(_SEEDS_TO_DRAW_FROM)
 
 
-def seed_field(name: str, state: type[SeedState]) -> rx.Component:
+def seed_field(name: str, state: type[SeedState], another: str = "Another seed") -> rx.Component:
     """The field `<name>-seed`, described by `<name>-seed-note`, with a button that draws another seed."""
-    return rx.el.div(
-        # A plain input goes back to its old value until the server answers, and digits typed meanwhile are lost.
-        rx.debounce_input(
-            rx.el.input(
-                id=f"{name}-seed",
-                name="seed",
-                input_mode="numeric",
-                auto_complete="off",
-                max_length=40,
-                value=state.seed,
-                on_change=state.write_seed,
-                disabled=state.running,
-                aria_invalid=state.seed_problem != "",
-                aria_describedby=f"{name}-seed-note",
-            ),
-            debounce_timeout=100,
-        ),
-        rx.el.button(
-            "Another seed", type="button", class_name="secondary", on_click=state.another_seed, disabled=state.running
-        ),
-        class_name="seed-field",
+    return SeedField.create(
+        field_id=f"{name}-seed",
+        seed=state.seed,
+        draw_below=_SEEDS_TO_DRAW_FROM,
+        another=another,
+        running=state.running,
+        invalid=state.seed_problem != "",
     )

@@ -3,17 +3,31 @@
 import reflex as rx
 from reflex_base.event import EventSpec
 
-from ..components.badges import chip, panel, provenance
-from .assumptions import AssumptionRow
+from ..components.badges import chip, provenance
+from .assumptions import INCIDENTS, REVENUE, AssumptionRow, OwnFigure
 from .state import DemoState
+
+
+def own_figures() -> rx.Component:
+    """The fields for the viewer's revenue and number of incidents."""
+    return rx.el.div(
+        _own_field(REVENUE, "Your revenue an hour, USD", "such as 50,000", DemoState.revenue),
+        _own_field(INCIDENTS, "Your incidents a year", "such as 12", DemoState.incidents),
+        class_name="demo-own",
+    )
 
 
 def assumptions() -> rx.Component:
     """The form. Changed prices apply at once, other assumptions with the next run."""
-    return panel(
-        "Assumptions",
+    return rx.el.details(
+        rx.el.summary(
+            "A simulated shop. Prices and the engineer's times are assumed. ",
+            rx.el.span("Change", class_name="demo-change"),
+        ),
         rx.el.p(
-            "You can change all of them. Prices apply at once; the others need a new run.",
+            "Prices apply at once; times need a new run. Your revenue sets the prices of failed and slow requests, "
+            "unless you change them here. ",
+            provenance("assumed", "sandbox/assumptions.toml"),
             class_name="muted",
         ),
         rx.el.h3("Prices"),
@@ -21,7 +35,7 @@ def assumptions() -> rx.Component:
         rx.el.h3("The engineer on call"),
         _fields("human"),
         rx.el.details(
-            rx.el.summary("All other assumptions: alarms, actions, stages"),
+            rx.el.summary("Fixed assumptions: alarms, actions, stages"),
             _fields("other"),
             class_name="demo-others",
         ),
@@ -62,8 +76,28 @@ def assumptions() -> rx.Component:
             ),
             class_name="demo-controls",
         ),
-        name="assumptions",
-        aside=provenance("assumed", "sandbox/assumptions.toml"),
+        id="assumptions",
+        class_name="panel",
+    )
+
+
+def _own_field(name: str, label: str, example: str, figure: OwnFigure) -> rx.Component:
+    return rx.el.div(
+        rx.el.label(label, html_for=f"own-{name}"),
+        rx.el.input(
+            id=f"own-{name}",
+            input_mode="decimal",
+            auto_complete="off",
+            max_length=40,
+            placeholder=example,
+            default_value=figure.value,
+            on_change=_assume(name),
+            disabled=DemoState.scenario == "",
+            aria_invalid=figure.problem != "",
+            aria_describedby=f"own-{name}-note",
+            key=f"{name}-{DemoState.written_anew}",
+        ),
+        rx.el.p(figure.problem, id=f"own-{name}-note", class_name="demo-note problem", role="status"),
     )
 
 
@@ -85,10 +119,11 @@ def _field(row: AssumptionRow) -> rx.Component:
                 auto_complete="off",
                 max_length=40,
                 default_value=row.value,
+                read_only=row.group == "other",
                 on_change=_assume(row.name),
                 aria_invalid=row.problem != "",
                 aria_describedby=note,
-                key=f"{row.name}-{DemoState.written_anew}",
+                key=f"{row.name}-{row.shipped}-{DemoState.written_anew}",
             ),
             rx.el.span(row.unit),
             rx.cond(

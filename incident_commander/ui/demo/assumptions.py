@@ -1,14 +1,16 @@
 """The assumed figures of a run: their labels, and the validation of changes."""
 
 import math
+import re
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Literal
 
 from ...domain.base import Value
+from ...domain.practice import Courses
 from ...domain.texts import wording as text
 from ...replay.recording import AssumedFigure
-from ...sandbox.assumptions import load_assumptions
+from ...sandbox.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
 
 Group = Literal["price", "human", "other"]
 
@@ -24,7 +26,10 @@ LABELS = {
     "operator_answer_seconds": "A person asked for approval answers in",
 }
 MOST_USD = 1_000_000.0
-MOST_SECONDS = 86_400.0
+REVENUE, INCIDENTS = "revenue", "incidents"
+OWN_FIGURES = {REVENUE: (1e9, "USD an hour"), INCIDENTS: (10_000.0, "a year")}
+"""The figures about the viewer's own company, each with its limit and unit."""
+_FAILED, _SLOW = "usd_per_failed_request", "usd_per_slow_request"
 _LONGEST = 32
 
 
@@ -45,6 +50,13 @@ class AssumptionRow(Value):
     shipped: str
     source: str
     yours: bool = False
+    problem: str = ""
+
+
+class OwnFigure(Value):
+    """One of OWN_FIGURES; `value` is empty if the viewer gave none."""
+
+    value: str = ""
     problem: str = ""
 
 
@@ -72,6 +84,30 @@ def is_price(name: str) -> bool:
     return name.startswith("usd_")
 
 
+def run_figures(chosen: Mapping[str, float]) -> dict[str, float]:
+    """The chosen figures that change what happens in a run."""
+    return {name: value for name, value in chosen.items() if name not in OWN_FIGURES and not is_price(name)}
+
+
+def at_revenue(figures: Sequence[AssumedFigure], usd_an_hour: float, courses: Courses) -> tuple[AssumedFigure, ...]:
+    """The figures with request prices at which an hour of complete outage costs this revenue.
+
+    The traffic is that at the start of the run. A slow request keeps its share of the price of a failed one.
+    """
+    requests = max(1.0, courses.nobody.requests_per_second[0] * 3600)
+    shipped = load_assumptions()
+    share = shipped.usd_per_slow_request.value / shipped.usd_per_failed_request.value
+    failed = usd_an_hour / requests
+    derived = {
+        name: AssumedFigure(name=name, value=float(f"{value:.4g}"), source=source)
+        for name, value, source in (
+            (_FAILED, failed, f"your revenue, divided by the shop's {requests:,.0f} requests an hour"),
+            (_SLOW, failed * share, f"{share:.0%} of your revenue for one request"),
+        )
+    }
+    return tuple(derived.get(figure.name, figure) for figure in figures)
+
+
 def rows(
     figures: Sequence[AssumedFigure], chosen: Mapping[str, float], problems: Mapping[str, str]
 ) -> tuple[AssumptionRow, ...]:
@@ -94,12 +130,14 @@ def parse_figure(name: str, written: str) -> float:
     Raises:
         NotTaken: it is not a number, is negative or too large.
     """
-    most, unit = (MOST_USD, "USD") if is_price(name) else (MOST_SECONDS, "seconds")
+    most, unit = OWN_FIGURES.get(name, (MOST_USD, "USD") if is_price(name) else (MOST_SECONDS, "seconds"))
     possible = f"give a number from 0 to {most:,.0f} ({unit})"
     digits = written.strip()
     if not digits:
         raise NotTaken(f"This is empty; {possible}.")
     shown = digits if len(digits) <= _LONGEST else f"{digits[:_LONGEST]}..."
+    if name in OWN_FIGURES and re.fullmatch(r"[1-9][0-9]{0,2}(,[0-9]{3})+", digits):
+        digits = digits.replace(",", "")
     try:
         value = float(digits) if digits.isascii() and "_" not in digits and len(digits) <= _LONGEST else math.nan
     except ValueError:
@@ -118,7 +156,7 @@ def _row(figure: AssumedFigure, chosen: float | None, problem: str) -> Assumptio
     return AssumptionRow(
         name=figure.name,
         label=LABELS.get(figure.name, text.sentence(figure.name.removesuffix("_seconds"))),
-        group="price" if is_price(figure.name) else "human" if figure.name.startswith("human_") else "other",
+        group="price" if is_price(figure.name) else "human" if figure.name in may_be_chosen() else "other",
         unit="USD" if is_price(figure.name) else "seconds",
         value=written(value),
         shipped=written(figure.value),

@@ -1,46 +1,31 @@
-"""The left side of /demo: the form to start a run, and the progress of the run."""
+"""The top of /demo: the form to start a run, and the progress of the run."""
 
 import reflex as rx
-from reflex_base.event import EventSpec
 
-from ..components.badges import provenance
 from ..components.seed import seed_field
-from .state import DemoState, ScenarioCard
+from .state import DemoState
 
 
 def chooser() -> rx.Component:
     """The form that starts a run."""
     return rx.el.form(
-        rx.el.fieldset(
-            rx.el.legend("Choose an incident"),
-            rx.foreach(DemoState.scenarios, _card),
-            class_name="demo-cards",
-            disabled=DemoState.running,
-        ),
         rx.el.div(
-            rx.el.label("Seed", html_for="demo-seed"),
-            seed_field("demo", DemoState),
-            rx.el.p(
-                rx.cond(
-                    DemoState.seed_problem != "",
-                    rx.el.span(DemoState.seed_problem, class_name="problem"),
-                    "Determines where, when and how severe the fault is. The same seed always gives the same figures.",
-                ),
-                id="demo-seed-note",
-                class_name="demo-note",
-                role="status",
+            rx.el.label("Incident", html_for="demo-scenario"),
+            rx.el.select(
+                rx.foreach(DemoState.scenarios, lambda each: rx.el.option(each.label, value=each.name)),
+                id="demo-scenario",
+                value=DemoState.scenario,
+                on_change=DemoState.choose,
+                disabled=DemoState.running,
             ),
         ),
+        rx.el.div(rx.el.label("Case number", html_for="demo-seed"), seed_field("demo", DemoState, "Another case")),
         rx.cond(
             DemoState.running,
             rx.el.button("Stop this run", type="button", class_name="secondary", on_click=DemoState.cancel),
-            rx.el.button("Run", type="submit", class_name="primary"),
+            rx.el.button("Run", type="submit", class_name="secondary"),
         ),
-        rx.el.p(
-            rx.el.span("Everything is simulated; no real system is touched. A run takes about 10 seconds."),
-            provenance("simulated", "practice company"),
-            class_name="demo-note demo-sources",
-        ),
+        rx.el.p(DemoState.seed_problem, id="demo-seed-note", class_name="demo-note problem", role="status"),
         on_submit=DemoState.run,
         reset_on_submit=False,
         id="demo-form",
@@ -48,32 +33,23 @@ def chooser() -> rx.Component:
     )
 
 
-def _card(card: ScenarioCard) -> rx.Component:
-    return rx.el.label(
-        rx.el.input(
-            type="radio",
-            name="scenario",
-            value=card.name,
-            checked=DemoState.scenario == card.name,
-            on_change=_choose(card.name),
-        ),
-        rx.el.span(rx.el.strong(card.label), rx.el.span(card.title, class_name="muted")),
-        class_name="demo-card",
-        data_scenario=card.name,
-    )
-
-
-def _choose(scenario: str) -> EventSpec:
-    return DemoState.choose(scenario)  # type: ignore[misc]  # mypy cannot read the type of a handler with arguments
-
-
 def progress() -> rx.Component:
-    """The progress of the current run, or why it failed."""
+    """The progress of the current run, why it failed, and what is wrong with the address."""
     return rx.el.div(
+        rx.cond(
+            DemoState.address_problems,
+            rx.el.section(
+                rx.el.strong("Part of this link could not be used."),
+                rx.el.ul(rx.foreach(DemoState.address_problems, lambda problem: rx.el.li(problem))),
+                class_name="panel demo-problem",
+                role="alert",
+                id="demo-address-problem",
+            ),
+        ),
         rx.cond(
             DemoState.running,
             rx.el.section(
-                rx.el.h2("Running ", DemoState.scenario_label, ", seed ", DemoState.seed),
+                rx.el.h2("Running ", DemoState.scenario_label, ", case ", DemoState.seed),
                 rx.el.progress(value=DemoState.share, max=100, aria_label="How much of the run is computed"),
                 rx.el.p(DemoState.step, role="status", class_name="demo-step"),
                 rx.el.ul(rx.foreach(DemoState.lines, lambda line: rx.el.li(line)), class_name="demo-lines"),
@@ -85,7 +61,7 @@ def progress() -> rx.Component:
             DemoState.problem != "",
             rx.el.section(
                 rx.el.p(rx.el.strong("No new run. "), DemoState.problem),
-                rx.el.p("Press Run to try again. The last run is still shown.", class_name="muted"),
+                rx.el.p("Press Run to try again.", class_name="muted"),
                 class_name="panel demo-problem",
                 role="alert",
                 id="demo-problem",

@@ -12,7 +12,7 @@ from ...domain.base import Value
 from ...domain.practice import Course
 from ...domain.texts import wording as text
 from ...replay.recording import Recording
-from .narration import Sentence, human_side, length_seconds, our_side, since, stopwatch
+from .narration import Sentence, handover_mttr_seconds, human_side, length_seconds, our_side, since, stopwatch
 
 CourseName = Literal["ours", "human", "nobody"]
 
@@ -145,6 +145,10 @@ class Played:
             return self._duration(now, self._since_onset(self.recording.courses.nobody.well_at), "not fixed")
         if name == "human":
             return self._duration(now, report.clock.baseline_mttr_seconds, "not fixed")
+        by_engineer = handover_mttr_seconds(self.recording)
+        if by_engineer is not None:
+            # Not a repair by Incident Commander, so it is not shown as reached.
+            return self._duration(now, None, f"{text.duration(by_engineer)}, by the engineer", by_engineer)
         given_up = self._since_onset(incident.ended_at) if incident else None
         return self._duration(now, report.clock.mttr_seconds, _UNRESOLVED.get(report.status, "not resolved"), given_up)
 

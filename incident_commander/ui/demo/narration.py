@@ -72,6 +72,14 @@ def since(start: datetime, moment: datetime) -> float:
     return max(0.0, (moment - start).total_seconds())
 
 
+def handover_mttr_seconds(recording: Recording) -> float | None:
+    """Simulated seconds from the onset until the engineer who was called had fixed it; None if none did."""
+    ours = recording.courses.ours
+    if ours.handover is None or ours.handover.acted_at is None or ours.well_at is None:
+        return None
+    return since(recording.answer.onset or recording.courses.start, ours.well_at)
+
+
 def our_side(recording: Recording) -> tuple[Sentence, ...]:
     """What Incident Commander detected, decided and did."""
     courses, record = recording.courses, recording.record
@@ -80,7 +88,7 @@ def our_side(recording: Recording) -> tuple[Sentence, ...]:
     if record is None:
         told.append((_end(courses), EventText("No alarm fired, so nothing was investigated")))
     else:
-        told += [*_alarm(record), *_checks(record), *_events(record)]
+        told += [*_alarm(record), *_checks(record), *_events(record), *_handover(courses)]
         if well_at is not None and _after_alarm(courses, well_at):
             told.append((well_at, _WELL))
     return _sentences(courses, told)
@@ -151,6 +159,17 @@ def _came_out(outcome: PredictionOutcome | None, happened_here: bool) -> str:
     if outcome.outcome == "miss":
         return "did not happen by then, with nobody acting"
     return "came true with nobody acting, " + ("and here too" if happened_here else "and was prevented here")
+
+
+def _handover(courses: Courses) -> list[Told]:
+    """What the engineer did whom Incident Commander called."""
+    handover = courses.ours.handover
+    if handover is None:
+        return []
+    told = [(handover.acknowledged_at, EventText("The same engineer acknowledges the call and starts to investigate"))]
+    if handover.acted_at is not None:
+        told.append((handover.acted_at, EventText("The engineer knows the cause and acts", tone="mark")))
+    return told
 
 
 def _alarm(record: IncidentRecord) -> list[Told]:

@@ -4,56 +4,94 @@ import reflex as rx
 
 from ..components.badges import chip, empty, panel, provenance
 from .frames import Cell
+from .many_cases import ScenarioCases
 from .narration import PredictionLine
 from .player import PlayerState
 from .state import DemoState
 
 
 def headline() -> rx.Component:
-    """The amount saved, so far or in total."""
-    view, frame = DemoState.view, PlayerState.frame
+    """The amount saved over the whole run."""
+    view = DemoState.view
     return rx.el.section(
         rx.el.p(
-            rx.el.span(rx.el.strong(view.title), ", seed ", view.seed),
-            rx.el.span(
-                provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), view.when),
-                class_name="demo-when",
-            ),
+            rx.el.strong(view.title),
+            ", case ",
+            view.seed,
+            provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), ""),
             class_name="demo-eyebrow",
         ),
+        rx.el.p(view.description, class_name="muted demo-description"),
         rx.el.h2(
-            rx.el.span(frame.saved, class_name="demo-figure", id="saved", data_gain=frame.gain),
+            rx.el.span(
+                view.saved, class_name="demo-figure", id="saved", data_gain=view.gain, data_long=view.long_figure
+            ),
             rx.el.span(
                 rx.match(
-                    frame.gain,
-                    ("saved", rx.cond(frame.ended, "saved", "saved so far")),
-                    ("lost", rx.cond(frame.ended, "saved: it cost more", "saved so far: it costs more")),
-                    rx.cond(frame.ended, "saved: no difference", "saved so far"),
+                    view.gain,
+                    ("saved", "saved compared with"),
+                    ("lost", "saved: it cost more than"),
+                    "saved: the same as",
                 ),
-                " compared with a simulated engineer on call",
+                " an engineer, same case",
                 class_name="demo-figure-note",
             ),
         ),
+        rx.el.p(view.result, class_name="demo-result", id="result"),
+        rx.cond(view.yearly != "", rx.el.p(view.yearly, class_name="demo-result", id="yearly")),
         rx.el.p(
-            provenance("simulated", "practice company"),
-            provenance("assumed", "prices and the engineer's times"),
+            provenance("simulated", "shop"),
+            provenance("assumed", "prices, engineer's times"),
             class_name="demo-sources",
-        ),
-        rx.el.p(
-            rx.cond(
-                frame.ended,
-                view.result,
-                rx.fragment(rx.el.strong(frame.clock), " since the incident began, in minutes and seconds."),
-            ),
-            class_name="demo-result",
-            id="result",
-        ),
-        rx.cond(
-            frame.ended & (frame.gain == "lost"),
-            rx.el.p("Here the engineer on call would have cost customers less.", class_name="demo-result"),
         ),
         class_name="demo-headline",
         aria_label="What was saved",
+    )
+
+
+def many_cases() -> rx.Component:
+    """How the stored cases ended, with a link to each."""
+    many = DemoState.many
+    return rx.el.section(
+        rx.el.p(
+            rx.el.strong(many.summary),
+            rx.cond(many.scenarios, provenance("simulated", f"all kinds of incident, computed {many.date}")),
+            class_name="demo-sources",
+        ),
+        rx.cond(
+            many.scenarios,
+            rx.el.details(
+                rx.el.summary("All ", many.count, " cases"),
+                rx.el.ul(rx.foreach(many.scenarios, _scenario_cases), class_name="demo-cases"),
+                rx.el.p(
+                    "Harm: it ran an action that does not fix the fault. Computed with the default assumptions by ",
+                    rx.el.code(many.command),
+                    class_name="demo-note",
+                ),
+            ),
+        ),
+        class_name="panel",
+        id="many-cases",
+        aria_label="Results over many cases",
+    )
+
+
+def _scenario_cases(group: ScenarioCases) -> rx.Component:
+    return rx.el.li(
+        rx.el.strong(group.label),
+        rx.el.p(group.summary, class_name="demo-note"),
+        rx.foreach(
+            group.cases,
+            lambda line: rx.el.p(
+                rx.el.a(
+                    "Case ",
+                    line.case,
+                    href=f"/demo?scenario={group.scenario}&case={line.case}&{DemoState.figures_query}",
+                ),
+                ": ",
+                line.ending,
+            ),
+        ),
     )
 
 
@@ -110,7 +148,7 @@ def comparison() -> rx.Component:
                 ),
             ),
         ),
-        class_name="demo-comparison",
+        class_name="panel demo-comparison",
         id="comparison",
         aria_label="The same incident with three responders",
     )
@@ -175,7 +213,11 @@ def predictions() -> rx.Component:
         "What it predicted, if nobody acts",
         rx.cond(
             DemoState.view.predictions,
-            rx.el.ul(rx.foreach(DemoState.view.predictions, _prediction), class_name="rows"),
+            rx.cond(
+                DemoState.view.predictions[0].made_seconds <= PlayerState.position,
+                rx.el.ul(rx.foreach(DemoState.view.predictions, _prediction), class_name="rows"),
+                empty("Nothing yet at this moment."),
+            ),
             empty("It predicted nothing in this run."),
         ),
         name="demo-predictions",
@@ -214,7 +256,7 @@ def _prediction(line: PredictionLine) -> rx.Component:
 def nothing() -> rx.Component:
     """The text shown while there is no run."""
     return rx.cond(
-        DemoState.running,
+        DemoState.running | (DemoState.scenario == ""),
         rx.fragment(),
         rx.el.section(
             rx.el.h2("No run yet"),

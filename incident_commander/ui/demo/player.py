@@ -25,7 +25,7 @@ class PlayerState(rx.State):
     """
 
     position: float = 0.0
-    at: float = 1.0
+    at: float = 0.0
     playing: bool = False
     speed: int = 8
     frame: Frame = Frame()
@@ -96,20 +96,20 @@ class PlayerState(rx.State):
             self.speed = int(speed)
 
 
-def load(player: PlayerState, played: Played | None, *, at_end: bool | None = None) -> None:
+def load(player: PlayerState, played: Played | None, *, seconds: float | None = None) -> None:
     """Load a run into the player.
 
     Args:
-        at_end: Start at the end (True) or beginning (False); None: keep the position and continue playing.
+        seconds: Pause at this time; None: keep the position and continue playing.
     """
     player._played = played
     if played is None:
         _stop(player)
         player.position, player.at, player.frame = 0.0, 1.0, Frame()
         return
-    if at_end is not None:
+    if seconds is not None:
         _stop(player)
-    move(player, player.position if at_end is None else played.seconds if at_end else 0.0)
+    move(player, player.position if seconds is None else seconds)
 
 
 def move(player: PlayerState, seconds: float) -> None:

@@ -15,10 +15,13 @@ def player() -> rx.Component:
     return rx.el.section(
         chart(DemoState.view.chart, PlayerState.at),
         rx.el.div(
-            rx.cond(
-                PlayerState.playing,
-                _control("Pause", PlayerState.pause, "primary"),
-                _control("Play", PlayerState.play, "primary"),
+            # One button for both, so that it keeps the keyboard focus.
+            rx.el.button(
+                rx.cond(PlayerState.playing, "Pause", "Play"),
+                type="button",
+                class_name="primary",
+                id="play",
+                on_click=rx.cond(PlayerState.playing, PlayerState.pause(), PlayerState.play()),  # type: ignore[misc]
             ),
             _control("Next event", PlayerState.step),
             _control("Replay", [_seek(0), PlayerState.play]),
@@ -69,19 +72,19 @@ def player() -> rx.Component:
                 role="status",
                 id="player-status",
             ),
-            rx.el.span("Time is simulated: at 1x a simulated minute passes in a second."),
-            provenance("simulated", "practice company"),
-            provenance("assumed", "prices and the engineer's times"),
+            rx.el.span("Saved so far: ", PlayerState.frame.saved, "."),
+            rx.el.span("At 1x a simulated minute passes in a second. This case was ", DemoState.view.when, "."),
             class_name="demo-note demo-sources",
         ),
-        class_name="panel demo-player",
+        class_name="demo-player",
         id="player",
+        data_begun=PlayerState.position > 0,
         aria_label="Minute by minute",
     )
 
 
-def _control(label: str, act: object, kind: str = "secondary") -> rx.Component:
-    return rx.el.button(label, type="button", class_name=kind, on_click=act)
+def _control(label: str, act: object) -> rx.Component:
+    return rx.el.button(label, type="button", class_name="secondary", on_click=act)
 
 
 def _seek(seconds: float) -> EventSpec:
@@ -101,9 +104,11 @@ def _speed(speed: int) -> rx.Component:
 def both_sides() -> rx.Component:
     """The events so far, with Incident Commander and with the engineer."""
     return rx.el.div(
-        _side("With Incident Commander", "ours", DemoState.view.ours, provenance("simulated", "from its ledger")),
-        _side("With an engineer on call", "human", DemoState.view.human, provenance("assumed", "a simulated person")),
-        class_name="demo-pair",
+        _side("With Incident Commander", "ours", DemoState.view.ours, provenance("simulated", "practice run")),
+        _side(
+            "With an engineer, same case", "human", DemoState.view.human, provenance("assumed", "a simulated person")
+        ),
+        class_name="demo-pair demo-sides",
     )
 
 

@@ -9,15 +9,33 @@ from reflex_base.event import EventCallback, EventSpec
 from ...domain.base import Value
 from ...replay.recording import AssumedFigure, Recording, UnreadableRecording
 from ...sandbox import load_scenarios
+from ...sandbox.assumptions import may_be_chosen
 from ...views.recording.folder import Card
 from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
-from ..ops.state import parse_seed
 from ..services import NotRunning, recordings
 from ..viewers import while_wanted
-from .assumptions import AssumptionRow, NotTaken, as_shipped, in_force, is_price, parse_figure, rows, shipped_figures
+from .address import Address, parse_case, read_address
+from .assumptions import (
+    INCIDENTS,
+    OWN_FIGURES,
+    REVENUE,
+    AssumptionRow,
+    NotTaken,
+    OwnFigure,
+    as_shipped,
+    at_revenue,
+    in_force,
+    is_price,
+    parse_figure,
+    rows,
+    run_figures,
+    shipped_figures,
+)
+from .assumptions import written as figure_text
 from .frames import Played
-from .player import PlayerState, load
+from .many_cases import ManyCases, many_cases
+from .player import PlayerState, load, move
 from .view import DemoView, Origin, demo_view, label
 
 log = logging.getLogger(__name__)
@@ -43,6 +61,8 @@ class DemoState(SeedState, rx.State):
         step: The current step of the run, as text; `share`: how much is done, in [0, 100].
         untried: How many of the viewer's assumptions the run shown does not use.
         written_anew: Counts how often the server filled the fields, so that the browser shows the new values.
+        query: The address of the run that is shown or being computed, with the viewer's figures (`figures_query`).
+        opens_at: Where the player starts in the run being computed, in simulated seconds.
     """
 
     scenarios: list[ScenarioCard] = []
@@ -57,34 +77,64 @@ class DemoState(SeedState, rx.State):
     edited: int = 0
     untried: int = 0
     written_anew: int = 0
+    revenue: OwnFigure = OwnFigure()
+    incidents: OwnFigure = OwnFigure()
+    many: ManyCases = ManyCases()
+    query: str = ""
+    figures_query: str = ""
+    address_problems: list[str] = []
+    opens_at: float = 0.0
+    presenting: bool = False
     _played: Played | None = None
     _chosen: dict[str, float] = {}
     _problems: dict[str, str] = {}
     _turn: int = 0
 
     @rx.event()
-    async def enter(self) -> None:
-        """Fill the page, on load and after every reconnect. The viewer's run and choices are kept."""
+    async def enter(self) -> EventCallback[()] | None:
+        """Show what the address says, on load and after every reconnect. A case without a recording is run."""
         if self.router.url.path.rstrip("/") != PATH:
-            return
+            return None
         self.scenarios = [
             ScenarioCard(name=each.name, label=label(each.name), title=each.title) for each in load_scenarios()
         ]
-        self._update_assumptions()
-        if self.view.origin == "none" and not self.running:
-            await self._show_recorded(self.scenario or await self._first_recorded() or self.scenarios[0].name)
-            if self._played is not None:
-                self.seed = str(self._played.recording.run.seed)
+        self.many = many_cases()
+        address = read_address(self.router.url.query_parameters, [each.name for each in self.scenarios])
+        self.address_problems, self.presenting = address.problems, address.present
+        if self._played is None or self.running or address.query() != self.query:
+            self._turn += 1
+            self.written_anew += 1
+            self.running, self._chosen, self._problems = False, address.figures, {}
+            scenario = address.scenario or await self._first_recorded() or self.scenarios[0].name
+            await self._show_recorded(scenario, address.case)
+            if self.untried or (self._played is None and address.case is not None):
+                self._begin(scenario, int(self.seed) if address.case is None else address.case, address.at_seconds)
+                await self._show(None, "none")
+                return DemoState.run_linked
+        await self._go_to(address.at_seconds)
+        return None
 
     @rx.event()
     async def choose(self, scenario: str) -> None:
-        """Choose a scenario and show its recorded run, if there is one.
-
-        The seed is not changed, because the viewer may be typing it.
-        """
+        """Choose a scenario and show its recorded run, if there is one."""
         if self.running or scenario not in [each.name for each in self.scenarios]:
             return
+        self.address_problems = []
         await self._show_recorded(scenario)
+
+    @rx.event()
+    def present(self, wanted: bool) -> None:
+        """Switch the layout for a projector on or off."""
+        self.presenting = wanted is True
+
+    @rx.event(background=True)
+    async def run_linked(self) -> None:
+        """Compute the case that `enter` found in the address, and pause at its moment."""
+        async with self:
+            if not self.running:
+                return
+            scenario, seed, seconds = self.scenario, int(self.seed), self.opens_at
+        await self._follow(scenario, seed, seconds)
 
     @rx.event(background=True)
     async def run(self, form: dict[str, str]) -> Shows | None:
@@ -97,12 +147,12 @@ class DemoState(SeedState, rx.State):
             scenario = self.scenario
             try:
                 if not scenario:
-                    raise ValueError("No scenario is chosen; choose one of the cards.")
-                seed = parse_seed(written)
+                    raise ValueError("No scenario is chosen; choose one from the list.")
+                seed = parse_case(written)
             except ValueError as error:
                 self.seed_problem = str(error)
                 return None
-            self.seed_problem = ""
+            self.seed_problem, self.address_problems = "", []
         if seed is None:
             seed = any_seed()
         return await self._follow(scenario, seed)
@@ -119,23 +169,27 @@ class DemoState(SeedState, rx.State):
         """Stop the current run."""
         self._turn += 1
         self.running = False
+        self._update_assumptions()
 
     @rx.event()
     async def assume(self, name: str, written: str) -> None:
-        """Set an assumption. Prices apply at once, others with the next run."""
+        """Set an assumption. Prices and own figures apply at once, times with the next run."""
         shipped = {figure.name: figure.value for figure in self._figures()}
-        if name not in shipped:
+        if name not in (*OWN_FIGURES, *may_be_chosen()):
             return
         chosen = {**self._chosen}
         problems = {other: problem for other, problem in self._problems.items() if other != name}
         try:
-            chosen[name] = parse_figure(name, str(written))
+            if name in OWN_FIGURES and not str(written).strip():
+                chosen.pop(name, None)
+            else:
+                chosen[name] = parse_figure(name, str(written))
         except NotTaken as error:
             problems[name] = str(error)
-        if chosen.get(name) == shipped[name]:
+        if name in chosen and chosen[name] == shipped.get(name):
             del chosen[name]
         self._chosen, self._problems = chosen, problems
-        if is_price(name) and name not in problems:
+        if (is_price(name) or name in OWN_FIGURES) and name not in problems:
             await self._recompute_cost()
         self._update_assumptions()
 
@@ -155,32 +209,55 @@ class DemoState(SeedState, rx.State):
             return ""
         return next((name for name in kept if name in [each.name for each in self.scenarios]), "")
 
-    async def _show_recorded(self, scenario: str) -> None:
-        """Show the recorded run of a scenario, at its end; nothing if there is none."""
+    async def _show_recorded(self, scenario: str, case: int | None = None) -> None:
+        """Show a recorded case of a scenario, by default its first; nothing if there is none."""
         self.scenario, self.problem, self.seed_problem = scenario, "", ""
         try:
-            card = next((each for each in await _kept() if each.scenario == scenario), None)
+            card = next(
+                (each for each in await _kept() if each.scenario == scenario and case in (None, each.seed)), None
+            )
             recording = await recordings().shelf.open(card.name) if card else None
         except (NotRunning, UnreadableRecording) as error:
             recording, self.problem = None, str(error)
-        await self._show(recording, "recorded", at_end=True)
+        await self._show(recording, "recorded")
 
-    async def _show(self, recording: Recording | None, origin: Origin, *, at_end: bool) -> None:
-        figures = as_shipped(recording.assumptions) if recording else ()
-        self._played = Played(recording, in_force(figures, self._chosen)) if recording else None
-        self.view = demo_view(self._played, origin) if self._played else DemoView()
-        load(await self.get_state(PlayerState), self._played, at_end=at_end)
+    async def _show(self, recording: Recording | None, origin: Origin) -> None:
+        """Show a run, paused at its beginning."""
+        if recording is None:
+            self._played, self.view = None, DemoView()
+        else:
+            self.seed = str(recording.run.seed)
+            self._price(recording, origin)
+        load(await self.get_state(PlayerState), self._played, seconds=0.0)
         self._update_assumptions()
+
+    async def _go_to(self, seconds: float) -> None:
+        """Move the player to the moment in the address."""
+        if self._played is not None and seconds > self._played.seconds:
+            late = f"at: This case ends after {self._played.seconds:.0f} seconds, not {seconds:.0f}; its end is shown."
+            self.address_problems = [*self.address_problems, late]
+        move(await self.get_state(PlayerState), seconds)
 
     async def _recompute_cost(self) -> None:
         """Compute the cost of the run again with the current prices, without moving the player."""
         if self._played is not None:
-            self._played = Played(self._played.recording, in_force(self._figures(), self._chosen))
-            self.view = demo_view(self._played, self.view.origin)
+            self._price(self._played.recording, self.view.origin)
             load(await self.get_state(PlayerState), self._played)
 
+    def _price(self, recording: Recording, origin: Origin) -> None:
+        self._played = Played(recording, in_force(self._defaults(recording), self._chosen))
+        self.view = demo_view(self._played, origin, self._chosen.get(INCIDENTS))
+
+    def _defaults(self, recording: Recording) -> tuple[AssumedFigure, ...]:
+        figures = as_shipped(recording.assumptions)
+        return at_revenue(figures, self._chosen[REVENUE], recording.courses) if REVENUE in self._chosen else figures
+
     def _figures(self) -> tuple[AssumedFigure, ...]:
-        return as_shipped(self._played.recording.assumptions) if self._played else shipped_figures()
+        return self._defaults(self._played.recording) if self._played else shipped_figures()
+
+    def _own_figure(self, name: str) -> OwnFigure:
+        value = figure_text(self._chosen[name]) if name in self._chosen else ""
+        return OwnFigure(value=value, problem=self._problems.get(name, ""))
 
     def _update_assumptions(self) -> None:
         figures = self._figures()
@@ -189,15 +266,24 @@ class DemoState(SeedState, rx.State):
         wanted = in_force(figures, self._chosen)
         made_with = self._played.recording.assumptions if self._played else ()
         self.untried = sum(not is_price(each.name) and each.value != wanted[each.name] for each in made_with)
+        self.revenue, self.incidents = self._own_figure(REVENUE), self._own_figure(INCIDENTS)
+        self.figures_query = Address(figures={**self._chosen}).query()
+        case = self.seed if self.running else self.view.seed
+        self.query = Address(self.scenario, parse_case(case), {**self._chosen}).query()
 
-    async def _follow(self, scenario: str, seed: int) -> Shows | None:
-        """Compute a run, show its progress to this viewer, and play it."""
+    def _begin(self, scenario: str, seed: int, seconds: float) -> None:
+        """Show that a run is being computed, and stop any other."""
+        self._turn += 1
+        self.scenario, self.scenario_label, self.seed = scenario, label(scenario), str(seed)
+        self.running, self.problem, self.lines, self.share = True, "", [], 0
+        self.step, self.opens_at = "Starting the run", seconds
+        self._update_assumptions()
+
+    async def _follow(self, scenario: str, seed: int, seconds: float = 0.0) -> Shows | None:
+        """Compute a run, show its progress to this viewer, and open it at `seconds`."""
         async with self:
-            self._turn += 1
-            turn, token, chosen = self._turn, self.router.session.client_token, {**self._chosen}
-            self.scenario, self.scenario_label, self.seed = scenario, label(scenario), str(seed)
-            self.running, self.problem, self.lines, self.share = True, "", [], 0
-            self.step = "Starting the run"
+            self._begin(scenario, seed, seconds)
+            turn, token, chosen = self._turn, self.router.session.client_token, run_figures(self._chosen)
         telling, presence = ThrottledProgress(), Presence(token)
 
         async def wanted() -> bool:
@@ -222,9 +308,11 @@ class DemoState(SeedState, rx.State):
             self.running, self.problem, self.lines = False, problem, []
             if recording is None:
                 self.problem = problem or "The run was stopped because the page was closed. Run it again."
+                self._update_assumptions()
                 return None
-            await self._show(recording, "run", at_end=False)
-        return [rx.scroll_to("outcome"), PlayerState.play]
+            await self._show(recording, "run")
+            await self._go_to(seconds)
+        return [rx.scroll_to("content"), PlayerState.play]
 
 
 async def _kept() -> list[Card]:

@@ -10,7 +10,7 @@ from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played
-from .narration import PredictionLine, Sentence, predictions, since
+from .narration import PredictionLine, Sentence, handover_mttr_seconds, predictions, since
 
 COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "Nobody"
 Origin = Literal["none", "recorded", "run"]
@@ -43,6 +43,8 @@ class DemoView(Value):
         seconds: The length of the comparison, in simulated time.
         lasts: The same as text.
         result: The time to repair of this system and of the engineer, in a sentence.
+        saved: The engineer's total cost minus ours; `gain` says whether that is positive.
+        yearly: The same for the viewer's incidents a year, in a sentence; empty without that figure.
     """
 
     origin: Origin = "none"
@@ -53,6 +55,11 @@ class DemoView(Value):
     seconds: float = 0.0
     lasts: str = ""
     result: str = ""
+    description: str = ""
+    saved: str = ""
+    gain: str = "even"
+    long_figure: bool = False
+    yearly: str = ""
     chart: ChartView = ChartView()
     ours: tuple[Sentence, ...] = ()
     human: tuple[Sentence, ...] = ()
@@ -60,9 +67,10 @@ class DemoView(Value):
     ending: Ending = Ending()
 
 
-def demo_view(played: Played, origin: Origin) -> DemoView:
+def demo_view(played: Played, origin: Origin, incidents_a_year: float | None = None) -> DemoView:
     """A run as the page shows it."""
     recording = played.recording
+    end = played.frame(played.seconds)
     return DemoView(
         origin=origin,
         scenario=recording.run.scenario,
@@ -72,6 +80,11 @@ def demo_view(played: Played, origin: Origin) -> DemoView:
         seconds=played.seconds,
         lasts=text.duration(played.seconds),
         result=_result(recording),
+        description=recording.title,
+        saved=end.saved,
+        gain=end.gain,
+        long_figure=len(end.saved) > len("$999,999"),
+        yearly="" if incidents_a_year is None else _yearly(played, incidents_a_year),
         chart=_chart(played),
         ours=played.ours,
         human=played.human,
@@ -86,12 +99,18 @@ def label(scenario: str) -> str:
     return f"{_ACRONYMS.get(first, first.capitalize())} {rest}".strip()
 
 
+def _yearly(played: Played, incidents: float) -> str:
+    total = played.saved_usd_at(played.seconds) * incidents
+    return f"{text.usd(total)} a year, with {incidents:,g} like this case"
+
+
 def _chart(played: Played) -> ChartView:
     courses = played.recording.courses
     moments: tuple[tuple[datetime | None, str, Tone], ...] = (
         (courses.alerted_at, "alarm", "plain"),
         (courses.ours.acted_at, "Commander acts", "ours"),
         (courses.human.acted_at, "engineer acts", "human"),
+        (courses.ours.handover.acted_at if courses.ours.handover else None, "called engineer acts", "ours"),
     )
     ends = ", ".join(f"{name}: {text.usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN)
     return draw(
@@ -110,7 +129,8 @@ def _result(recording: Recording) -> str:
     report = recording.report
     ours, human = report.clock.mttr_seconds, report.clock.baseline_mttr_seconds
     if ours is not None and human is not None:
-        return f"Back to normal in {text.duration(ours)} instead of {text.duration(human)} after it began."
+        difference = f"{_unbroken(abs(human - ours))} {'sooner' if ours <= human else 'later'}"
+        return f"Back to normal {difference}: in {_unbroken(ours)} instead of {_unbroken(human)}."
     if ours is not None:
         return f"Back to normal in {text.duration(ours)}; the engineer would not have fixed it in this time."
     if report.status == "closed":
@@ -121,7 +141,25 @@ def _result(recording: Recording) -> str:
         said = "It called a person instead of acting: no action available to it would have fixed this."
     else:
         said = "It did not act, and called a person."
-    return f"{said} What that person does is not simulated: the cost continues as with nobody."
+    return f"{said} {_after_the_call(recording)}"
+
+
+def _after_the_call(recording: Recording) -> str:
+    handover, seconds = recording.courses.ours.handover, handover_mttr_seconds(recording)
+    if seconds is not None:
+        alone = recording.report.clock.baseline_mttr_seconds
+        compared = "" if alone is None else f" instead of {_unbroken(alone)}"
+        return f"The same engineer took over: back to normal in {_unbroken(seconds)}{compared}."
+    if not recording.answer.acceptable:
+        return "The engineer has no action that fixes it either."
+    if handover is not None:
+        return "The same engineer took over, and did not fix it in this time."
+    return "What that person does is not simulated in this older recording; press Run to include it."
+
+
+def _unbroken(seconds: float) -> str:
+    """A duration that stays on one line."""
+    return text.duration(seconds).replace(" ", "\N{NO-BREAK SPACE}")
 
 
 def _ending(recording: Recording) -> Ending:

@@ -1,0 +1,111 @@
+// What /demo does in the browser: the address, the clipboard, the full screen, and the field for a case number.
+import { createElement as h, useEffect, useRef, useState } from "react";
+
+const WRITE_EVERY_MS = 1000; // while playing; browsers limit how often the address may change
+const COPIED_MS = 3000;
+
+export function Sharing({ ready, query, seconds, playing, presenting, onPresent }) {
+  const [copied, setCopied] = useState(false);
+  const written = useRef(0);
+  const path = `/demo?${query}${seconds ? `&at=${Math.ceil(seconds)}` : ""}${presenting ? "&present=1" : ""}`;
+
+  useEffect(() => {
+    if (!ready || !query) return undefined;
+    const write = () => {
+      written.current = performance.now();
+      if (/^\/demo\/?$/.test(location.pathname)) history.replaceState(history.state, "", path);
+    };
+    const timer = setTimeout(write, playing ? written.current + WRITE_EVERY_MS - performance.now() : 100);
+    return () => clearTimeout(timer);
+  }, [ready, path, playing]);
+
+  const present = (wanted) => {
+    onPresent(wanted);
+    // Where the full screen is refused, the presentation fills the window.
+    if (wanted) document.documentElement.requestFullscreen?.().catch(() => {});
+    else if (document.fullscreenElement) document.exitFullscreen();
+    window.scrollTo(0, 0);
+    document.getElementById(wanted ? "play" : "present")?.focus({ preventScroll: true });
+  };
+
+  useEffect(() => {
+    const key = (event) => {
+      if (event.ctrlKey || event.metaKey || event.altKey || event.repeat) return;
+      if (event.target.matches("input:not([type=range]), select, textarea")) return;
+      if (event.key.toLowerCase() === "f") present(!presenting);
+      if (event.key === "Escape" && presenting) present(false);
+    };
+    const left = () => !document.fullscreenElement && presenting && present(false);
+    document.addEventListener("keydown", key);
+    document.addEventListener("fullscreenchange", left);
+    return () => {
+      document.removeEventListener("keydown", key);
+      document.removeEventListener("fullscreenchange", left);
+    };
+  }, [presenting]);
+
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(location.origin + path);
+      setCopied(true);
+      setTimeout(() => setCopied(false), COPIED_MS);
+    } catch {
+      window.prompt("Copy this link:", location.origin + path); // plain HTTP has no clipboard
+    }
+  };
+
+  const button = { type: "button", className: "secondary", disabled: !query };
+  return h(
+    "div",
+    { className: "demo-sharing" },
+    h("button", { ...button, id: "copy-link", onClick: copy, "aria-live": "polite" }, copied ? "Link copied" : "Copy link"),
+    h(
+      "button",
+      { ...button, id: "present", onClick: () => present(!presenting), "aria-keyshortcuts": "F" },
+      presenting ? "Stop presenting" : "Present",
+      h("kbd", { "aria-hidden": true }, presenting ? "Esc" : "F"),
+    ),
+  );
+}
+
+// The text stays in the browser until the form is sent, so that a late answer of the server cannot replace it.
+export function SeedField({ fieldId, seed, drawBelow, another, running, invalid }) {
+  const input = useRef(null);
+  const first = useRef(seed);
+  const settled = useRef(seed); // any other text was typed or drawn, and has not been run yet
+
+  useEffect(() => {
+    if (running || input.current.value === settled.current) input.current.value = settled.current = seed;
+  }, [seed, running]);
+
+  useEffect(() => {
+    const { form } = input.current;
+    const sent = () => (settled.current = input.current.value);
+    form.addEventListener("submit", sent);
+    return () => form.removeEventListener("submit", sent);
+  }, []);
+
+  const typed = () => (settled.current = null);
+  const draw = () => {
+    input.current.value = Math.floor(Math.random() * drawBelow);
+    typed();
+  };
+  return h(
+    "div",
+    { className: "seed-field" },
+    h("input", {
+      ref: input,
+      id: fieldId,
+      name: "seed",
+      inputMode: "numeric",
+      autoComplete: "off",
+      maxLength: 40,
+      defaultValue: first.current,
+      onInput: typed,
+      readOnly: running,
+      "aria-invalid": invalid,
+      "aria-describedby": `${fieldId}-note`,
+    }),
+    h("button", { type: "button", className: "secondary", onClick: draw, disabled: running }, another),
+  );
+}

@@ -1,0 +1,85 @@
+"""Reads and writes the address of /demo, which holds everything needed to show the same page again."""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from urllib.parse import urlencode
+
+from ...sandbox.assumptions import may_be_chosen
+from .assumptions import OWN_FIGURES, parse_figure, written
+
+CASE_LIMIT = 2**32
+_MOST_PROBLEMS = 5
+_WHOLE_NUMBER = re.compile(r"[0-9]{1,10}")
+
+
+@dataclass(slots=True)
+class Address:
+    """The valid parts of an address.
+
+    Attributes:
+        figures: The viewer's figures and assumptions, by name.
+        problems: One message for each part that was not used.
+    """
+
+    scenario: str = ""
+    case: int | None = None
+    figures: dict[str, float] = field(default_factory=dict)
+    at_seconds: int = 0
+    present: bool = False
+    problems: list[str] = field(default_factory=list)
+
+    def query(self) -> str:
+        """The query string for the run and its figures. The browser adds the moment and the mode."""
+        parts = {"scenario": self.scenario, "case": "" if self.case is None else str(self.case)}
+        parts |= {name: written(value) for name, value in sorted(self.figures.items())}
+        return urlencode({name: value for name, value in parts.items() if value})
+
+
+def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> Address:
+    """Parse the parameters of an address. Invalid ones are left at their default and listed in `problems`."""
+    address = Address()
+    for name, value in parameters.items():
+        try:
+            _read_parameter(address, name, value, scenarios)
+        except ValueError as error:
+            address.problems.append(f"{name[:40]}: {error}")
+    if "scenario" in parameters and not address.scenario:
+        address.case, address.at_seconds = None, 0  # they belong to the unknown scenario
+    del address.problems[_MOST_PROBLEMS:]
+    return address
+
+
+def parse_case(text: str) -> int | None:
+    """Parse a case number, which is the seed of a run; None if the text is empty.
+
+    Raises:
+        ValueError: it is not a whole number below CASE_LIMIT.
+    """
+    digits = text.strip()
+    if not digits:
+        return None
+    if not _WHOLE_NUMBER.fullmatch(digits) or int(digits) >= CASE_LIMIT:
+        raise ValueError(f"The case number {digits[:40]!r} is not a whole number from 0 to {CASE_LIMIT - 1}.")
+    return int(digits)
+
+
+def _read_parameter(address: Address, name: str, value: str, scenarios: Sequence[str]) -> None:
+    if name == "scenario":
+        if value not in scenarios:
+            raise ValueError(f"There is no scenario {value[:40]!r}; choose one of {', '.join(scenarios)}.")
+        address.scenario = value
+    elif name in ("case", "seed"):
+        address.case = parse_case(value)
+    elif name == "at":
+        if not _WHOLE_NUMBER.fullmatch(value):
+            raise ValueError(f"{value[:40]!r} is not a moment; give whole seconds since the incident began.")
+        address.at_seconds = int(value)
+    elif name == "present":
+        if value not in ("0", "1"):
+            raise ValueError(f"{value[:40]!r} is neither 0 nor 1.")
+        address.present = value == "1"
+    elif name in (*OWN_FIGURES, *may_be_chosen()):
+        address.figures[name] = parse_figure(name, value)
+    elif not name.startswith("utm_"):  # mail programs add these to links
+        raise ValueError("This page has no such setting; check its spelling.")
