@@ -286,7 +286,9 @@ def follow_ups(record: IncidentRecord) -> str:
     diagnosis, status = record.diagnosis, record.incident.status
     lines: list[str] = []
     if diagnosis is not None:
-        lines.extend(f"- [ ] {plain(gap.remedy)}" for gap in diagnosis.gaps)
+        lines.extend(
+            f"- [ ] Missing {gap.signal}: {plain(gap.remedy)}" for gap in diagnosis.gaps if gap.signal != "impact"
+        )
         if diagnosis.next_question:
             lines.append(f"- [ ] Answer: {plain(diagnosis.next_question)}")
         cause = diagnosis.cause

@@ -160,7 +160,8 @@ def _announce(server: "subprocess.Popen[bytes]", host: str, port: int) -> None:
     typer.echo(
         f"\nIncident Commander serves at {address}\n"
         f"  {address}/demo          what it saves: the same incident with and without it\n"
-        f"  {address}/ops           live operations: start a practice scenario there\n"
+        f"  {address}/ops           your incidents, live\n"
+        f"  {address}/ops/practice  start an incident in a simulated company\n"
         f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
         f"  {address}/docs          the API\n"
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"

@@ -228,6 +228,9 @@ class Stages:
         if answer.answer != "approved":
             if answer.answer == "expired" and await self._is_over(context):
                 return "stop"
+            if order := context.record.waiting_order(now):
+                await context.set_status("open", f"{order.by} ordered an action")
+                return "stop"
             return await _escalate(context, f"approval {answer.answer}: {answer.reason}")
         await context.set_status("open", f"approved by {answer.by}")
         wanted = edited(plan, answer, self.catalogue)
@@ -324,9 +327,14 @@ class Stages:
         return "go_on"
 
     async def other_cause(self, record: IncidentRecord, environment: Environment) -> str:
-        """Describe the cause that current evidence points to if it is not the diagnosed one; otherwise empty."""
+        """Describe the cause that current evidence points to if it is not the diagnosed one; otherwise empty.
+
+        It also renews the plots, which would else stand still while an approval is awaited.
+        """
         case = await self.case_at(record, environment, await environment.clock.now())
         now, then = (await self.analysts.run(diagnosis.examine, case)).value.diagnosis.cause, record.diagnosis
+        if then is not None:
+            await take_snapshot(self.database, record, then, case.observations)
         if now is None or then is None or then.cause is None:
             return ""
         if (now.service, now.fault) == (then.cause.service, then.cause.fault):

@@ -14,7 +14,7 @@ from .landing.state import LandingState
 from .live import ReflexSockets
 from .operator import OperatorState
 from .ops.page import automation, one_incident, ops, practice, system
-from .ops.state import LiveState, OpsState
+from .ops.state import LIVE_STATE, OpsState
 from .transparency import address as transparency_address
 from .transparency import state as transparency_state
 from .transparency.live_faults_state import LiveFaultsState
@@ -92,4 +92,4 @@ def app_of(api: Starlette) -> rx.App:
 
 def sockets_of(app: rx.App) -> ReflexSockets:
     """The websockets of the app's viewers, which get the live updates of /ops."""
-    return ReflexSockets(app, LiveState)
+    return ReflexSockets(app, LIVE_STATE)

@@ -93,12 +93,12 @@ def delta(state: type[rx.State], values: Mapping[str, JsonValue]) -> StateUpdate
     return StateUpdate(delta={state.get_full_name(): {name + FIELD_MARKER: value for name, value in values.items()}})
 
 
-def by_row(rows: list[T]) -> list[T]:
+def by_row(rows: tuple[T, ...]) -> tuple[T, ...]:
     """The var of a list in BY_ROW, put together from its rows in the browser."""
-    var = cast(rx.Var[list[T]], rows)
+    var = cast(rx.Var[tuple[T, ...]], rows)
     state, _, name = str(var).removesuffix(FIELD_MARKER).rpartition(".")
     joined = f'{var!s}.map((slot) => {state}["{name}." + slot + "{FIELD_MARKER}"])'
-    return cast(list[T], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
+    return cast(tuple[T, ...], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
 
 
 @dataclass(slots=True)

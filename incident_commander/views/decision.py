@@ -1,14 +1,16 @@
 """Shows how an incident was decided and what was done: votes, plans, action, checks and updates."""
 
+import re
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from typing import Literal
 
+from ..actions.catalogue import load_catalogue
 from ..agents.event_text import ENDED_WORDS
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from ..domain.base import Digest, Value
 from ..domain.event import Event, Update
-from ..domain.plan import Check, CheckOutcome, Plan, Receipt
+from ..domain.plan import ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 
@@ -229,14 +231,28 @@ def _plan(plan: Plan, votes: int, chosen: bool) -> PlanRow:
     return PlanRow(
         digest=plan.digest,
         text=text.plan_text(plan),
-        addresses=text.words(plan.addresses) if plan.addresses else "",
+        addresses=text.words(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
         undo=undo,
-        rationale=plan.rationale.replace("; while it runs 0% of the capacity is away", ""),
+        rationale=f"{reasons_of(plan.rationale)} {side_effect(plan.action.name, plan.action.target)}".strip()
+        if plan.action
+        else plan.rationale,
         votes=votes,
         votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
         chosen=chosen,
         acts=plan.action is not None,
     )
+
+
+def side_effect(action: ActionName, target: str) -> str:
+    """What an action takes away while it runs; empty if nothing."""
+    spec = load_catalogue()[action]
+    loses = "is down" if spec.disturbs == 1 else f"loses {text.share(spec.disturbs)} of its capacity"
+    return f"{target} {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else ""
+
+
+def reasons_of(rationale: str) -> str:
+    """A plan's rationale without its side effect. The stored text is part of the signed plan and cannot change."""
+    return re.sub(r"; while it runs \d+% of the capacity is away", "", rationale)
 
 
 def action_view(record: IncidentRecord) -> ActionView:

@@ -3,7 +3,6 @@
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from ..actions.catalogue import load_catalogue
 from ..domain.ballot import Quarantined, Voter
 from ..domain.base import Value
 from ..domain.fault import VoterFault
@@ -11,6 +10,7 @@ from ..domain.operator import KillSwitch, TrustChange, TrustRow
 from ..domain.plan import TRUST_LEVELS
 from ..domain.texts import wording as text
 from ..response.pending_approval import ArgumentField, PendingApproval
+from .decision import reasons_of, side_effect
 
 SHOWN_CHANGES = 6
 """The newest changes of a class of actions; `GET /api/trust` has all of them."""
@@ -115,10 +115,8 @@ class QuarantineRow(Value):
 
 def approval_row(asked: PendingApproval) -> ApprovalRow:
     """An approval request, ready to show."""
-    spec = load_catalogue()[asked.action]
-    loses = "is down" if spec.disturbs == 1 else f"loses {text.share(spec.disturbs)} of its capacity"
     return ApprovalRow(
-        effect=f"{asked.target} {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else "",
+        effect=side_effect(asked.action, asked.target),
         agreement=asked.votes.partition(":")[0].replace("voters", "agents agree."),
         incident_id=asked.incident_id,
         title=asked.title,
@@ -127,7 +125,7 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         plan=asked.plan,
         action=text.words(asked.action),
         text=asked.text,
-        rationale=asked.rationale.partition("; while it runs")[0],  # `effect` says the rest
+        rationale=reasons_of(asked.rationale),
         undo=asked.undo,
         irreversible=asked.irreversible,
         arguments=tuple(_argument(field) for field in asked.arguments),

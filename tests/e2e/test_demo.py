@@ -71,18 +71,18 @@ def test_every_figure_says_where_it_comes_from(viewer: Viewer) -> None:
 
 
 def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
-    other, ops = viewer.open("/demo"), viewer.open("/ops")
+    other, ops = viewer.open("/demo"), viewer.open("/ops/automation?tab=results")
     expect(other.locator("#saved")).to_be_visible()
     before = other.locator(".demo-eyebrow").inner_text()
     incidents = at_rest(server)
-    expect(ops.locator("#figures")).to_contain_text("MTTR")
-    figures = ops.locator("#figures").inner_text()
+    expect(ops.locator("main")).to_contain_text("MTTR")
+    figures = ops.locator("main").inner_text()
     mine = viewer.open("/demo")
     run(mine)
     expect(mine.locator(".demo-eyebrow")).to_contain_text(f"case {SEED}")
     assert other.locator(".demo-eyebrow").inner_text() == before
     assert at_rest(server) == incidents
-    assert ops.locator("#figures").inner_text() == figures
+    assert ops.locator("main").inner_text() == figures
     assert viewer.errors == []
 
 

@@ -101,8 +101,9 @@ class InquiryState(OperatorState):
                     VariantRow(
                         title=each.title.capitalize() + (" agent" if each.suppose.absent else ""),
                         cause=each.cause or "no cause found",
-                        decision=each.decision,
-                        why=each.why,
+                        decision=("Not run: " if each.ending == "kept_back" else "") + each.decision,
+                        why=each.why.replace("voters", "agents")
+                        + (", in a second round" if len(each.rounds) > 1 else ""),
                         flips=each.flips,
                     )
                     for each in found

@@ -2,30 +2,14 @@
 
 import asyncio
 import logging
+from typing import cast
 
 import reflex as rx
 from reflex_base.event import EventSpec
 
-from ...domain.health import HealthRow
 from ...domain.practice import ApproverKind
-from ...response.people.action_items import ActionItem
-from ...views.ai import AiView
-from ...views.alerts import AlertRow
-from ...views.board import AgentRow, FigureRow
-from ...views.charts import ChartView
-from ...views.decision import ActionView, CheckRow, PlanRow, QuorumView, UpdateRow
-from ...views.findings import GapRow, HypothesisRow, PredictionRow
-from ...views.incident import StageRow
-from ...views.insights import InsightsView
-from ...views.memory import MemoryView
-from ...views.operator import ApprovalRow, FaultRow, KillSwitchView, QuarantineRow, TrustClassRow
-from ...views.ops import AboutView, ChangeRow, HintRow, PostmortemView, SilenceRow
+from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
-from ...views.pages.attention import News
-from ...views.pages.incident_list import GroupRow, IncidentRow, ListView
-from ...views.pages.now import AnswersView
-from ...views.pages.topology import TopologyView
-from ...views.timeline import TimelineRow
 from ..services import NotRunning, running
 
 log = logging.getLogger(__name__)
@@ -36,8 +20,8 @@ LONGEST_WAIT_SECONDS = 3600
 """How long a page that was opened before the incident response had started waits for it."""
 
 
-class LiveState(rx.State):
-    """The data of /ops, set in the browser by `ui.live`. No event handler reads or writes it.
+class _Live(OpsView):
+    """The data of the pages, and what the broadcaster says about it.
 
     Attributes:
         loaded: Whether a snapshot was received since this socket connected.
@@ -50,51 +34,21 @@ class LiveState(rx.State):
     path: str = ""
     readable: bool = False
 
-    needs_you: int = 0
-    news: News = News()
-    kill_switch: KillSwitchView = KillSwitchView()
-    tab: str = ""
 
-    listing: ListView = ListView()
-    groups: list[GroupRow] = []
-    incidents: list[IncidentRow] = []
-
-    agents: list[AgentRow] = []
-    figures: list[FigureRow] = []
-    practice_figures: list[FigureRow] = []
-    health: list[HealthRow] = []
-    trust: list[TrustClassRow] = []
-    silences: list[SilenceRow] = []
-    faults: list[FaultRow] = []
-    quarantined: list[QuarantineRow] = []
-    memory: list[MemoryView] = []
-    ai: AiView = AiView()
-
-    missing: str = ""
-    head: IncidentRow = IncidentRow()
-    about: AboutView = AboutView()
-    approvals: list[ApprovalRow] = []
-    answers: AnswersView = AnswersView()
-    plots: list[ChartView] = []
-    topology: TopologyView = TopologyView()
-    unseen: str = ""
-    stages: list[StageRow] = []
-    alerts: list[AlertRow] = []
-    timeline: list[TimelineRow] = []
-    hypotheses: list[HypothesisRow] = []
-    hints: list[HintRow] = []
-    changes: list[ChangeRow] = []
-    quorum: QuorumView = QuorumView()
-    plans: list[PlanRow] = []
-    action: ActionView = ActionView()
-    checks: list[CheckRow] = []
-    predictions: list[PredictionRow] = []
-    updates: list[UpdateRow] = []
-    gaps: list[GapRow] = []
-    insights: InsightsView = InsightsView()
-    postmortem: PostmortemView = PostmortemView()
-    action_items: list[ActionItem] = []
-    tracker: str = ""
+LIVE_STATE = cast(
+    type[rx.State],
+    type(
+        "LiveState",
+        (rx.State,),
+        {
+            "__module__": __name__,
+            "__annotations__": {name: field.annotation for name, field in _Live.model_fields.items()},
+            **dict(_Live()),
+        },
+    ),
+)
+"""A state with a var for each of these fields, set in the browser by `ui.live`. No event handler uses it."""
+LiveState = cast(_Live, LIVE_STATE)
 
 
 class LinkState(rx.State):

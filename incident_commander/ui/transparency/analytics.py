@@ -59,7 +59,7 @@ def _durations() -> rx.Component:
         "Time by stage",
         rx.cond(
             shown.durations,
-            rx.el.div(
+            scrollable(
                 table(
                     ("Stage", "Simulated clock", "Computing, wall clock"),
                     shown.durations,
@@ -72,7 +72,8 @@ def _durations() -> rx.Component:
                         )
                     ),
                 ),
-                class_name="bars",
+                panel_name="durations",
+                class_name="table bars",
             ),
             empty("No stage ran."),
         ),

@@ -10,6 +10,7 @@ from ...domain.base import Value
 from ...domain.texts.wording import date_time, sentence
 from ...replay.recording import Recording, UnreadableRecording
 from ...views.markdown import as_html
+from ...views.pages.incident_list import ENDINGS
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
 from ...views.recording.communication import CommunicationView, communication_view
@@ -226,7 +227,7 @@ def card_row(card: Card) -> CardRow:
         title=card.title,
         recorded=f"{date_time(card.recorded_at)} UTC" if card.recorded_at else "",
         status=card.status or "",
-        status_text=sentence(card.status) if card.status else "",
+        status_text=ENDINGS.get(card.status, sentence(card.status)) if card.status else "",
         verdict=f"cause {card.verdict}" if card.verdict else "",
         services=_services(card.services),
         problem=card.problem,

@@ -16,7 +16,7 @@ from ...sandbox.topology import load_company
 from ...store.incident_list import Group
 from ..alerts import alert_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
-from ..findings import gap_rows, hypothesis_rows, prediction_rows
+from ..findings import EvidenceRow, gap_rows, hypothesis_rows, prediction_rows
 from ..incident import TIMELINE_ROWS, stage_rows
 from ..markdown import as_html
 from ..ops import AboutView, ChangeRow, HintRow, OpsView, PostmortemView
@@ -28,6 +28,8 @@ from .plots import plots
 from .topology import topology_view
 
 _LATEST = 5
+_PLAIN_WORDS = {"no quorum": "no agreement", "the quorum": "the agents", "ballot": "vote", "a certified": "an agreed"}
+"""The ledger keeps the words of the consensus; the engineer on call gets everyday ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +89,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 plots=plots(record, data.snapshot),
                 topology=topology_view(record, data.snapshot.calls),
                 hypotheses=tuple(
-                    row.updated({"evidence": row.evidence[:3], "against": row.against[:2]}) for row in lead
+                    row.updated({"evidence": _varied(row.evidence), "against": row.against[:2]}) for row in lead
                 ),
                 predictions=() if record.incident.ended_at else prediction_rows(record)[:2],
                 unseen=", ".join(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps))
@@ -133,7 +135,22 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             return OpsView()
 
 
+def _varied(evidence: tuple[EvidenceRow, ...]) -> tuple[EvidenceRow, ...]:
+    """The strongest evidence of each kind of telemetry."""
+    strongest = {row.signal: row for row in reversed(evidence)}
+    return tuple(row for row in evidence if row is strongest[row.signal])
+
+
 def _timeline(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     """The newest events, and all notes however old they are; the newest first."""
     notes = [event for event in record.events[:-TIMELINE_ROWS] if event.kind == "incident.noted"]
-    return tuple(timeline_row(event, record.all_plans) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:])))
+    return tuple(
+        _plain(timeline_row(event, record.all_plans)) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:]))
+    )
+
+
+def _plain(row: TimelineRow) -> TimelineRow:
+    detail = row.detail
+    for term, word in _PLAIN_WORDS.items() if row.actor in ("response", "consensus") else ():
+        detail = detail.replace(term, word)
+    return row.updated({"detail": detail})

@@ -15,7 +15,7 @@ GROUP_NAMES: dict[Group, str] = {
     "needs_you": "Needs you", "taken": "Taken", "working": "Agents at work", "quiet": "Silenced", "over": "Over",
 }  # fmt: skip
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
-_ENDINGS = {"resolved": "Fixed", "escalated": "Handed to a person"}
+ENDINGS = {"resolved": "Fixed", "escalated": "Handed to a person"}
 
 
 class IncidentRow(Value):
@@ -122,7 +122,7 @@ def incident_row(incident: Incident, group: Group) -> IncidentRow:
 def _state(incident: Incident, group: Group) -> str:
     match group:
         case "over":
-            return _ENDINGS.get(incident.status, "Over")
+            return ENDINGS.get(incident.status, "Over")
         case "taken":
             return f"On it: {incident.taken_by}"
         case "working" if incident.stage == "verify":

@@ -1,11 +1,12 @@
-"""Plots the metrics that went wrong, each with its usual range, the first alert and the actions."""
+"""Plots the metrics that went wrong, each with its usual range, the guilty change, the alert and the action."""
 
 from datetime import datetime, timedelta
+from math import ceil
 
 import numpy as np
 
 from ...domain.record import IncidentRecord
-from ...domain.telemetry import MetricTrace, Snapshot
+from ...domain.telemetry import Change, MetricTrace, Snapshot
 from ...domain.texts import wording as text
 from ..charts import ChartView, Series, Tone, draw, time_ticks
 
@@ -17,10 +18,10 @@ _FEWEST = 5
 def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """A chart of each stored metric, the most telling first."""
     traces = [trace for trace in snapshot.traces if any(value is not None for value in trace.values)]
-    return tuple(_plot(f"plot-{number}", trace, record) for number, trace in enumerate(traces))
+    return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
 
 
-def _plot(name: str, trace: MetricTrace, record: IncidentRecord) -> ChartView:
+def _plot(name: str, trace: MetricTrace, record: IncidentRecord, changes: tuple[Change, ...]) -> ChartView:
     def after(moment: datetime) -> float:
         return (moment - trace.start).total_seconds()
 
@@ -34,6 +35,11 @@ def _plot(name: str, trace: MetricTrace, record: IncidentRecord) -> ChartView:
     known = [value for value in trace.values if value is not None]
     marks: list[tuple[float, str, Tone]] = [(after(record.began_at), "alert", "plain")]
     marks += [(after(event.occurred_at), "action", "ours") for event in record.of_kind("action.requested")[-1:]]
+    cause = record.diagnosis.cause if record.diagnosis else None
+    marks += [(after(each.at), each.kind, "plain") for each in changes if cause and each.reference == cause.change][:1]
+    # The alert is often a few seconds newer than the last sample.
+    missing = ceil(after(record.began_at) / trace.interval_seconds) + 1 - len(trace.values)
+    trace = trace.updated({"values": trace.values + (None,) * min(missing, len(trace.values))})
     low, high, last = (text.quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
     chart = draw(
         name,

@@ -1,5 +1,6 @@
 """The list of incidents, by its address, on both databases."""
 
+import asyncio
 from datetime import UTC, datetime, timedelta
 from urllib.parse import parse_qsl
 
@@ -8,8 +9,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.domain.manual import Silence
+from incident_commander.response.assignment import take
 from incident_commander.store import Database
 from incident_commander.store.incident_list import Moment
+from incident_commander.store.migrations import downgrade, migrate
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.incident_list import incident_list
 from tests.store.databases import incident
@@ -89,3 +92,13 @@ async def test_an_incident_is_silenced_only_if_all_its_firing_alerts_are(databas
 def test_any_address_is_read_and_its_link_leads_to_the_same_list(query):
     address = Address.of("/ops", query)
     assert Address.of("/ops", dict(parse_qsl(address.href.partition("?")[2]))) == address
+
+
+async def test_incidents_of_the_earlier_schema_are_found_with_their_holders(database, home):
+    await take(database, "bad", "Grace", "Ada")
+    await database.close()
+    await asyncio.to_thread(downgrade, home.url, "0014")
+    await asyncio.to_thread(migrate, home.url)
+    await database.open()
+    (row,) = (await listed(database, "q=grace&service=mailer&severity=critical&environment=production"))[2]
+    assert (row.id, row.state) == ("bad", "On it: Grace")
