@@ -34,6 +34,8 @@ CONFIRMED = 0.85
 """Probability from which a cause is confirmed, given evidence from two kinds of telemetry and no important gap."""
 LIKELY = 0.5
 """Probability from which a cause is likely; below it the verdict is inconclusive."""
+PLACED = 0.7
+"""Probability that the service of a likely cause needs: a narrow lead over another is wrong too often to act on."""
 SEEN_UNAIDED = 0.35
 """A cause that is less probable than this without memory and models is not named."""
 _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
@@ -97,7 +99,7 @@ def diagnose(
     verdict = verdict_of(lead, sure, gaps)
     if verdict == "confirmed" and ranking.unaided * blind < CONFIRMED:
         verdict = "likely"
-    if ranking.guessed or (verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED):
+    if _is_open(ranking) or (verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED):
         verdict = "inconclusive"
     diagnosis = Diagnosis(
         verdict=verdict,
@@ -156,15 +158,26 @@ def _sureness(lead: Hypothesis, probability: float, gaps: tuple[Gap, ...]) -> Ve
     return "likely"
 
 
+def _there(ranking: Ranking) -> float:
+    """The probability that the cause is at the service of the leading hypothesis."""
+    return min(1.0, sum(h.probability for h in ranking.hypotheses if h.service == ranking.hypotheses[0].service))
+
+
+def _is_open(ranking: Ranking) -> bool:
+    return ranking.guessed or _there(ranking) < PLACED
+
+
 def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location | None:
     """The service of the leading hypothesis, with the combined probability of all its faults."""
     if not ranking.hypotheses:
         return None
     lead = ranking.hypotheses[0]
-    there = min(1.0, sum(h.probability for h in ranking.hypotheses if h.service == lead.service))
+    there = _there(ranking)
     return Location(
         service=lead.service,
-        verdict="inconclusive" if ranking.guessed else _sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
+        verdict="inconclusive"
+        if _is_open(ranking)
+        else _sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
         probability=there,
         fault=lead.fault,
         fault_probability=min(1.0, lead.probability / there) if there else 0.0,

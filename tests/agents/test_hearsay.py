@@ -129,7 +129,7 @@ def test_no_plan_has_four_votes_by_a_models_word_that_had_not_three_without_it(
 
 @pytest.mark.parametrize("again", [False, True])
 def test_a_voter_by_itself_judges_as_all_five_do_together(again: bool) -> None:
-    case, plans = advised(TORN.case(), [LEAK]), plans_of(TORN.case())
+    case, plans = advised(TORN.case(), [OVERLOAD]), plans_of(TORN.case())
     shared = tuple(e for vote in panel.votes(case, plans) for e in vote.cited) if again else None
     alone = {voter: panel.vote(voter, case, plans, shared).judgement for voter in VOTERS}
     assert alone == judged(case, plans, shared)

@@ -96,6 +96,18 @@ class CauseContext:
         return found
 
     @cached_property
+    def queued(self) -> dict[ServiceName, float]:
+        """How far a slow callee with a problem of its own explains the full pool of each service, in [0, 1]."""
+        slow = {d.series.service for d in self.found if d.harmful_now and d.meaning.kind == "latency"}
+        found: dict[ServiceName, float] = {}
+        for each in self.candidates:
+            if each.own is not None and each.own.meaning.resource == "pool":
+                share, by = explained_by(each, self.candidates, self.graph, self.sources, self.retried)
+                if by in slow and by in self.graph.callees.get(each.service, ()):
+                    found[each.service] = share * each.strength
+        return found
+
+    @cached_property
     def origin_clues(self) -> dict[ServiceName, Clue]:
         """The clues of `origin`, except for caches: a failing one is slow for its callers and stores, not itself."""
         caches = {service.name for service in self.observations.topology.services if service.kind == "cache"}
@@ -114,9 +126,9 @@ def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[E
         *_of_load_and_waiting(candidate, scene),
         *_of_leads(candidate, scene),
         *_of_logs(named, scene),
-        *_of_traces(named, scene),
+        *_unless_queued(_of_traces(named, scene), candidate, scene),
         *scene.signs.get(candidate.service, ()),
-        *_of_origin(candidate, scene),
+        *_unless_queued(_of_origin(candidate, scene), candidate, scene),
         *_of_changes(candidate, scene),
     )
     strongest = {clue.what: clue for clue in sorted(clues, key=lambda clue: abs(clue.weight))}
@@ -132,6 +144,15 @@ def weigh(candidate: Candidate, scene: CauseContext) -> tuple[Candidate, tuple[E
         for clue in clues
         if abs(clue.weight) >= _LEAST and strongest[clue.what] is clue
     )
+
+
+def _unless_queued(clues: Iterator[Clue], candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
+    """Discount where requests lose time: behind a slow callee they wait in its caller's pool (Little's law)."""
+    waits = scene.queued.get(candidate.service, 0.0)
+    delays = max(
+        (scene.queued.get(caller, 0.0) for caller in scene.graph.callers.get(candidate.service, ())), default=0.0
+    )
+    return (replace(clue, weight=clue.weight * (1.0 - (waits if clue.weight > 0 else delays))) for clue in clues)
 
 
 def _fault_read(candidate: Candidate, scene: CauseContext) -> FaultKind:

@@ -28,11 +28,12 @@ def upgrade() -> None:
     for row in connection.execute(sa.select(_INCIDENTS.c.id, _INCIDENTS.c.document)).all():
         incident, holder = json.loads(row.document), holders.get(row.id, "")
         environment = (incident.get("environment") or "").lower()
+        services = incident.get("services", ())
         filled = {
-            "severity": incident["severity"],
+            "severity": incident.get("severity", ""),
             "environment": environment,
-            "services": "\n".join(("", *incident["services"], "")).lower(),
-            "words": " ".join((row.id, incident["title"], environment, holder, *incident["services"])).lower(),
+            "services": "\n".join(("", *services, "")).lower(),
+            "words": " ".join((row.id, incident["title"], environment, holder, *services)).lower(),
             "taken_by": holder,
             "document": json.dumps(incident | {"taken_by": holder}) if holder else row.document,
         }
