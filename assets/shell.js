@@ -96,7 +96,7 @@ export function Shell({ loaded, count, news, done, operator }) {
   const here = shown?.href === pathname;
   return h(
     "div",
-    { id: "news", role: "alert", className: here ? "sr-only" : "toast" },
+    { id: "news", "aria-live": "assertive", className: here ? "sr-only" : "toast" },
     shown && (shown.href && !here ? h(Link, { to: shown.href }, shown.text) : h("span", null, shown.text)),
     shown && !here && h("button", { type: "button", className: "quiet-button", onClick: () => show(null) }, "Dismiss"),
   );

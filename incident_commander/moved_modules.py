@@ -1,11 +1,12 @@
-"""Imports modules by the paths that earlier versions gave them, with a DeprecationWarning that names the new path."""
+"""Imports modules and classes by the names that earlier versions gave them, with a warning that names the new one."""
 
 import sys
 import warnings
 from collections.abc import Sequence
+from functools import partial
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import spec_from_loader
 from types import ModuleType
 
@@ -180,6 +181,54 @@ MOVED = {
 }
 """Earlier and current paths below the package. If a package moved, its modules are found in the new package."""
 
+RENAMED = {
+    "actions.aws.operations.caches": {"Unlike": "AnyOtherPrimary"},
+    "actions.aws.operations.firewall": {"Does": "RuleAction"},
+    "actions.aws.operations.functions": {"Pointed": "AliasTarget"},
+    "actions.aws.operations.messages": {"MovedAfter": "TaskStartedAfter"},
+    "actions.aws.resources": {"Resource": "actions.aws.operation.Resource"},
+    "actions.trust": {"Standing": "TrustState"},
+    "analysis.changes.in_effect": {"Landing": "ChangeInEffect"},
+    "analysis.root_cause.weighing": {"Scene": "CauseContext"},
+    "api.controls": {"AdviceHeard": "AdviceCounted"},
+    "api.slack": {"Heard": "PressResult"},
+    "bench.endpoints": {"Door": "EndpointExample"},
+    "bench.learning": {"Met": "ArmResult"},
+    "domain.reasoning": {"Kept": "MemoryStored", "Counsel": "AiAnswers"},
+    "notify.apprise_notifier": {"BadChannel": "notify.channel.BadChannel"},
+    "reasoning.ai_services": {"Wanted": "AiSettings", "Faculties": "AiServices"},
+    "reasoning.answer_cache": {"Kept": "AnswerCache"},
+    "reasoning.investigation.state": {"Inquiry": "InvestigationState"},
+    "reasoning.investigation.tools": {"Look": "InvestigationTool", "Shown": "ToolResult", "Looks": "ToolRuns"},
+    "reasoning.model_catalogue": {"Shelf": "ModelCatalogue", "Outlook": "EndOfLifeCheck"},
+    "reasoning.model_tasks": {"Opinions": "ModelTasks"},
+    "reasoning.services_check": {"Checkup": "ServicesCheck"},
+    "replay.counterfactuals": {"Tried": "TriedWhatIf"},
+    "replay.gate": {"RehearsedGate": "SimulatedGate"},
+    "replay.rebuilding": {"Stops": "StageTimes", "Sight": "VisibleState", "Hearing": "RebuiltIncident"},
+    "replay.voting": {"Booth": "VoteReplay"},
+    "replay.what_if": {"Supposition": "WhatIf"},
+    "response.ai_advisor": {"Counsellor": "AiAdvisor"},
+    "response.stage_context": {"Desk": "StageContext"},
+    "response.voter": {"Garbage": "BadVoterAnswer"},
+    "response.voting": {"Cast": "VoteResult"},
+    "sandbox.courses": {"Untouched": "SeedWithoutUs", "Fared": "CourseResult"},
+    "sandbox.simulation_requests": {"WorldLetGo": "EnvironmentClosed"},
+    "store.alerts": {"Door": "EndpointReport"},
+    "telemetry.aws.inventory": {"Stock": "InventoryCache"},
+    "telemetry.aws.listing": {"Wanted": "WantedStatistic", "Watched": "WatchedStatistic"},
+    "telemetry.aws.minutes": {"Minutes": "WindowReader"},
+    "telemetry.ttl_cache": {"Kept": "TtlCache"},
+    "ui.following": {"Telling": "ThrottledProgress"},
+    "ui.recordings": {"Exhibits": "Recordings"},
+    "ui.transparency.own_run_state": {"Kept": "OwnRecording"},
+    "views.board": {"IncidentRow": "views.pages.incident_list.IncidentRow"},
+    "views.operations": {"OperatorControls": "Operations"},
+    "views.ops": {"BoardView": "OpsView"},
+    "views.recording.folder": {"Shelf": "RecordingsFolder"},
+}
+"""By today's module, the earlier names of its classes, and their present ones: with a module if that is another."""
+
 
 class _Moved(MetaPathFinder, Loader):
     """Imports a moved module from its new path."""
@@ -187,6 +236,11 @@ class _Moved(MetaPathFinder, Loader):
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
+        if fullname.startswith(PACKAGE) and fullname.removeprefix(f"{PACKAGE}.") in RENAMED:
+            spec = PathFinder.find_spec(fullname, path)
+            if spec is not None and isinstance(spec.loader, SourceFileLoader):
+                spec.loader = _WithEarlierNames(fullname, spec.loader.path)
+            return spec
         return spec_from_loader(fullname, self) if new_path(fullname) else None
 
     def exec_module(self, module: ModuleType) -> None:
@@ -195,6 +249,23 @@ class _Moved(MetaPathFinder, Loader):
         assert new is not None
         warnings.warn(f"{old} is now {new}; import it from there", DeprecationWarning, stacklevel=2)
         sys.modules[old] = import_module(new)
+
+
+class _WithEarlierNames(SourceFileLoader):
+    """Loads a module as usual, and lets it answer for its classes in RENAMED."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        vars(module)["__getattr__"] = partial(_renamed, module.__name__.removeprefix(f"{PACKAGE}."))
+        super().exec_module(module)
+
+
+def _renamed(module: str, old: str) -> object:
+    if old not in RENAMED[module]:
+        raise AttributeError(f"module '{PACKAGE}.{module}' has no attribute {old!r}")
+    home, _, new = RENAMED[module][old].rpartition(".")
+    path = f"{PACKAGE}.{home or module}"
+    warnings.warn(f"{old} is now {path}.{new}; import it from there", DeprecationWarning, stacklevel=2)
+    return getattr(import_module(path), new)
 
 
 def new_path(old: str) -> str | None:

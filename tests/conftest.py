@@ -8,6 +8,7 @@ from functools import cache
 import httpx
 import pytest
 from hypothesis import HealthCheck, settings
+from xdist.scheduler import LoadFileScheduling
 
 from .postgres import PostgresServer, postgres_server
 from .real_run import real_run
@@ -26,11 +27,19 @@ settings.register_profile("seeded", derandomize=True, deadline=None, suppress_he
 settings.load_profile("seeded")
 
 
-@pytest.hookimpl(tryfirst=True)
+class ByFile(LoadFileScheduling):
+    """Gives each file to one worker, and all browser tests to the same, which then builds the pages once."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        return "e2e" if nodeid.startswith("tests/e2e") else super()._split_scope(nodeid)
+
+
+def pytest_xdist_make_scheduler(config, log) -> ByFile:
+    return ByFile(config, log)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Give each file to one worker, and all browser tests to one, which builds the pages once. The longest go first."""
-    for item in items:
-        item.add_marker(pytest.mark.xdist_group("e2e" if item.get_closest_marker("e2e") else item.module.__name__))
+    """Begin with the long tests, so that the workers finish together."""
     items.sort(key=lambda item: (not item.get_closest_marker("e2e"), not item.nodeid.startswith(LONG)))
 
 

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from incident_commander.moved_modules import RENAMED
+
 VERSION_1 = Path(__file__).with_name("modules_1.txt").read_text().split()
 
 
@@ -59,3 +61,14 @@ def test_the_module_is_the_same_by_both_paths() -> None:
 def test_a_path_that_never_was_is_not_found() -> None:
     with pytest.raises(ModuleNotFoundError, match=r"response\.nothing"):
         import_module("incident_commander.response.nothing")
+
+
+def test_a_renamed_class_is_found_by_its_earlier_name() -> None:
+    for module, names in RENAMED.items():
+        for old, new in names.items():
+            with pytest.warns(DeprecationWarning, match=f"{old} is now .*{new}"):
+                found = getattr(import_module(f"incident_commander.{module}"), old)
+            assert found.__name__ == new.rpartition(".")[2]
+    with pytest.warns(DeprecationWarning, match="is now"):
+        from incident_commander.response.desk import Desk
+    assert Desk.__name__ == "StageContext"

@@ -7,6 +7,8 @@ from incident_commander.views.pages.address import PATHS, TABS
 
 pytestmark = pytest.mark.e2e
 
+TOO_WIDE = "[...document.querySelectorAll('main *')].filter(e => e.getBoundingClientRect().right > innerWidth)"
+TOO_WIDE += ".map(e => e.className || e.tagName)"
 RECORDED = "/ops/incidents/recording-memory_leak-3"
 FIRST_SCREENS = ["/", "/demo", "/transparency", RECORDED, *PATHS.values()]
 OTHERS = [
@@ -30,6 +32,6 @@ def test_a_page_in_both_themes_and_at_all_widths(viewer, axe, path):
         page.context.new_cdp_session(page).send("Page.setFontSizes", {"fontSizes": {"standard": size}})
         for width in (390, 768, 1440, 2560):
             page.set_viewport_size({"width": width, "height": 900})
-            assert page.evaluate("document.documentElement.scrollWidth") <= width, f"text at {size} px"
+            assert page.evaluate("document.documentElement.scrollWidth") <= width, (size, page.evaluate(TOO_WIDE))
         assert page.evaluate("parseFloat(getComputedStyle(document.documentElement).fontSize)") >= size
     assert viewer.errors == []

@@ -64,7 +64,7 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
         expect(page.locator("#kill-banner")).to_contain_text("Switched on by Ada Lovelace")
         expect(page.locator("#kill-banner")).to_contain_text("a migration runs")
         assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
-    expect(acting.locator("#result")).to_contain_text("The kill switch is on.")
+    expect(acting.locator("#notice")).to_contain_text("The kill switch is on.")
 
     stopped = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert stopped["status"] == "escalated"
@@ -87,7 +87,7 @@ def test_a_reason_is_asked_for(released: Server, viewer: Viewer) -> None:
     page = viewer.open("/ops")
     sign_in(page)
     throw(page, "Stop all actions", "   ")
-    expect(page.locator("#result")).to_contain_text("A reason is needed")
+    expect(page.locator("#notice")).to_contain_text("A reason is needed")
     assert released.get("/api/kill-switch").json()["on"] is False
 
 

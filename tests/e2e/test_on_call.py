@@ -24,7 +24,7 @@ def do(page, buttons, fields, said):
     for label, text in fields.items():
         dialog.get_by_label(label).fill(text)
     dialog.locator("[type=submit]").click()
-    expect(page.locator("#result")).to_contain_text(said)
+    expect(page.locator("#notice")).to_contain_text(said)
     expect(dialog).to_have_count(0)
     page.wait_for_function("document.activeElement !== document.body")
 

@@ -102,7 +102,7 @@ def _result() -> rx.Component:
                 rx.el.button("Dismiss", type="button", class_name="quiet-button", on_click=OperatorState.dismiss),
             ),
         ),
-        id="result",
+        id="notice",
         role="status",
         class_name="toast",
     )
