@@ -1,6 +1,8 @@
 """The command line: `incident-commander --help`."""
 
+import atexit
 import gc
+import os
 import sys
 from collections.abc import Iterable
 
@@ -30,6 +32,9 @@ def main() -> None:
     """Entry point of the `incident-commander` command."""
     # Imports and telemetry create many objects that stay; by default the collector would scan them again and again.
     gc.set_threshold(100_000)
+    atexit.register(gc.freeze)
+    # Matrices here are small, and idle threads of BLAS would spin in every process.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     asked = sys.argv[1] if len(sys.argv) > 1 else ""
     try:
         command_line([asked] if asked in COMMANDS else COMMANDS)()

@@ -18,11 +18,10 @@ def serve(host: str, port: int) -> None:
     from reflex.constants import Dirs, Env, LogLevel
     from reflex.environment import environment
     from reflex.reflex import cli
-    from reflex.utils import console, exec, prerequisites, processes
+    from reflex.utils import console, exec, prerequisites
 
     console.set_log_level(LogLevel.WARNING)
     environment.REFLEX_ENV_MODE.set(Env.PROD)
-    processes.handle_port("server", port, auto_increment=False)
     # Each build deletes this folder first, so an interrupted build or one by another command leaves no fingerprint.
     stamp = prerequisites.get_web_dir() / Dirs.BUILD_DIR / "fingerprint"
     sources = fingerprint(Path.cwd(), os.environ)

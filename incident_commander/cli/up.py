@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -46,10 +47,20 @@ def up(
         typer.echo(first_shown(made))
     _warn_of_databases(settings)
     environment = _reflex_environment(host, port, settings)
+    _require_free(host, port)
     server = subprocess.Popen([sys.executable, "-m", f"{__package__}.server"], cwd=ROOT, env=environment)
     _forward_signals(server)
     threading.Thread(target=_announce, args=(server, host, port), daemon=True).start()
     raise typer.Exit(server.wait())
+
+
+def _require_free(host: str, port: int) -> None:
+    """Exit if the port cannot be bound; else another server there would be announced as this one."""
+    try:
+        socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
+    except OSError as error:
+        typer.echo(f"cannot serve on port {port} of {host}: {error.strerror}; choose another with --port", err=True)
+        raise typer.Exit(1) from error
 
 
 def _read_reviewed_files(settings: Settings) -> None:

@@ -105,12 +105,12 @@ async def test_a_trigger_without_a_key_can_be_resolved_by_the_key_that_was_answe
     assert await firing(client, incident) == []
 
 
-async def test_an_acknowledgement_is_noted_once_and_changes_nothing_else(client: httpx.AsyncClient) -> None:
+async def test_an_acknowledgement_is_noted_once_and_changes_only_who_has_it(client: httpx.AsyncClient) -> None:
     await send(client, event())
     (before,) = await incidents(client)
     for _ in range(2):
         await send(client, event("acknowledge", payload=None))
-    assert await incidents(client) == [before]
+    assert await incidents(client) == [before | {"taken_by": "Somebody in PagerDuty"}]
     assert await kinds(client, before) == ["incident.opened", "alert.grouped", "alert.acknowledged"]
     assert await firing(client, before) == ["checkouts fail"]
 

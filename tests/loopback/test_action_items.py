@@ -83,7 +83,7 @@ async def test_simultaneous_requests_create_one_issue_without_markup(tracked: Tr
     (text,) = tracked.issues
     _, quoted, rest = text.split("````" if tracked.kind == "github" else "{noformat}")
     assert "@ana why <b>a & b</b>" in quoted
-    assert "https://ic.example/ops?incident=inc-1" in rest
+    assert "https://ic.example/ops/incidents/inc-1" in rest
 
 
 async def test_an_issue_whose_response_was_lost_is_found(tracked: Tracked) -> None:

@@ -55,7 +55,7 @@ def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     wait_until(lambda: len(theirs.messages) > posted, SECONDS, "a question in Slack")
     message = theirs.messages[-1]
     assert "Practice, simulated: approval asked: Grow the storage of core-db" in str(message["text"])
-    assert "https://commander.example/ops?incident=inc-" in str(message)
+    assert "https://commander.example/ops/incidents/inc-" in str(message)
 
     request = theirs.press(message, pressed, "as agreed this morning")
     heard = httpx.post(f"{door}/api/slack/actions", content=request.content, headers=request.headers)

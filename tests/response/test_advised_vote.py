@@ -40,6 +40,7 @@ from ..running import REPOSITORY
 from ..ui import story
 from .test_voter_processes import PATIENT
 
+OVERLOAD = Cause(service=SEARCH, fault="overload")
 LEAK = Cause(service=CHECKOUT, fault="memory_leak")
 INCIDENTS = (("memory_leak", 3), ("api_overload", 401), ("database_cascade", 1))
 FAULTS: tuple[FaultKind, ...] = (
@@ -158,7 +159,7 @@ async def test_voters_in_processes_of_their_own_name_models_as_voters_in_one_do(
 
 
 async def test_a_ballot_that_a_model_changed_counts_as_cast_while_it_is_one_voters(keys: Path) -> None:
-    asked = torn(advice_of(analysed(LEAK), TORN.case().now))
+    asked = torn(advice_of(analysed(OVERLOAD), TORN.case().now))
     cast = await cast_here(asked, keys)
     own = next(each.ballot.ballot.judgement for each in cast.submissions if each.sender == ADVISED)
     assert own.choice is not None
@@ -170,7 +171,7 @@ async def test_a_ballot_that_a_model_changed_counts_as_cast_while_it_is_one_vote
 
 
 async def test_where_another_voter_was_fooled_by_the_same_model_both_count_without_it(keys: Path) -> None:
-    said = analysed(LEAK)
+    said = analysed(OVERLOAD)
     said = said.model_copy(update={"usage": (said.usage[0].model_copy(update={"model": FOOLED_MODEL}),)})
     asked = replace(torn(advice_of(said, TORN.case().now)), faults={"detection": "injected"})
     cast = await cast_here(asked, keys)
