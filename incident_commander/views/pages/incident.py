@@ -95,7 +95,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 unseen=", ".join(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps))
                 if record.diagnosis
                 else "",
-                timeline=tuple(row for row in _timeline(record) if row.tone not in ("quiet", "plain"))[:_LATEST],
+                timeline=_latest(record),
             )
         case "evidence":
             return OpsView(
@@ -147,6 +147,15 @@ def _timeline(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     return tuple(
         _plain(timeline_row(event, record.all_plans)) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:]))
     )
+
+
+def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
+    """The newest events that matter. What repeated investigations say again is shown once."""
+    found: dict[str, TimelineRow] = {}
+    for row in _timeline(record):
+        if row.tone not in ("quiet", "plain") and row.kind not in ("round.opened", "quorum.failed"):
+            found.setdefault(row.title + row.detail, row)
+    return tuple(found.values())[:_LATEST]
 
 
 def _plain(row: TimelineRow) -> TimelineRow:
