@@ -13,6 +13,7 @@ import structlog
 from fastapi import FastAPI
 
 from .access import Attempts, Authenticator, TokenSource, token_source
+from .access.identity import Identity
 from .access.slack_signature import SlackSignatures
 from .actions.catalogue import Catalogue, load_catalogue
 from .actions.gate import Gate
@@ -21,6 +22,7 @@ from .actions.policy import DenyAll
 from .actions.policy_file import load_policy
 from .actions.register import StoredRegister
 from .api import ApiServices, LostAlerts, SlackApp, build_api
+from .api.gate import in_process
 from .connections import (
     consumers,
     faculties_of,
@@ -63,6 +65,7 @@ from .response.notifying.service import Notifications
 from .response.people.action_items import ActionItems
 from .response.people.orders import Orders
 from .response.people.pagerduty import PagerDutyWebhooks
+from .response.people.permission import Permission
 from .response.practice import PracticeDriver
 from .response.quarantine import Quarantine
 from .response.same_cause import SameCause
@@ -124,6 +127,7 @@ class Commander:
     end_of_life: "EndOfLifeCheck | None"
     notifications: Notifications
     lost_alerts: LostAlerts
+    permission: Permission
 
 
 def build(
@@ -257,6 +261,7 @@ def build(
     topics = SnsTrust(SnsOverHttps() if sns is None else sns, settings.sns_topics)
     integrations = frozenset(integration(key.get_secret_value()) for key in settings.pagerduty_routing_keys)
     lost_alerts = LostAlerts(notifications.notice)
+    permission = Permission(Identity(settings, database, access))
     api = build_api(
         ApiServices(
             intake,
@@ -269,6 +274,7 @@ def build(
             slack=_slack_app(settings, slack),
             manual=manual,
             lost_alerts=lost_alerts,
+            permission=permission,
         )
     )
     own_endpoint.open(api)
@@ -296,6 +302,7 @@ def build(
         end_of_life,
         notifications,
         lost_alerts,
+        permission,
     )
 
 
@@ -434,7 +441,7 @@ class _OwnEndpoint:
 
     def open(self, api: FastAPI) -> None:
         """Set the application to post to."""
-        self._client = httpx.AsyncClient(transport=httpx.ASGITransport(api), base_url="http://practice.local")
+        self._client = httpx.AsyncClient(transport=in_process(api), base_url="http://practice.local")
 
     async def post(self, body: JsonObject) -> None:
         """Post an Alertmanager webhook; raises if it is not accepted."""

@@ -41,7 +41,7 @@ async def services() -> AsyncIterator[None]:
     """Run the services while the server is up, but not in Reflex's compile step, which also imports this module."""
     require_safe_bind(settings.host, commander.token)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
-    async with serving(sockets_of(app), response, recordings, commander.access, final=(AlreadyRunning,)):
+    async with serving(sockets_of(app), response, recordings, commander.permission, final=(AlreadyRunning,)):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()

@@ -1,4 +1,4 @@
-"""Authenticates operators by one shared token and limits failed attempts. There are no user accounts."""
+"""Who somebody is and what they may do: accounts, sessions, tokens, roles, and limits on attempts."""
 
 from .attempts import Attempts, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated

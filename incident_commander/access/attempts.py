@@ -1,4 +1,4 @@
-"""Limits failed attempts to use the operator token, for each client and for all clients together."""
+"""Limits failed attempts to sign in, for each client and for all clients together."""
 
 import ipaddress
 import math
@@ -13,7 +13,7 @@ CLIENT_SECONDS = 6.0
 OVERALL_BURST = 100
 OVERALL_SECONDS = 0.6
 KNOWN_CLIENTS = 4096
-"""How many clients are remembered. A client that was dropped starts again, within the overall limit."""
+"""How many clients are remembered. A client that was dropped starts again."""
 
 
 class TooManyAttempts(Exception):
@@ -21,14 +21,14 @@ class TooManyAttempts(Exception):
 
     def __init__(self, retry_after_seconds: int) -> None:
         self.retry_after_seconds = retry_after_seconds
-        super().__init__(f"too many attempts with a wrong operator token; try again in {retry_after_seconds} s")
+        super().__init__(f"too many attempts with a wrong token or password; try again in {retry_after_seconds} s")
 
 
 class Attempts:
     """Counts failed attempts in token buckets. Refused attempts do not count.
 
-    When the overall limit is reached, only clients that succeeded before are admitted, so strangers cannot lock out a
-    known operator. Such a client waits at most until its own bucket refills.
+    When the overall limit is reached, clients that have failed and never succeeded are refused. So strangers cannot
+    lock out an operator at another address.
     """
 
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
@@ -48,7 +48,7 @@ class Attempts:
         """
         now, key = self._now(), _network(client)
         wait = self._clients[key].wait(now) if key in self._clients else 0.0
-        if key not in self._trusted:
+        if key in self._clients and key not in self._trusted:
             wait = max(wait, self._overall.wait(now))
         if wait > 0:
             raise TooManyAttempts(math.ceil(wait))
@@ -66,6 +66,27 @@ class Attempts:
         self._trusted[_network(client)] = None
 
 
+class ClientLimit:
+    """Allows each client something `burst` times at once, and then once every `seconds`."""
+
+    def __init__(self, burst: int, seconds: float) -> None:
+        self._rate = burst, seconds
+        self._clients: FIFOCache[str, _Allowance] = FIFOCache(KNOWN_CLIENTS)
+
+    def take(self, client: str) -> int:
+        """Count one use and return 0, or return the seconds until the next is allowed."""
+        now = time.monotonic()
+        allowance = self._clients.setdefault(_network(client), _Allowance(*self._rate, now))
+        if not (wait := allowance.wait(now)):
+            allowance.take(now)
+        return math.ceil(wait)
+
+    def give_back(self, client: str) -> None:
+        """Do not count the client's last use."""
+        if allowance := self._clients.get(_network(client)):
+            allowance.take(time.monotonic(), -1)
+
+
 class _Allowance:
     """A token bucket for `burst` attempts that gains one every `seconds`."""
 
@@ -80,9 +101,9 @@ class _Allowance:
         self._fill(now)
         return max(0.0, (1.0 - self._left) * self._seconds)
 
-    def take(self, now: float) -> None:
+    def take(self, now: float, uses: int = 1) -> None:
         self._fill(now)
-        self._left = max(0.0, self._left - 1.0)
+        self._left = max(0.0, self._left - uses)
 
     def _fill(self, now: float) -> None:
         self._left = min(float(self._burst), self._left + (now - self._at) / self._seconds)

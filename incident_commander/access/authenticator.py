@@ -5,9 +5,11 @@ from dataclasses import dataclass
 
 from ..domain.base import Digest
 from .attempts import Attempts
-from .token import LONGEST, TokenSource, digest_of
+from .rights import RIGHTS, Rights
+from .token import LONGEST, KeptToken, TokenSource, digest_of
 
 LONGEST_NAME = 64
+_ALL = Rights.everywhere(*RIGHTS)
 MAKE_ONE = "create one with `incident-commander operator-token --new`, or set IC_OPERATOR_TOKEN and restart"
 
 
@@ -22,15 +24,18 @@ class Unauthenticated(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Operator:
-    """An authenticated operator. The shared token proves the right to act, not the name.
+    """Whoever makes a request. The shared operator token gives all rights, and does not prove the name.
 
     Attributes:
-        name: As given with the token: 1 to 64 printable characters. The ledger records it as `by`.
-        proof: The hash of the token; valid as long as the token is.
+        name: Up to 64 printable characters, which the ledger records as `by`; empty for an anonymous visitor.
+        proof: The hash of the token or of the session's secret.
+        has_account: Whether they are signed in with an account of their own, not by a token.
     """
 
     name: str
     proof: Digest
+    rights: Rights = _ALL
+    has_account: bool = False
 
 
 class Authenticator:
@@ -55,9 +60,10 @@ class Authenticator:
             raise Unauthenticated(
                 "token", "this needs the operator token", "use the token that was shown at the first start"
             )
-        self._attempts.admit(client)
-        held = self._held()
-        shown = digest_of(token[: LONGEST + 1])
+        held, shown = self._held(), digest_of(token[: LONGEST + 1])
+        # A created token cannot be guessed, so no visitor at the operator's address can lock it out.
+        if not (isinstance(self._token, KeptToken) and hmac.compare_digest(shown, held)):
+            self._attempts.admit(client)
         if not hmac.compare_digest(shown, held):
             self._attempts.failed(client)
             raise Unauthenticated(

@@ -117,6 +117,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"The order of {by} takes the place of a vote")
         case "silence.set" | "silence.ended":
             return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
+        case "access.changed":
+            return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
         case "postmortem.edited":
             return EventText(f"{event.actor} edited the postmortem")
 

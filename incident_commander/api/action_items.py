@@ -2,15 +2,14 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path
+from fastapi import APIRouter, Path
 from pydantic import BaseModel
 
-from ..access import Operator
 from ..domain.base import IncidentId
 from ..response.people.action_items import ActionItem, action_items
 from ..response.stage_context import load_record
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -43,7 +42,7 @@ def action_items_router(services: ApiServices) -> APIRouter:
     async def create(
         incident_id: IncidentKey,
         item_id: Annotated[str, Path(max_length=64)],
-        operator: Annotated[Operator, Depends(proof_of(services.access))],
+        operator: Acting,
     ) -> ActionItem:
         return await services.operations.action_items.create(IncidentId(incident_id), item_id, operator.name)
 

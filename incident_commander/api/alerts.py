@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
+from functools import partial
 from typing import Literal
 
 from fastapi import APIRouter, Request, Response
@@ -12,6 +13,7 @@ from starlette.routing import Route
 from ..ingest import BadAlert, Parsed, TooManyAlerts
 from ..ingest.sources import ENDPOINTS, Endpoint, Post, prometheus
 from .alert_requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
+from .gate import RequestGate
 from .problems import Fault, Refused, fault_of
 from .services import ApiServices
 
@@ -70,9 +72,14 @@ def alerts_router(services: ApiServices) -> APIRouter:
     return router
 
 
-def direct_routes(services: ApiServices) -> list[Route]:
+def direct_routes(services: ApiServices, gate: RequestGate) -> list[Route]:
     """The routes of the alert sources without FastAPI's layers that take a tenth of an alert's time."""
-    return [Route(endpoint.path, _route(endpoint, services), methods=["POST"]) for endpoint in ENDPOINTS]
+
+    async def post_alerts(endpoint: Endpoint, request: Request) -> Response:
+        await gate(request)
+        return await take(request, services, _reader(endpoint, request))
+
+    return [Route(endpoint.path, partial(post_alerts, endpoint), methods=["POST"]) for endpoint in ENDPOINTS]
 
 
 def _route(endpoint: Endpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:

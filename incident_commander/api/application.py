@@ -1,13 +1,18 @@
 """Builds the API as one FastAPI application, which can be served with the pages or alone."""
 
-from fastapi import FastAPI
+from fastapi import Depends, FastAPI
 from fastapi_offline import FastAPIOffline
 
+from ..access.identity import Identity
+from ..domain.settings import Settings
+from ..response.people.permission import Permission
+from .accounts import accounts_router
 from .action_items import action_items_router
 from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
+from .gate import RequestGate
 from .health import health_router
 from .incidents import incidents_router
 from .manual import manual_router
@@ -19,6 +24,7 @@ from .practice import practice_router
 from .problems import map_errors
 from .regrouping import regrouping_router
 from .services import ApiServices
+from .sessions import sessions_router
 from .slack import slack_router
 from .sns import sns_router
 from .usage import usage_router
@@ -26,22 +32,28 @@ from .wrong_paths import NearMisses
 
 _ABOUT = """Send alerts, read incidents, and control the response.
 
-Requests that decide or stop something need the operator token, as `Authorization: Bearer TOKEN`, and a name.
+Requests that decide or stop something need `Authorization: Bearer TOKEN`: a personal API token, or the operator token
+and a name.
 
 All errors have the form `{"error": {"field", "value", "problem", "remedy"}}`."""
 
 
 def build_api(services: ApiServices) -> FastAPI:
     """The application with all routes. The documentation at `/docs` works without internet access."""
+    permission = services.permission or Permission(
+        Identity(Settings.model_construct(), services.database, services.access)
+    )
+    gate = RequestGate(permission)
     app = FastAPIOffline(
         title="Incident Commander",
         description=_ABOUT,
         version="1",
         redoc_url=None,
+        dependencies=[Depends(gate)],
     )
     map_errors(app)
     app.add_middleware(NearMisses)
-    app.router.routes[:0] = direct_routes(services)  # `alerts_router` documents them
+    app.router.routes[:0] = direct_routes(services, gate)  # `alerts_router` documents them
     for router in (
         alerts_router(services),
         pagerduty_router(services),
@@ -57,6 +69,8 @@ def build_api(services: ApiServices) -> FastAPI:
         slack_router(services),
         controls_router(services),
         memory_router(services),
+        sessions_router(permission.identity),
+        accounts_router(permission.identity),
         usage_router(services),
         health_router(services),
     ):

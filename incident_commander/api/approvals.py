@@ -1,18 +1,18 @@
 """Routes to list and answer approval requests."""
 
-from typing import Annotated, Literal, Self
+from typing import Literal, Self
 
-from fastapi import APIRouter, Depends, Request
+from fastapi import APIRouter, Request
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from ..access import Operator, reason_of
+from ..access import reason_of
 from ..domain.base import Digest, IncidentId
 from ..domain.plan import Argument
 from ..response.pending_approval import PendingApproval
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -66,7 +66,6 @@ class Answered(BaseModel):
 def approvals_router(services: ApiServices) -> APIRouter:
     """`GET /api/approvals` and `POST /api/incidents/{incident_id}/approval`."""
     router = APIRouter(tags=["approvals"])
-    proven = proof_of(services.access)
 
     @router.get("/api/approvals", responses={503: {"model": Problem}}, summary="The open approval requests")
     async def approvals() -> Pending:
@@ -85,9 +84,7 @@ def approvals_router(services: ApiServices) -> APIRouter:
         summary="Answer an approval request",
         openapi_extra=body_of(Answer),
     )
-    async def answer(
-        incident_id: IncidentKey, request: Request, operator: Annotated[Operator, Depends(proven)]
-    ) -> JSONResponse:
+    async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> JSONResponse:
         given = await read_as(Answer, request)
         await services.operations.approvals.answer(
             IncidentId(incident_id),

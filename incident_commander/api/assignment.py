@@ -2,15 +2,15 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Request
+from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from ..access import Operator, reason_of
+from ..access import reason_of
 from ..domain.base import IncidentId
 from ..response.assignment import release, take
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -54,7 +54,6 @@ class Taken(BaseModel):
 def taking_router(services: ApiServices) -> APIRouter:
     """`POST /api/incidents/{incident_id}/take` and `/release`."""
     router = APIRouter(tags=["incidents"])
-    Acting = Annotated[Operator, Depends(proof_of(services.access))]
     missing: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 
     @router.post(

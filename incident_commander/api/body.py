@@ -31,6 +31,9 @@ MAX_HELD_BYTES = 4 * MAX_BODY_BYTES
 LARGE_BYTES = 128 * 1024
 """Bodies of this size or more are parsed in a thread, because that takes longer than a millisecond."""
 
+_READ = "incident_commander.body"
+"""The key in the ASGI scope of a body that the gate has read before the route."""
+
 _parser = ThreadPoolExecutor(1, "large-body")
 """Parses one body at a time, because each needs several times its size in memory."""
 
@@ -42,7 +45,8 @@ async def read_bytes(request: Request) -> bytes:
         Refused: it is too large, or incomplete.
     """
     with _Memory() as memory:
-        return await _read_bytes(request, MAX_OWN_BYTES, memory)
+        raw = request.scope[_READ] = await _read_bytes(request, MAX_OWN_BYTES, memory)
+    return raw
 
 
 async def read_json(request: Request, empty: JsonValue = None) -> JsonValue:
@@ -116,6 +120,8 @@ class _Memory:
 
 
 async def _read_bytes(request: Request, most: int, memory: _Memory) -> bytes:
+    if _READ in request.scope:
+        return bytes(request.scope[_READ])
     declared = request.headers.get("content-length", "")
     if declared.isdecimal() and int(declared) > most and request.headers.get("expect"):
         raise TooLarge(most)  # the sender waits for a response before it sends the body

@@ -2,10 +2,10 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Request
+from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from ..access import Operator, reason_of
+from ..access import reason_of
 from ..access.reason import LONGEST_REASON
 from ..domain.ballot import Quarantined, Voter
 from ..domain.base import IncidentId
@@ -14,7 +14,7 @@ from ..domain.operator import KillSwitch, TrustChange, TrustRow, World
 from ..domain.plan import ActionName, TrustLevel
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -87,8 +87,7 @@ class AdviceCounted(BaseModel):
 def controls_router(services: ApiServices) -> APIRouter:
     """The routes under `/api/kill-switch`, `/api/trust`, `/api/faults`, `/api/agents`, and an incident's `/advice`."""
     router = APIRouter(tags=["controls"])
-    operations, proven = services.operations, proof_of(services.access)
-    Acting = Annotated[Operator, Depends(proven)]
+    operations = services.operations
     unavailable: dict[int | str, dict[str, object]] = {503: {"model": Problem}}
 
     @router.get("/api/kill-switch", responses=unavailable, summary="The state of the kill switch")

@@ -2,7 +2,7 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Query
+from fastapi import APIRouter, Path, Query, Request
 from pydantic import BaseModel
 
 from ..consensus.certificate_file import CertificateFile
@@ -83,6 +83,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
 
     @router.get("/api/incidents", summary="Incidents, the newest first")
     async def incidents(
+        request: Request,
         limit: Annotated[int, Query(ge=1, le=MAX_PAGE)] = PAGE,
         offset: Annotated[int, Query(ge=0, le=MAX_OFFSET)] = 0,
         status: Annotated[list[IncidentStatus], Query(description="Only these; repeat for several")] = [],  # noqa: B006
@@ -91,12 +92,13 @@ def incidents_router(services: ApiServices) -> APIRouter:
         ] = None,
         practice_run: Annotated[str | None, Query(pattern=ID_PATTERN, description="Only those of this run")] = None,
     ) -> IncidentPage:
+        within = request.user.rights.within("read")
         run = RunId(practice_run) if practice_run else None
         async with services.database.read() as unit:
             page = await unit.incidents.page(
-                limit=limit, offset=offset, statuses=status, practice=practice, practice_run=run
+                limit=limit, offset=offset, statuses=status, practice=practice, practice_run=run, within=within
             )
-            total = await unit.incidents.count(statuses=status, practice=practice, practice_run=run)
+            total = await unit.incidents.count(statuses=status, practice=practice, practice_run=run, within=within)
         return IncidentPage(incidents=page, total=total, limit=limit, offset=offset)
 
     @router.get("/api/incidents/{incident_id}", responses=missing, summary="One incident")

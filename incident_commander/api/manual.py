@@ -1,11 +1,8 @@
 """Routes to have a real incident investigated again, to close it, or to reopen it."""
 
-from typing import Annotated
-
-from fastapi import APIRouter, Depends, Request
+from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict
 
-from ..access import Operator
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Closure
@@ -13,7 +10,7 @@ from ..response.manual import ManualControl
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -42,7 +39,6 @@ class Requested(BaseModel):
 def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     """`POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
     router = APIRouter(tags=["incidents"])
-    Acting = Annotated[Operator, Depends(proof_of(services.access))]
     refusals: dict[int | str, dict[str, object]] = {
         **GUARDED,
         404: {"model": Problem, "description": "There is no such incident."},

@@ -2,10 +2,9 @@
 
 from typing import Annotated, Self
 
-from fastapi import APIRouter, Depends, Request
+from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
-from ..access import Operator
 from ..domain.base import IncidentId, ServiceName
 from ..domain.findings import FaultKind
 from ..domain.memory import Cause, Memory
@@ -13,7 +12,7 @@ from ..response.memory import Learned
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -61,8 +60,7 @@ class Memories(BaseModel):
 def memory_router(services: ApiServices) -> APIRouter:
     """The routes under `/api/memory`."""
     router = APIRouter(tags=["memory"])
-    memories, proven = services.operations.memory, proof_of(services.access)
-    Acting = Annotated[Operator, Depends(proven)]
+    memories = services.operations.memory
     missing: dict[int | str, dict[str, object]] = {
         **GUARDED,
         409: {"model": Problem, "description": "It is not in memory."},

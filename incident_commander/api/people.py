@@ -4,10 +4,9 @@ from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Request
+from fastapi import APIRouter, Path, Request
 from pydantic import BaseModel
 
-from ..access import Operator
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Order, Silence
@@ -18,7 +17,7 @@ from ..response.stage_context import load_record
 from ..store import Database
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -46,7 +45,6 @@ class Postmortem(BaseModel):
 def people_router(services: ApiServices) -> APIRouter:
     """The routes of what people do with an incident, and `/api/silences`."""
     router, database = APIRouter(tags=["incidents"], responses=_REFUSALS), services.database
-    Acting = Annotated[Operator, Depends(proof_of(services.access))]
 
     def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
         @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=body_of(model))

@@ -2,11 +2,10 @@
 
 from typing import Annotated, Literal
 
-from fastapi import APIRouter, Depends, Path, Request, Response
+from fastapi import APIRouter, Path, Request, Response
 from fastapi.responses import JSONResponse, PlainTextResponse
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..access import Operator
 from ..domain.ballot import Voter
 from ..domain.base import RunId
 from ..domain.fault import VoterFault
@@ -14,7 +13,7 @@ from ..domain.practice import ApproverKind
 from ..replay.run_report import RunReport
 from .body import body_of, read_as
 from .incidents import ID_PATTERN
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices
 
@@ -70,13 +69,12 @@ class UnderWay(BaseModel):
 def practice_router(services: ApiServices) -> APIRouter:
     """`POST /api/incidents/demo`, the routes under `/api/practice`, and `GET /sandbox/metrics`."""
     router = APIRouter(tags=["practice"])
-    proven = proof_of(services.access)
 
     @router.post(
         "/api/incidents/demo",
         status_code=202,
         response_model=DemoStarted,
-        responses={code: {"model": Problem} for code in (400, 413, 422, 503)},
+        responses={code: {"model": Problem} for code in (400, 413, 422, 429, 503)},
         summary="Start a practice run",
         openapi_extra=body_of(DemoRequest, required=False),
     )
@@ -132,7 +130,7 @@ def practice_router(services: ApiServices) -> APIRouter:
         responses=GUARDED,
         summary="End all practice runs; their events stay in the ledger",
     )
-    async def reset(_: Annotated[Operator, Depends(proven)]) -> None:
+    async def reset(_: Acting) -> None:
         await services.operations.company.reset()
 
     @router.get("/sandbox/metrics", response_class=PlainTextResponse, summary="The practice company's metrics")

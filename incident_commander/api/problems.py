@@ -13,6 +13,11 @@ from starlette.exceptions import HTTPException
 from starlette.routing import compile_path
 
 from ..access import TokenUnusable, TooManyAttempts, Unauthenticated
+from ..access.accounts import BadAccount
+from ..access.identity import client_of
+from ..access.passwords import BadPassword
+from ..access.rights import BadRole, Forbidden
+from ..access.senders import UnknownSender
 from ..actions.catalogue import OutOfBounds
 from ..actions.trust import BeyondTrust
 from ..domain.ports import UnknownPracticeRun
@@ -21,6 +26,7 @@ from ..ingest.bad_alert import WrongContentType
 from ..response.approvals import NotAwaiting, NotPermitted
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered
+from ..response.people.permission import RUNS_SECONDS, TooManyRuns
 from ..response.quarantine import NotQuarantined
 from ..response.trust import NotAdvised
 from ..store import DatabaseClosed, LedgerBroken, UnknownIncident
@@ -84,6 +90,10 @@ class _Refusal:
 
 
 _REFUSALS: dict[type[Exception], _Refusal] = {
+    Forbidden: _Refusal(403, "role", "ask an admin for access; a token also needs the scope"),
+    BadRole: _Refusal(422, "roles", "write roles as viewer, responder:SERVICE or approver:@TEAM"),
+    BadPassword: _Refusal(422, "password", "a few unrelated words make a good one"),
+    BadAccount: _Refusal(422, "body", "correct it and send the request again"),
     NotAwaiting: _Refusal(409, "plan", "GET /api/approvals lists the open approval requests"),
     NotPermitted: _Refusal(403, "operator", "ask one of the people named in the policy to answer"),
     OutOfBounds: _Refusal(422, "arguments", "GET /api/approvals lists the arguments with their bounds"),
@@ -130,13 +140,21 @@ def map_errors(app: FastAPI) -> None:
         return answer(403, fault_of(error))
 
     @app.exception_handler(Unauthenticated)
-    async def unauthenticated(_: Request, error: Unauthenticated) -> JSONResponse:
+    async def unauthenticated(request: Request, error: Unauthenticated) -> JSONResponse:
         fault = Fault(field=error.field, value="", problem=str(error), remedy=error.remedy)
+        if isinstance(error, UnknownSender):
+            _log.warning("path=<%s> sender=<%s> | %s", shown(request.url.path), client_of(request), error)
+            return answer(401, fault, {"WWW-Authenticate": 'Basic realm="alerts"'})  # SNS waits for this challenge
         return answer(401, fault, {"WWW-Authenticate": "Bearer"})
+
+    @app.exception_handler(TooManyRuns)
+    async def too_many_runs(_: Request, error: TooManyRuns) -> JSONResponse:
+        fault = Fault(field="request", value="", problem=str(error), remedy="try again later")
+        return answer(429, fault, {"Retry-After": str(RUNS_SECONDS)})
 
     @app.exception_handler(TooManyAttempts)
     async def too_many(_: Request, error: TooManyAttempts) -> JSONResponse:
-        remedy = f"wait {error.retry_after_seconds} seconds; make sure that the token is correct"
+        remedy = f"wait {error.retry_after_seconds} seconds; make sure that it is correct"
         fault = Fault(field="token", value="", problem=str(error), remedy=remedy)
         return answer(429, fault, {"Retry-After": str(error.retry_after_seconds)})
 

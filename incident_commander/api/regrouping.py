@@ -2,17 +2,16 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Request
+from fastapi import APIRouter, Path, Request
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..access import Operator
 from ..domain.base import Fingerprint, IncidentId
 from ..domain.incident import Incident
 from ..ingest import merge, move, split
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import ID_PATTERN, IncidentKey
-from .operators import GUARDED, proof_of
+from .operators import GUARDED, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -52,7 +51,6 @@ class MoveAsked(_Asked):
 def regrouping_router(services: ApiServices) -> APIRouter:
     """`POST /api/incidents/{incident_id}/merge`, `/split` and `/alerts/{fingerprint}/move`."""
     router = APIRouter(tags=["incidents"])
-    Acting = Annotated[Operator, Depends(proof_of(services.access))]
     refusals: dict[int | str, dict[str, object]] = {
         **GUARDED,
         404: {"model": Problem, "description": "There is no such incident."},

@@ -9,6 +9,7 @@ from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
 from ..response.people.pagerduty import PagerDutyWebhooks
+from ..response.people.permission import Permission
 from ..store import Database
 from ..views.operations import Operations
 from .lost_alerts import LostAlerts
@@ -34,6 +35,7 @@ class ApiServices:
 
     Attributes:
         access: Authenticates operators for guarded routes.
+        permission: None for the default settings with `access`.
         slack: None if no Slack app is configured.
         manual: For the routes to investigate and close incidents; None: leave them out.
         pagerduty_integrations: The integrations that may use the PagerDuty endpoints; empty for all.
@@ -51,3 +53,4 @@ class ApiServices:
     lost_alerts: LostAlerts = field(default_factory=LostAlerts)
     sns: SnsTrust = field(default_factory=lambda: SnsTrust(SnsOverHttps()))
     pagerduty_webhooks: PagerDutyWebhooks | None = None
+    permission: Permission | None = None

@@ -12,6 +12,7 @@ COMMANDS = (
     "up",
     "operator-token",
     "kill-switch",
+    "people",
     "trust",
     "memory",
     "knowledge",
@@ -76,6 +77,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .kill_switch import kill_switch
 
             app.command(command)(kill_switch)
+        case "people":
+            from . import people
+
+            app.add_typer(people.app, name=command, help="Accounts, invitations and roles.")
         case "trust":
             from . import trust
 

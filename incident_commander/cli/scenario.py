@@ -11,10 +11,12 @@ import httpx
 import typer
 from pydantic import ValidationError
 
+from ..access.identity import NAME_HEADER
+from ..api.gate import in_process
 from ..composition import Commander, build, log_to_stderr, running
 from ..domain.ballot import Voter
 from ..domain.fault import VoterFault
-from ..domain.settings import Settings
+from ..domain.settings import Settings, read_settings
 from ..replay.case_export import practice_case
 from ..replay.recording import Recording, write_recording
 from ..replay.run_report import RunReport
@@ -131,7 +133,7 @@ async def _recorded_in_process(
 
 async def _in_process(name: str, seed: int, faults: Mapping[Voter, VoterFault]) -> RunReport:
     async with _commander_for_one_run() as commander:
-        transport = httpx.ASGITransport(commander.api)
+        transport = in_process(commander.api)
         async with httpx.AsyncClient(transport=transport, base_url="http://in-process") as client:
             return await run_and_report(client, name, seed, faults)
 
@@ -156,7 +158,9 @@ async def _commander_for_one_run(
 
 
 async def _on_server(server: str, name: str, seed: int, faults: Mapping[Voter, VoterFault]) -> RunReport:
-    async with httpx.AsyncClient(base_url=server, timeout=30) as client:
+    token = read_settings().api_token
+    headers = {"Authorization": f"Bearer {token.get_secret_value()}", NAME_HEADER: "scenario run"} if token else {}
+    async with httpx.AsyncClient(base_url=server, timeout=30, headers=headers) as client:
         return await run_and_report(client, name, seed, faults)
 
 

@@ -19,6 +19,7 @@ EventKind = Literal[
     "hint.withdrawn",
     "order.given",
     "order.accepted",
+    "access.changed",
     "silence.set",
     "silence.ended",
     "postmortem.edited",

@@ -238,6 +238,32 @@ class Settings(BaseSettings):
         default=None, description="operator token; none: the one that the first start creates and shows"
     )
     public_url: str = Field(default="", description="URL of the pages, for links; empty: this machine")
+    api_token: SecretStr | None = Field(default=None, description="token that `scenario run --server` sends")
+    anonymous: Literal["viewer", "public", "none"] = Field(
+        default="viewer",
+        description="what visitors see without signing in: viewer (all), public (demo, public incidents) or none",
+    )
+    teams: dict[str, list[str]] = Field(default={}, description="services of each team, for roles like approver:@team")
+    group_roles: dict[str, str] = Field(
+        default={}, description="roles for each group of the identity provider or the proxy; * for all its people"
+    )
+    session_hours: float = Field(default=720, gt=0, le=24 * 365, description="how long `Stay signed in` lasts")
+    oidc_issuer: str = Field(default="", description="issuer URL of the OpenID Connect provider; empty: none")
+    oidc_client_id: str = Field(default="", description="client id at that provider")
+    oidc_client_secret: SecretStr | None = Field(default=None, description="client secret at that provider")
+    oidc_scopes: str = Field(default="openid email profile", description="scopes to ask that provider for")
+    oidc_name_claim: str = Field(default="email", description="claim with a person's name; people must not choose it")
+    oidc_groups_claim: str = Field(default="groups", description="claim with a person's groups")
+    proxy_user_header: str = Field(
+        default="", pattern=r"^[A-Za-z0-9_-]*$", description="header in which a trusted proxy names the person"
+    )
+    proxy_groups_header: str = Field(
+        default="", pattern=r"^[A-Za-z0-9_-]*$", description="header with that person's groups, separated by commas"
+    )
+    alert_secrets: dict[str, SecretStr] = Field(
+        default={}, description="secret of each alert source, for a token or an HMAC; none: anybody may send alerts"
+    )
+    practice_runs: int = Field(default=20, ge=1, description="how many practice runs visitors may have running at once")
     slack_webhook_url: SecretStr | None = Field(
         default=None, description="incoming webhook of Slack for approval requests"
     )

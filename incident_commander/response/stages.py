@@ -91,7 +91,7 @@ class Stages:
             return "stop"
         await self._publish(context, "opened")
         case = await self._case(context)
-        done = await ask(context, "detection", case, self.analysts.run(detection.examine, case))
+        done = await ask(context, "detection", case, self.analysts.examine(detection.examine, case))
         if done is not None:
             await context.note(
                 "anomalies.detected",
@@ -125,7 +125,7 @@ class Stages:
         """Predict what breaks next if nobody acts, by when, and what it costs. Sends the "diagnosed" update first."""
         await self._publish(context, "diagnosed")
         case = await self._case(context)
-        done = await ask(context, "prediction", case, self.analysts.run(prediction.examine, case))
+        done = await ask(context, "prediction", case, self.analysts.examine(prediction.examine, case))
         await context.note(
             "predictions.made",
             "prediction",
@@ -140,7 +140,7 @@ class Stages:
         case = await self._case(context)
         found = context.findings.diagnosis or Diagnosis(verdict="inconclusive")
         done = await ask(
-            context, "resolution", case, self.analysts.run(resolution.propose, case, found, self.catalogue)
+            context, "resolution", case, self.analysts.examine(resolution.propose, case, found, self.catalogue)
         )
         plans = resolution.doable(done.plans, context.environment.offers) if done else (resolution.tell_a_person(),)
         await context.note("plans.proposed", "resolution", {"plans": list(plans)})
@@ -332,7 +332,7 @@ class Stages:
         It also renews the plots, which would else stand still while an approval is awaited.
         """
         case = await self.case_at(record, environment, await environment.clock.now())
-        now, then = (await self.analysts.run(diagnosis.examine, case)).value.diagnosis.cause, record.diagnosis
+        now, then = (await self.analysts.examine(diagnosis.examine, case)).value.diagnosis.cause, record.diagnosis
         if then is not None:
             await take_snapshot(self.database, record, then, case.observations)
         if now is None or then is None or then.cause is None:
@@ -392,7 +392,7 @@ class Stages:
         return with_hints(case, record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
-        done = await ask(context, "diagnosis", case, self.analysts.run(diagnosis.examine, case))
+        done = await ask(context, "diagnosis", case, self.analysts.examine(diagnosis.examine, case))
         return done.diagnosis if done else None
 
     async def _recalled(self, context: StageContext, case: Case) -> Recalled:

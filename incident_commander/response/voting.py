@@ -82,7 +82,7 @@ class VotersHere:
 
     async def cast(self, question: Question) -> VoteResult:
         """See Voters."""
-        judged = (await self._analysts.run(panel.votes, question.case, question.plans, question.shared)).value
+        judged = (await self._analysts.examine(panel.votes, question.case, question.plans, question.shared)).value
         keyring = await asyncio.to_thread(self._keyring)
         told = tuple(
             vote.judgement

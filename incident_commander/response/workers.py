@@ -13,10 +13,13 @@ from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
-from typing import Generic, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Concatenate, Generic, ParamSpec, TypeVar
 
 _NICENESS = 10
 """Niceness of low-priority workers. On a busy machine they still get a tenth of a processor, so that they finish."""
+
+if TYPE_CHECKING:
+    from ..agents.case import Case
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -35,7 +38,7 @@ class Workers:
     """A small pool of worker processes, started at the first use.
 
     Args:
-        processes: The maximum number of processes.
+        processes: How many computations run at once for real incidents, and how many more for practice runs.
         idle_seconds: Idle workers are stopped after this time and started again when needed; None: never stopped.
         patient: Whether they run at a low priority, since nobody waits for their results.
     """
@@ -45,6 +48,7 @@ class Workers:
         self._patient = patient
         self._idle_seconds = idle_seconds
         self._busy = 0
+        self._real, self._practice = asyncio.Semaphore(processes), asyncio.Semaphore(processes)
         self._idle_timer: asyncio.TimerHandle | None = None
         self._closed = False
         self._pool: ProcessPoolExecutor | None = None
@@ -60,6 +64,17 @@ class Workers:
             CancelledError: The workers were closed meanwhile.
             Exception: Whatever the function raised.
         """
+        async with self._real:
+            return await self._run(function, *args, **kwargs)
+
+    async def examine(
+        self, function: "Callable[Concatenate[Case, P], T]", case: "Case", *args: P.args, **kwargs: P.kwargs
+    ) -> Timed[T]:
+        """Like `run`, for a function of a case. Practice runs have their own queue, so real ones never wait in it."""
+        async with self._practice if case.incident.practice_run else self._real:
+            return await self._run(function, case, *args, **kwargs)
+
+    async def _run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         self._busy += 1
         try:
             return await self._submit(function, *args, **kwargs)
@@ -72,7 +87,8 @@ class Workers:
 
     async def warm(self) -> None:
         """Start the workers and import the agents in them, so that the first incident does not wait for it."""
-        await asyncio.gather(*(self.run(_import_agents) for _ in range(self.processes)))
+        async with self._practice:  # or a first practice run would start a second process meanwhile
+            await asyncio.gather(*(self.run(_import_agents) for _ in range(self.processes)))
 
     def open(self) -> None:
         """Accept work again after `close`."""
@@ -107,7 +123,7 @@ class Workers:
             raise asyncio.CancelledError("the workers are closed")
         if self._pool is None:
             self._pool = ProcessPoolExecutor(
-                self.processes,
+                2 * self.processes,  # each is started only when all others are busy
                 mp_context=multiprocessing.get_context("spawn"),
                 initializer=_initialise,
                 initargs=(self._patient,),

@@ -19,6 +19,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
 from ..domain.base import IncidentId
+from .accounts import StoredAccounts
 from .alerts import Alerts
 from .certificates import Certificates
 from .changes import Changes
@@ -63,6 +64,7 @@ class Unit:
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touched.add, self.flush)
         self.incident_list = IncidentList(session)
+        self.accounts = StoredAccounts(session)
         self.practice = PracticeRuns(session)
         self.certificates = Certificates(session)
         self.changes = Changes(session)

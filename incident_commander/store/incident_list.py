@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, get_args
 
-from sqlalchemy import ColumnElement, and_, case, exists, false, func, or_, select
+from sqlalchemy import ColumnElement, and_, case, exists, false, func, or_, select, true
 
 from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
@@ -33,6 +33,7 @@ class Filters:
 
     Attributes:
         text: Words that must all be in the id, title, services, environment or holder; `name=value` is a label.
+        within: The services that the reader may see; None for all.
     """
 
     practice: bool = False
@@ -42,6 +43,7 @@ class Filters:
     environment: str = ""
     since: datetime | None = None
     only_public: bool = False
+    within: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +96,13 @@ class IncidentList(Repository):
         return (await self._session.execute(query)).first() is not None
 
 
+def of_services(names: Sequence[str] | None) -> ColumnElement[bool]:
+    """The condition that an incident has one of these services; None allows all."""
+    if names is None:
+        return true()
+    return or_(false(), *(_INCIDENT.services.contains(f"\n{name.lower()}\n", autoescape=True) for name in names))
+
+
 def _options(filters: Filters) -> dict[str, bool]:
     return {SCANS: "=" in filters.text}
 
@@ -139,7 +148,8 @@ def _conditions(filters: Filters) -> Iterator[ColumnElement[bool]]:
     if filters.severity:
         yield _INCIDENT.severity == filters.severity
     if filters.service:
-        yield _INCIDENT.services.contains(f"\n{filters.service.lower()}\n", autoescape=True)
+        yield of_services([filters.service])
+    yield of_services(filters.within)
     if filters.environment:
         yield _INCIDENT.environment == filters.environment.lower()
     if filters.since:

@@ -9,6 +9,7 @@ from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident, IncidentStatus
+from .incident_list import of_services
 from .tables import IncidentRow
 
 
@@ -118,6 +119,7 @@ class Incidents:
         statuses: Sequence[IncidentStatus] = (),
         practice: bool | None = None,
         practice_run: RunId | None = None,
+        within: Sequence[str] | None = None,
     ) -> tuple[Incident, ...]:
         """A page of incidents, the last recorded first.
 
@@ -125,8 +127,9 @@ class Incidents:
             statuses: Only these; empty for all.
             practice: True for practice incidents only, False for real ones only.
             practice_run: Only those of this run.
+            within: Only those with one of these services; None for all.
         """
-        query = select(IncidentRow).where(*_filters(statuses, practice, practice_run))
+        query = select(IncidentRow).where(*_filters(statuses, practice, practice_run), of_services(within))
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
         return await self._read(query)
 
@@ -136,10 +139,15 @@ class Incidents:
         statuses: Sequence[IncidentStatus] = (),
         practice: bool | None = None,
         practice_run: RunId | None = None,
+        within: Sequence[str] | None = None,
     ) -> int:
         """How many incidents match the filters of `page`."""
         await self._flush_all()
-        query = select(func.count()).select_from(IncidentRow).where(*_filters(statuses, practice, practice_run))
+        query = (
+            select(func.count())
+            .select_from(IncidentRow)
+            .where(*_filters(statuses, practice, practice_run), of_services(within))
+        )
         return (await self._session.execute(query)).scalar_one()
 
     async def unfinished(self, practice: bool | None = None) -> tuple[Incident, ...]:

@@ -309,3 +309,23 @@ class KnownRow(SQLModel, table=True):
 
     incident_id: str = Field(primary_key=True)
     document: str = Field(sa_column=Column(Text, nullable=False))
+
+
+class AccountRow(SQLModel, table=True):
+    """A person who may sign in. `key` is the name in lower case."""
+
+    __tablename__ = "accounts"
+
+    key: str = Field(primary_key=True)
+    document: str = Field(sa_column=Column(Text, nullable=False))
+
+
+class CredentialRow(SQLModel, table=True):
+    """A session, an API token or an invitation, by the hash of its secret."""
+
+    __tablename__ = "credentials"
+
+    digest: str = Field(primary_key=True)
+    account: str = Field(index=True)
+    expires_at: datetime = Field(sa_column=Column(UtcTime, nullable=False))
+    document: str = Field(sa_column=Column(Text, nullable=False))

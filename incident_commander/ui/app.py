@@ -5,10 +5,14 @@ from reflex.app import default_error_boundary
 from reflex_base.event import EventCallback
 from starlette.applications import Starlette
 
+from ..access.overview import ACCOUNT_PATH
 from ..views.pages.address import INCIDENTS, PATHS
+from .account.page import account
+from .account.state import AccountState
 from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
+from .gate import EventGate, review_viewers
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
@@ -48,6 +52,8 @@ def app_of(api: Starlette) -> rx.App:
         app.sio.eio.cors_allowed_origins = (
             None  # only accept pages of the same origin, whatever the server's host name is
         )
+    app.add_middleware(EventGate())
+    app.register_lifespan_task(review_viewers)
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
         applied,
@@ -73,6 +79,7 @@ def app_of(api: Starlette) -> rx.App:
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=[*bar]
         )
+    app.add_page(account, route=ACCOUNT_PATH, title="Account · Incident Commander", on_load=[*bar, AccountState.enter])
     app.add_page(
         transparency,
         route=transparency_address.PATH,

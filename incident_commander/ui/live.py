@@ -128,7 +128,7 @@ class Broadcaster:
         self._refresh_interval = refresh_interval_seconds
         self._rooms: dict[Address, _Room] = {}
         self._room_of: dict[str, str] = {}
-        self._bar = _Room("")
+        self._bars: dict[tuple[str, ...] | None, _Room] = {}
         self._changed = asyncio.Event()
         self._reading_seconds = 0.0
 
@@ -145,7 +145,8 @@ class Broadcaster:
 
     def notify(self, touched: frozenset[IncidentId]) -> None:
         """Send the changes of a commit with the next push."""
-        self._bar.stale = True
+        for bar in self._bars.values():
+            bar.stale = True
         for address, room in self._rooms.items():
             room.stale |= address.page != "incident" or not touched.isdisjoint((address.incident, INSTALLATION))
         self._changed.set()
@@ -179,16 +180,16 @@ class Broadcaster:
             await asyncio.sleep(0)  # SQLite is read in the event loop
 
     async def _update(self, address: Address, room: _Room) -> None:
-        began = time.monotonic()
+        began, bar = time.monotonic(), self._bars.setdefault(address.within, _Room(""))
         try:
-            await _read(self._bar, self.pages.bar)
+            await _read(bar, lambda: self.pages.bar(address.within))
             await _read(room, lambda: self.pages.page(address))
             trouble = ""
         except Exception as error:  # one page must not stop the updates of the others
             log.exception("the live page could not be computed")
             trouble = f"The server could not read the incidents: {error}"
         self._reading_seconds += time.monotonic() - began
-        values: JsonObject = {**self._bar.page, **room.page, "readable": bool(room.page), "trouble": trouble}
+        values: JsonObject = {**bar.page, **room.page, "readable": bool(room.page), "trouble": trouble}
         changed = {name: value for name, value in values.items() if room.sent.get(name) != value}
         if changed and room.sent:
             await self._sockets.send(changed, room.name)

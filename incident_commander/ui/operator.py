@@ -1,25 +1,28 @@
-"""The operator's session on the pages, and the authentication of every control.
+"""Shows who is signed in, and runs the work of controls in their name. `gate` has checked their rights before."""
 
-Any websocket client can call any event handler with any arguments. So all handlers that decide or stop something go
-through `act`, which checks the session's operator on the server.
-"""
-
+import contextlib
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
+from contextvars import ContextVar
+from dataclasses import replace
 
 import reflex as rx
 from pydantic import ValidationError
+from sqlalchemy.exc import SQLAlchemyError
 
-from ..access import Operator, TokenUnusable, TooManyAttempts, Unauthenticated, devices
-from ..domain.base import Digest
+from ..access import Operator, TooManyAttempts, Unauthenticated
+from ..access.overview import ACCOUNT_PATH
+from ..access.rights import RIGHTS
 from ..ingest import CannotRegroup
 from ..response.approvals import NotAwaiting
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered
 from ..response.quarantine import NotQuarantined
 from ..response.trust import NotAdvised
-from ..store import UnknownIncident
+from ..store import DatabaseClosed, UnknownIncident
 from ..views.operations import Operations
+from ..views.pages.address import Address
+from . import viewers
 from .services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
@@ -27,106 +30,72 @@ log = logging.getLogger(__name__)
 TOAST = "toast:"
 """Precedes the name of a control whose dialog closes, and whose result is shown at the edge of the page."""
 
-SIGN_IN = "This needs an operator: sign in with the operator token first."
-SIGN_IN_AGAIN = "The operator token was changed since you signed in: sign in again with the new one."
+REFUSED = f"{TOAST}refused"
+"""In the place of a control's name if the gate has refused it."""
+CALLER: ContextVar[Operator] = ContextVar("caller")
+"""Who has sent the event that is being handled."""
+
+SIGN_IN = "This needs an operator: sign in first."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
+    Unauthenticated, TooManyAttempts, NotRunning,
 )  # fmt: skip
 
 
-class NotSignedIn(Exception):
-    """No operator is signed in; the message says what to do."""
-
-
 class OperatorState(rx.State):
-    """The operator session of one browser tab. It ends with the tab, by signing out, or when the token changes.
-
-    The proof stays on the server: Reflex never sends vars that begin with an underscore to the browser.
+    """What one browser tab shows about its viewer and their last control. Nothing here proves a right.
 
     Attributes:
-        operator: The name given with the token; empty if nobody is signed in.
-        tried: The name in the last attempt, to fill in the form again.
+        operator: The viewer's name; empty if nobody is signed in.
+        rights: Those that they have for any service.
+        closed: Whether this page is closed to them.
+        ways: How people sign in here in addition to the operator token: `password`, `oidc`.
         busy: The control that is working; empty if none is.
         told_by: The control that `notice` and `problem` belong to.
         done: Counts the controls that have succeeded, so that the browser closes their dialogs.
-        device: The secret by which new tabs are signed in, if the operator asked for that.
     """
 
     operator: str = ""
-    tried: str = ""
-    refusal: str = ""
+    rights: list[str] = []
+    closed: bool = False
+    ways: list[str] = []
     busy: str = ""
     told_by: str = ""
     notice: str = ""
     problem: str = ""
     done: int = 0
-    device: str = rx.LocalStorage("", name="operator-device")
-    _proof: str = ""
-    _by_device: str = ""
-
-    @rx.event()
-    async def sign_in(self, form: dict[str, str]) -> None:
-        """Sign in with the operator token."""
-        self._forget()
-        self.tried = str(form.get("name", ""))[:200]
-        client = self.router.session.client_ip
-        try:
-            found = access().authenticate(str(form.get("token", "")).strip(), self.tried, client)
-            if form.get("remember"):
-                self.device = self._by_device = await devices.remember(running().operations.database, found)
-        except Unauthenticated as error:
-            self.refusal = f"{_sentence(str(error))}; {error.remedy}."
-        except (TooManyAttempts, TokenUnusable, NotRunning) as error:
-            self.refusal = f"{_sentence(str(error))}."
-        else:
-            self.operator, self._proof = found.name, found.proof
 
     @rx.event()
     async def resume(self) -> None:
-        """Sign in a new tab of a device on which an operator has stayed signed in."""
-        if self._proof or not self.device:
-            return
-        try:
-            found = await devices.recall(running().operations.database, str(self.device))
-            if found is not None and access().holds(found):
-                self.operator, self._proof, self._by_device = found.name, found.proof, self.device
-            else:
-                self.device = ""
-        except (TokenUnusable, NotRunning) as error:
-            self.refusal = f"{_sentence(str(error))}."
+        """Show who is signed in, on load and after a reconnect."""
+        who, path = CALLER.get(), self.router.url.path
+        if who.name and who.name != self.operator:
+            self.told_by = self.notice = self.problem = ""
+        self.operator, self.rights = who.name, list(filter(who.rights.has_somewhere, RIGHTS))
+        self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
+        ways = ["oidc"] if access().identity.settings.oidc_issuer else []
+        # The pages say elsewhere that the database is away.
+        with contextlib.suppress(DatabaseClosed, SQLAlchemyError):
+            async with access().identity.accounts.database.read() as unit:
+                ways += ["password"] if await unit.accounts.exist() else []
+        self.ways = ways
 
     @rx.event()
-    async def sign_out(self) -> None:
-        """End the session, also in the other tabs that were signed in by this device's secret."""
-        secret, self.device = self._by_device, ""
-        self._forget()
-        if secret:
-            await devices.forget(running().operations.database, secret)
+    async def reconnect(self) -> None:
+        """Connect again, since the browser has a session's cookie now."""
+        await viewers.reconnect(self.router.session.session_id)
 
     @rx.event()
     def dismiss(self) -> None:
         """Remove the result of the last control."""
         self.told_by = self.notice = self.problem = ""
 
-    def _forget(self) -> None:
-        self.operator = self._proof = self._by_device = self.refusal = self.tried = ""
-        self.told_by = self.notice = self.problem = ""
 
-    def _signed_in(self) -> Operator:
-        """The operator of this session. The underscore prevents browsers from calling this.
-
-        Raises:
-            NotSignedIn: there is none, or the token has changed, which ends the session.
-            TokenUnusable, NotRunning: the token cannot be checked.
-        """
-        if not self._proof:
-            raise NotSignedIn(SIGN_IN)
-        found = Operator(self.operator, Digest(self._proof))
-        if access().holds(found):
-            return found
-        self._forget()
-        self.refusal = SIGN_IN_AGAIN
-        raise NotSignedIn(SIGN_IN_AGAIN)
+def allowed_address(path: str, query: Mapping[str, str]) -> Address | None:
+    """The address of a page as the caller may see it; None if it is closed to them."""
+    rights = CALLER.get().rights
+    address = replace(Address.of(path, query), within=rights.within("read"))
+    return address if address.is_allowed and (rights.has_somewhere("browse") or rights.has_somewhere("read")) else None
 
 
 Work = Callable[[Operations, str], Awaitable[str]]
@@ -134,7 +103,7 @@ Work = Callable[[Operations, str], Awaitable[str]]
 
 
 async def act(state: OperatorState, control: str, work: Work) -> None:
-    """Run a control's work if an operator is signed in, and show the result next to the control.
+    """Run a control's work in the caller's name, and show the result next to the control.
 
     Args:
         state: The state of a background handler, outside `async with`.
@@ -144,12 +113,8 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         if state.busy:
             return
         state.told_by, state.notice, state.problem = control, "", ""
-        try:
-            if state._by_device and not await devices.recall(running().operations.database, state._by_device):
-                state._forget()
-            by = state._signed_in().name
-        except (NotSignedIn, TokenUnusable, NotRunning) as error:
-            state.told_by, state.problem = control, _sentence(str(error))
+        if not (by := CALLER.get().name):
+            state.problem = SIGN_IN
             return
         state.busy = control
     notice = problem = ""
@@ -158,16 +123,17 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
     except ValidationError as invalid:
         first = invalid.errors()[0]
         field = "".join(f"{part}: " for part in first["loc"][:1]).replace("_", " ")
-        problem = _sentence(field + first["msg"].removeprefix("Value error, "))
+        problem = sentence(field + first["msg"].removeprefix("Value error, "))
     except _REFUSALS as refusal:
-        problem = _sentence(str(refusal))
+        problem = sentence(str(refusal))
     except Exception as error:  # show any error to the viewer, and enable the control again
         log.exception("control=<%s>, operator=<%s> | it could not be done", control, by)
-        problem = _sentence(str(error) or type(error).__name__)
+        problem = sentence(str(error) or type(error).__name__)
     async with state:
         state.busy, state.told_by, state.notice, state.problem = "", control, notice, problem
         state.done += control.startswith(TOAST) and not problem
 
 
-def _sentence(text: str) -> str:
+def sentence(text: str) -> str:
+    """The text with a capital first letter."""
     return text[:1].upper() + text[1:]

@@ -6,7 +6,7 @@ stay available if those fail.
 
 from dataclasses import dataclass, replace
 
-from ..access import Authenticator
+from ..response.people.permission import Permission
 from ..views.operations import Operations
 from .live import Broadcaster
 from .recordings import Recordings
@@ -28,7 +28,7 @@ class NotRunning(Exception):
 class _Provided:
     services: Services | None = None
     recordings: Recordings | None = None
-    access: Authenticator | None = None
+    access: Permission | None = None
     trouble: str = ""
 
 
@@ -47,8 +47,8 @@ def provide_exhibits(recordings: Recordings | None) -> None:
     _provided = replace(_provided, recordings=recordings)
 
 
-def provide_access(access: Authenticator | None) -> None:
-    """Set the authenticator at startup; None at shutdown."""
+def provide_access(access: Permission | None) -> None:
+    """Set what identifies people at startup; None at shutdown."""
     global _provided
     _provided = replace(_provided, access=access)
 
@@ -75,8 +75,8 @@ def recordings() -> Recordings:
     return _provided.recordings
 
 
-def access() -> Authenticator:
-    """The authenticator of operators.
+def access() -> Permission:
+    """What identifies people and checks their rights.
 
     Raises:
         NotRunning: the server is starting or stopping.

@@ -9,7 +9,7 @@ import logging
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 
-from ..access import Authenticator
+from ..response.people.permission import Permission
 from ..views.operations import Operations
 from ..views.pages.reading import Pages
 from .live import Sockets, broadcasting
@@ -30,14 +30,14 @@ async def serving(
     sockets: Sockets,
     response: Response,
     recordings: Recordings,
-    access: Authenticator,
+    access: Permission,
     final: tuple[type[Exception], ...],
     retry_seconds: float = RETRY_SECONDS,
 ) -> AsyncIterator[None]:
     """Provide the pages' services until the block ends. On entry, one attempt to start the response has been made.
 
     Args:
-        access: Authenticates operators. Works without the incident response.
+        access: Identifies people and checks their rights.
         final: Errors that cannot be retried, and are raised here. After any other error the start is retried, since
             most are fixed outside this process; until then /ops shows the error.
     """

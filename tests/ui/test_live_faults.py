@@ -5,16 +5,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from pydantic import SecretStr
 
-from incident_commander.access import Attempts, Authenticator, token_source
 from incident_commander.ui import following, services
 from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.operator import SIGN_IN, OperatorState
+from incident_commander.ui.operator import SIGN_IN
 from incident_commander.ui.transparency.live_faults_state import LiveFaultsState
 from incident_commander.views.live_vote import LiveVote
 from tests.ui.doubles import RecordedSockets, ToldOperations
 from tests.ui.test_live import until
+from tests.ui.test_operator import sign_in
 from tests.ui.test_states import entered, handler
 
 PAGE = "/transparency?fail=live"
@@ -26,10 +25,8 @@ def operations(tmp_path: Path) -> Iterator[ToldOperations]:
     """The response that the accessor leads to."""
     operations = ToldOperations()
     services.provide(services.Services(operations, Broadcaster(RecordedSockets(), operations)))
-    services.provide_access(Authenticator(token_source(SecretStr(TOKEN), tmp_path), Attempts()))
     yield operations
     services.provide(None)
-    services.provide_access(None)
 
 
 @pytest.fixture(autouse=True)
@@ -57,7 +54,7 @@ async def looked(here: list[bool]) -> LiveFaultsState:
 async def signed_in(here: list[bool]) -> LiveFaultsState:
     """The state of an operator who has opened the page."""
     state = await looked(here)
-    await handler(await state.get_state(OperatorState), "sign_in", {"name": "Ada", "token": TOKEN})
+    sign_in("Ada")
     return state
 
 

@@ -20,7 +20,7 @@ async def call(state: MemoryState, name: str, **form: str) -> None:
 
 async def test_it_is_corrected_and_forgotten_in_the_operators_name(pages: Pages) -> None:
     state = await entered(MemoryState, "/ops")
-    await sign_in(state, pages.token)
+    sign_in()
     await call(state, "correct")
     assert state.notice == "Corrected: Memory leak of orders."
     await call(state, "correct", fault="nothing", service="")
@@ -44,7 +44,7 @@ async def test_it_is_corrected_and_forgotten_in_the_operators_name(pages: Pages)
 )
 async def test_what_cannot_be_is_told(pages: Pages, form: dict[str, str], told: str) -> None:
     state = await entered(MemoryState, "/ops")
-    await sign_in(state, pages.token)
+    sign_in()
     await call(state, "correct", **form)
     assert told in state.problem
     assert pages.operations.acts == []

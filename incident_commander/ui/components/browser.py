@@ -1,6 +1,7 @@
-"""The components of assets/shell.js, which do what only the browser can."""
+"""The components of assets/shell.js and session.js, which do what only the browser can."""
 
 import reflex as rx
+from reflex_base.event import no_args_event_spec
 
 from ...views.pages.attention import News
 
@@ -43,3 +44,28 @@ class LocalTime(_InBrowser):
     tag = "LocalTime"
 
     at: rx.Var[str]
+
+
+class _Session(rx.Component):
+    library = "$/public/session.js"
+
+
+class SignIn(_Session):
+    """The form to sign in. It posts to the API, since only an HTTP response can set a cookie hidden from scripts."""
+
+    tag = "SignIn"
+
+    ways: rx.Var[list[str]]
+    on_signed_in: rx.EventHandler[no_args_event_spec]
+
+
+class SignOut(_Session):
+    """The button that ends the session and loads the page anew."""
+
+    tag = "SignOut"
+
+
+class Arrival(_Session):
+    """Accepts the invitation or finishes the single sign-on that is in the address; else shows its children."""
+
+    tag = "Arrival"

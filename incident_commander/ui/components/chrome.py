@@ -8,7 +8,7 @@ from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Shell
 from .dialogs import dialog, opener
-from .operator import in_bar, operator
+from .operator import closed, in_bar, operator
 
 _PAGES = {
     "Automation": "/ops/automation", "Practice": "/ops/practice", "System": "/ops/system", "Demo": "/demo",
@@ -57,7 +57,12 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
             opener("Menu", "menu", "quiet-button menu-button"),
             class_name="bar",
         ),
-        rx.el.main(controls.banner(), *children, id="content", tab_index=-1),
+        rx.el.main(
+            controls.banner(),
+            rx.cond(OperatorState.closed, closed(), rx.fragment(*children)),
+            id="content",
+            tab_index=-1,
+        ),
         dialog(
             "menu",
             "Menu",

@@ -5,7 +5,10 @@ from collections.abc import Iterable
 import reflex as rx
 from reflex_base.event import EventHandler
 
-from ..operator import OperatorState
+from ...access.overview import ACCOUNT_PATH
+from ...access.rights import Right, lowest_role
+from ..operator import REFUSED, OperatorState
+from .browser import SignIn, SignOut
 from .dialogs import dialog, opener
 
 SIGNED_IN = OperatorState.operator != ""
@@ -17,63 +20,60 @@ def in_bar() -> rx.Component:
 
 
 def operator() -> rx.Component:
-    """The dialog to sign in with the operator token, and to sign out."""
+    """The dialog to sign in and out."""
     return dialog(
         "operator",
-        "Operator",
+        "Your access",
         rx.cond(
             SIGNED_IN,
             rx.el.div(
                 rx.el.p("Signed in as ", rx.el.strong(OperatorState.operator, id="signed-in"), "."),
-                rx.el.button("Sign out", type="button", class_name="quiet-button", on_click=OperatorState.sign_out),
+                rx.el.a("Account and people", href=ACCOUNT_PATH, data_closes=""),
+                SignOut.create(),
                 class_name="signed-in",
             ),
-            control_form(
-                rx.el.label(
-                    rx.el.span("Name"),
-                    rx.el.input(
-                        name="name",
-                        required=True,
-                        max_length=64,
-                        auto_complete="username",
-                        default_value=OperatorState.tried,
-                        key=OperatorState.tried,
-                    ),
-                ),
-                rx.el.label(
-                    rx.el.span("Operator token"),
-                    rx.el.input(
-                        name="token", type="password", required=True, max_length=256, auto_complete="current-password"
-                    ),
-                ),
-                rx.el.label(
-                    rx.el.input(type="checkbox", name="remember"),
-                    rx.el.span("Stay signed in on this device for 30 days"),
-                    class_name="tick",
-                ),
-                rx.el.button("Sign in", type="submit", class_name="primary"),
-                rx.el.p(
-                    "Needed for decisions and controls, not for reading. The token is shown once, at the first start.",
-                    class_name="muted",
-                ),
-                on_submit=OperatorState.sign_in,
-            ),
+            SignIn.create(ways=OperatorState.ways, on_signed_in=OperatorState.reconnect),
         ),
-        rx.el.p(OperatorState.refusal, class_name="problem", role="status", id="sign-in-refusal"),
         id="operator",
     )
 
 
-def for_operators(*controls: rx.Component, to: str) -> rx.Component:
-    """Controls for signed-in operators; others see a link to sign in. The server checks the operator in any case.
+def for_operators(*controls: rx.Component, to: str, right: Right = "respond") -> rx.Component:
+    """Controls for those who have a right; others see what they need. The server checks the right in any case.
 
     Args:
         to: What the controls are for, to follow "Sign in to".
     """
     return rx.cond(
         SIGNED_IN,
-        rx.fragment(*controls),
+        rx.cond(
+            may(right),
+            rx.fragment(*controls),
+            rx.el.p(f"You need the role {lowest_role(right)} to {to}.", class_name="muted"),
+        ),
         rx.el.p(opener("Sign in", "operator", "link-button"), f" to {to}.", class_name="muted"),
+    )
+
+
+def may(right: Right) -> rx.Var[bool]:
+    """Whether the viewer has a right for any service."""
+    return rx.Var.create(OperatorState.rights).contains(right)
+
+
+def closed() -> rx.Component:
+    """What is shown instead of a page that the viewer may not read."""
+    return rx.el.section(
+        rx.cond(
+            SIGNED_IN,
+            rx.fragment(
+                rx.el.h1("This page is closed to you"),
+                rx.el.p("It needs the role viewer for all services. An admin can give it."),
+                rx.el.a("Your incidents", href="/ops"),
+            ),
+            rx.fragment(rx.el.h1("Sign in to see this page"), opener("Sign in", "operator", "primary")),
+        ),
+        id="closed",
+        class_name="panel sign-in welcome",
     )
 
 
@@ -140,7 +140,7 @@ def field(label: str, name: str, *, wide: bool = True, **attributes: object) -> 
 def problem(control: str) -> rx.Component:
     """Why the control of a dialog failed."""
     return rx.el.p(
-        rx.cond(OperatorState.told_by == control, OperatorState.problem, ""),
+        rx.cond((OperatorState.told_by == control) | (OperatorState.told_by == REFUSED), OperatorState.problem, ""),
         role="alert",
         class_name="problem control-outcome",
     )

@@ -3,6 +3,7 @@
 import reflex as rx
 
 from ...domain.health import HealthRow
+from ..operator import CALLER
 from ..services import NotRunning, running
 
 
@@ -18,6 +19,9 @@ class LandingState(rx.State):
     async def enter(self) -> None:
         """Read the address of this page and the health of the dependencies."""
         self.origin, self.address = self.router.url.origin, self.router.url.netloc
+        if not CALLER.get().rights.has("read"):
+            self.health_state, self.health = "off", "Its health is shown to those who may read all incidents."
+            return
         try:
             rows = await running().operations.health()
         except NotRunning as error:

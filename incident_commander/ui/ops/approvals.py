@@ -83,7 +83,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
                 class_name="tick wide",
             ),
             problem(APPROVALS),
-            for_operators(submit("Approve", APPROVALS), to="answer"),
+            for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),
             on_submit=ControlState.approve,
             reset=False,
         ),
@@ -91,7 +91,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
 
 
 def _deny(row: ApprovalRow, name: str, title: str, *fields: rx.Component) -> rx.Component:
-    answer = for_operators(submit(title, APPROVALS, "danger"), to="answer")
+    answer = for_operators(submit(title, APPROVALS, "danger"), to="answer", right="approve")
     form = control_form(_about(row), *fields, answer, on_submit=ControlState.deny, reset=False)
     return dialog(name, title, rx.el.p(row.text), form, problem(APPROVALS))
 

@@ -196,6 +196,7 @@ def practice() -> rx.Component:
                     on_click=ControlState.reset_practice,
                 ),
                 to="end them",
+                right="administer",
             ),
             outcome("practice"),
         ),

@@ -17,6 +17,7 @@ from ...ingest import merge, move, split
 from ...response.assignment import release, take
 from ...response.people import edits, requests
 from ...response.people.hints import hint
+from ...response.people.permission import incident_named
 from ...response.people.silences import end_silence, set_silence
 from ...views.operations import Operations
 
@@ -100,7 +101,7 @@ async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> 
 
 async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
     database, context, reason = operations.database, await operations.intake.live_context(), reason_of(form["reason"])
-    other = IncidentId(form["other"].strip().partition("?")[0].rstrip("/").rpartition("/")[2])  # an id, or a link
+    other = incident_named(form["other"])
     if form["do"] == "merge":
         await merge(database, context, key, other, by, reason, learn=True)
         return Done(f"The alerts of {other} are in this incident now.")

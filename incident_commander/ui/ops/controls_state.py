@@ -1,4 +1,4 @@
-"""The event handlers of the controls on /ops. Each calls `act`, which checks the operator's session."""
+"""The event handlers of the controls on /ops."""
 
 from collections.abc import Mapping
 from typing import Literal, TypeVar, get_args
@@ -166,4 +166,4 @@ def _choice(options: Mapping[str, T], form: Form, name: str) -> T:
 
 def _field(form: Form, name: str) -> str:
     """A form field as the browser sent it; empty if it is missing."""
-    return str(form.get(name, ""))[:2000]
+    return str(form.get(name) or "")[:2000]

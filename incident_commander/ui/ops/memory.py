@@ -107,6 +107,7 @@ def _incident(row: MemoryRow) -> rx.Component:
                 ),
             ),
             to="correct or remove it",
+            right="administer",
         ),
         key=row.incident,
         data_incident=row.incident,

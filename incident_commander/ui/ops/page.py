@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...access.overview import ACCOUNT_PATH
 from ...ingest.sources import ENDPOINTS
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
@@ -103,12 +104,10 @@ def system() -> rx.Component:
         aside=rx.el.a("All routes", href="/docs", reload_document=True, class_name="quiet-button"),
     )
     operators = panel(
-        "Operators",
-        rx.el.p(
-            "Operators share one token. ", rx.el.code("incident-commander operator-token --new"), " signs them all out."
-        ),
+        "People",
+        rx.el.p("People have accounts with roles. The operator token is an admin's: keep it for emergencies."),
         name="operators",
-        aside=opener(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"), "operator", "quiet-button"),
+        aside=rx.el.a("Account and people", href=ACCOUNT_PATH, class_name="quiet-button"),
     )
     return _page(PATHS["system"], _title("System"), columns([board.health()], [sources, operators]))
 

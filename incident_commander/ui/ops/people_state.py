@@ -1,13 +1,14 @@
 """The event handlers of what people do with an incident, and of their questions about it."""
 
 import reflex as rx
+from reflex_base.event import EventSpec
 
 from ...domain.base import IncidentId, Value
 from ...replay.recording import UnreadableRecording
 from ...store import UnknownIncident
 from ...views.operations import Operations
 from ...views.pages.questions import LONGEST_QUESTION, Answer, ask_model, search
-from ..operator import TOAST, OperatorState, act
+from ..operator import CALLER, TOAST, OperatorState, act
 from ..services import NotRunning, running
 from .commands import Form, carry_out
 
@@ -21,29 +22,23 @@ class PeopleState(OperatorState):
     @rx.event(background=True)
     async def command(self, form: Form) -> None:
         """Run the command that the form names."""
-        await _run(self, form)
+        control = TOAST + str(form.get("do"))[:40]
 
-    @rx.event(background=True)
-    async def undo(self) -> None:
-        """Take the last command back."""
-        async with self:
-            form = {**self._undo} if self.undoable else {}
-        await _run(self, form)
+        async def work(operations: Operations, by: str) -> str:
+            async with self:
+                self.undoable = ""
+            done = await carry_out(operations, by, form)
+            if done.undo is not None:
+                async with self:
+                    self.undoable, self._undo = control, {**form, **done.undo}
+            return done.notice
 
+        await act(self, control, work)
 
-async def _run(state: PeopleState, form: Form) -> None:
-    control = TOAST + str(form.get("do"))[:40]
-
-    async def work(operations: Operations, by: str) -> str:
-        async with state:
-            state.undoable = ""
-        done = await carry_out(operations, by, form)
-        if done.undo is not None:
-            async with state:
-                state.undoable, state._undo = control, {**form, **done.undo}
-        return done.notice
-
-    await act(state, control, work)
+    @rx.event()
+    def undo(self) -> EventSpec | None:
+        """Send the command that takes the last one back."""
+        return PeopleState.command({**self._undo}) if self.undoable else None
 
 
 class VariantRow(Value):
@@ -66,7 +61,7 @@ class InquiryState(OperatorState):
 
     @rx.event(background=True)
     async def ask(self, form: Form) -> None:
-        """Answer a question from the incident's evidence: by search, then for an operator by a model, which costs."""
+        """Answer a question from the incident's evidence: by search, then for a responder by a model, which costs."""
         name, question = str(form.get("incident"))[:200], str(form.get("question", ""))[:LONGEST_QUESTION]
         try:
             data = await running().live.pages.incident(name)
@@ -76,7 +71,7 @@ class InquiryState(OperatorState):
             return
         async with self:
             self.asked_about, self.answer = name, search(question, data)
-            advisor = running().operations.advisor if self.operator else None
+            advisor = running().operations.advisor if CALLER.get().rights.has_somewhere("respond") else None
         if advisor is None or not advisor.hears(data.record.incident):
             return
 

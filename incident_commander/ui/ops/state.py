@@ -10,6 +10,7 @@ from reflex_base.event import EventSpec
 from ...domain.practice import ApproverKind
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
+from ..operator import allowed_address
 from ..services import NotRunning, running
 
 log = logging.getLogger(__name__)
@@ -78,14 +79,14 @@ class OpsState(rx.State):
     async def enter(self) -> EventSpec | None:
         """Subscribe to the updates of the page, on load, after a reconnect and when the address changes."""
         url = self.router.url
-        address = Address.of(url.path, url.query_parameters)
-        if address.page == "list" and (incident := url.query_parameters.get("incident")):
+        address = allowed_address(url.path, url.query_parameters) or Address("other", within=())
+        if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
         self.busy, self.origin = "", url.origin
         try:
             services = running()
         except NotRunning as error:
-            self.waiting = str(error)
+            self.waiting = str(error) if address.within is None else "The server's log says why."
             return OpsState.enter_when_running
         self.waiting = ""
         self.scenarios = list(services.operations.scenario_names())

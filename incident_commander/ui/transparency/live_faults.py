@@ -125,6 +125,7 @@ def _change() -> rx.Component:
                 id="live-form",
             ),
             to="change it",
+            right="administer",
         ),
         outcome(CONTROL),
         name="live-change",

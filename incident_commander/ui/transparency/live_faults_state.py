@@ -64,9 +64,16 @@ class LiveFaultsState(OperatorState):
             if not self._is_here():
                 return
 
+            socket = self.router.session.session_id
+
         async def wanted() -> bool:
             async with self:
-                return self._turn == turn and self._is_here() and presence.lasts()
+                # After a reconnect the viewer may be somebody else, and the page asks again.
+                return (
+                    (self._turn, self.router.session.session_id) == (turn, socket)
+                    and self._is_here()
+                    and presence.lasts()
+                )
 
         try:
             async for changes, vote in while_wanted(_looks(running().operations), wanted):

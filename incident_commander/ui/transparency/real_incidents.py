@@ -2,11 +2,10 @@
 
 import reflex as rx
 
-from ...access import TokenUnusable
 from ...views.pages.address import INCIDENTS
 from ...views.pages.incident_list import IncidentRow
 from ..components.badges import chip
-from ..operator import NotSignedIn, OperatorState
+from ..operator import CALLER, OperatorState
 from ..services import NotRunning, running
 
 
@@ -18,11 +17,7 @@ class RealIncidentsState(OperatorState):
     @rx.event()
     async def enter(self) -> None:
         """Read them; there are none while the incident response is not running."""
-        try:
-            self._signed_in()
-            only_public = False
-        except (NotSignedIn, TokenUnusable, NotRunning):
-            only_public = True
+        only_public = not (CALLER.get().name and CALLER.get().rights.has("read"))
         try:
             self.real = await running().live.pages.real_incidents(only_public=only_public)
         except NotRunning:
@@ -30,14 +25,8 @@ class RealIncidentsState(OperatorState):
 
 
 def real_incidents() -> rx.Component:
-    """Their entries, read again when somebody signs in or out."""
-    return rx.fragment(
-        rx.foreach(RealIncidentsState.real, _card),
-        rx.cond(
-            OperatorState.operator != "",
-            rx.el.li(hidden=True, on_mount=RealIncidentsState.enter, on_unmount=RealIncidentsState.enter),
-        ),
-    )
+    """Their entries."""
+    return rx.foreach(RealIncidentsState.real, _card)
 
 
 def _card(row: IncidentRow) -> rx.Component:

@@ -7,6 +7,7 @@ from typing import Literal, Self, get_args
 from urllib.parse import quote, unquote, urlencode
 
 from ...domain.alert import SEVERITIES
+from ...domain.incident import Incident
 from ...store.incident_list import GROUPS, Sorting
 
 Page = Literal["list", "incident", "automation", "practice", "system", "other"]
@@ -36,12 +37,17 @@ _CHOICES = {"status": GROUPS, "severity": SEVERITIES, "since": tuple(PERIODS), "
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """A page with its parameters. Viewers of equal addresses see the same."""
+    """A page with its parameters. Viewers of equal addresses see the same.
+
+    Attributes:
+        within: The services whose incidents the viewer may read, in addition to public ones; None for everything.
+    """
 
     page: Page
     incident: str = ""
     tab: str = ""
     parameters: tuple[tuple[str, str], ...] = ()
+    within: tuple[str, ...] | None = None
 
     @classmethod
     def of(cls, path: str, query: Mapping[str, str]) -> Self:
@@ -54,6 +60,11 @@ class Address:
         tabs = TABS.get(page, {})
         tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
+
+    @property
+    def is_allowed(self) -> bool:
+        """Whether the viewer may open this page at all."""
+        return self.within is None or self.page in ("incident", "other") or (self.page == "list" and bool(self.within))
 
     def get(self, name: str) -> str:
         """A parameter of a list; empty if it is not set."""
@@ -72,6 +83,11 @@ class Address:
 def incident_href(incident: str, tab: str = "") -> str:
     """The address of an incident's page."""
     return INCIDENTS + quote(_printable(incident), safe="") + (f"?tab={tab}" if tab else "")
+
+
+def is_within(incident: Incident, within: tuple[str, ...] | None) -> bool:
+    """Whether the incident has one of a viewer's services."""
+    return within is None or any(service.lower() in within for service in incident.services)
 
 
 def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:

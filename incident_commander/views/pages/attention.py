@@ -3,7 +3,7 @@
 from ...domain.base import Value
 from ...store import Unit
 from ...store.incident_list import Moment
-from .address import incident_href
+from .address import incident_href, is_within
 
 _LOOKED_THROUGH = 5
 
@@ -16,7 +16,7 @@ class News(Value):
     href: str = ""
 
 
-async def newest_news(unit: Unit, moment: Moment) -> News:
+async def newest_news(unit: Unit, moment: Moment, within: tuple[str, ...] | None = None) -> News:
     """The last thing that is worth interrupting somebody for, and still is."""
     events = (
         *await unit.ledger.recent("incident.opened", _LOOKED_THROUGH),
@@ -26,7 +26,7 @@ async def newest_news(unit: Unit, moment: Moment) -> News:
         incident, asks = await unit.incidents.get(event.incident_id), event.kind == "approval.requested"
         if incident.ended_at or (incident.status != "awaiting_approval" if asks else incident.practice_run):
             continue
-        if await unit.incident_list.group_of(incident.id, moment) != "quiet":
+        if is_within(incident, within) and await unit.incident_list.group_of(incident.id, moment) != "quiet":
             what = "Approval needed" if asks else f"New {incident.severity} incident"
             where = " in practice" if incident.practice_run else ""
             return News(

@@ -73,6 +73,7 @@ async def incident_list(
         service=address.get("service"),
         environment=address.get("environment"),
         since=moment.now - period if period else None,
+        within=address.within,
     )
     counts = await unit.incident_list.counts(filters, moment)
     size, sorting = OF_ONE_GROUP if only else OF_EACH_GROUP, cast(Sorting, address.get("sort") or "urgent")

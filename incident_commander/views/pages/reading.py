@@ -23,8 +23,8 @@ from ..operations import Operations
 from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
 from ..ops import OpsView, SilenceRow
 from ..recording.folder import RecordingsFolder
-from .address import RECORDING, Address
-from .attention import newest_news
+from .address import RECORDING, Address, is_within
+from .attention import News, newest_news
 from .incident import IncidentData, tab_view, top_view
 from .incident_list import IncidentRow, incident_list, incident_row
 
@@ -40,13 +40,15 @@ class Pages:
     operations: Operations
     recordings: RecordingsFolder
 
-    async def bar(self) -> OpsView:
-        """What every page shows."""
+    async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
+        """What every page shows to viewers of these services."""
+        if within == ():
+            return OpsView(needs_you=0, news=News(), kill_switch=OpsView().kill_switch)
         async with self.operations.database.read() as unit:
             now = await moment(unit, datetime.now(UTC))
             return OpsView(
-                needs_you=(await unit.incident_list.counts(Filters(), now, over=False))["needs_you"],
-                news=await newest_news(unit, now),
+                needs_you=(await unit.incident_list.counts(Filters(within=within), now, over=False))["needs_you"],
+                news=await newest_news(unit, now, within),
                 kill_switch=kill_switch_view(await kill_switch(unit)),
             )
 
@@ -97,9 +99,13 @@ class Pages:
         except (UnknownIncident, UnreadableRecording) as error:
             return OpsView(missing=str(error))
         operations, incident = self.operations, data.record.incident
+        if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
+            return OpsView(missing="you have no access to it; sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(missing="", approvals=(approval_row(asked),) if asked else ())
-        if address.tab == "evidence":
+        if address.tab == "evidence" and address.within is not None:
+            view |= OpsView(insights=OpsView().insights)  # they quote other incidents
+        elif address.tab == "evidence":
             usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
             view |= OpsView(insights=insights_view(data.record, usage))
         if address.tab == "postmortem":

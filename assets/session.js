@@ -1,0 +1,116 @@
+// Signs people in and out. Passwords go straight to the API, which answers with a cookie that scripts cannot read.
+import { createElement as h, useEffect, useState } from "react";
+import { useHref } from "react-router";
+import { backendUrl } from "./backend.js";
+
+const BEFORE_SIGN_ON = "before-sign-on";
+
+async function send(path, body, method = "POST") {
+  const headers = { "Content-Type": "application/json" };
+  const options = { method, headers, credentials: "include", body: JSON.stringify(body) };
+  const response = await fetch(`${backendUrl()}/api/session${path}`, options).catch(() => null);
+  const answer = await response?.json().catch(() => null);
+  if (response?.ok) return answer;
+  const { problem, remedy } = answer?.error ?? { problem: "the server did not answer", remedy: "try again" };
+  throw new Error(`${problem[0].toUpperCase()}${problem.slice(1)}; ${remedy}.`);
+}
+
+// Returns a wrapper for event handlers, and the element that says why the last one failed.
+function useAttempts(id) {
+  const [problem, setProblem] = useState("");
+  const attempt = (work) => (event) => {
+    event?.preventDefault();
+    setProblem("");
+    const form = event?.target.closest("form");
+    work(form && Object.fromEntries(new FormData(form))).catch((error) => setProblem(error.message));
+  };
+  return [attempt, h("p", { className: "problem", role: "status", id }, problem)];
+}
+
+const field = (label, attributes) =>
+  h("label", { key: label }, h("span", null, label), h("input", { required: true, maxLength: 256, ...attributes }));
+const button = (label, className, onClick) =>
+  h("button", { type: onClick ? "button" : "submit", className, onClick }, label);
+
+export function SignIn({ ways, onSignedIn }) {
+  const [attempt, problem] = useAttempts("sign-in-refusal");
+  const [preferToken, setPreferToken] = useState(false);
+  const [oidc, passwords] = [ways.includes("oidc"), ways.includes("password")];
+  const byToken = preferToken || !passwords;
+  const secret = { type: "password", autoComplete: "current-password" };
+
+  const submit = attempt(async (form) => {
+    await send("", { ...form, remember: "remember" in form });
+    if (!(await send("", undefined, "GET")).name) throw new Error("The browser refused the cookie; allow cookies.");
+    onSignedIn();
+  });
+  const signOn = attempt(async (form) => {
+    sessionStorage.setItem(BEFORE_SIGN_ON, JSON.stringify({ page: location.href, remember: "remember" in form }));
+    location.assign((await send("/oidc", {})).url);
+  });
+
+  return h(
+    "form",
+    { className: "control-form sign-in", method: "post", onSubmit: submit },
+    oidc && button("Continue with single sign-on", "primary", signOn),
+    field("Name", { name: "name", maxLength: 64, autoComplete: "username", autoCapitalize: "none" }),
+    field(byToken ? "Operator token" : "Password", { name: byToken ? "token" : "password", ...secret }),
+    h(
+      "label",
+      { className: "tick" },
+      h("input", { type: "checkbox", name: "remember" }),
+      h("span", null, "Stay signed in on this device"),
+    ),
+    button("Sign in", oidc ? "secondary" : "primary"),
+    problem,
+    passwords
+      ? button(byToken ? "Use a password" : "Use the operator token", "link-button", () => setPreferToken(!byToken))
+      : h("p", { className: "muted" }, "The token is shown once, at the first start."),
+  );
+}
+
+// The server keeps what a tab has shown under the tab's token, so the next person gets a new one.
+function startAnew(address) {
+  sessionStorage.clear();
+  if (address) location.replace(address);
+  else location.reload();
+}
+
+export function SignOut() {
+  const [attempt, problem] = useAttempts();
+  const signOut = attempt(() => send("", {}, "DELETE").then(() => startAnew()));
+  return h("div", null, button("Sign out", "secondary", signOut), problem);
+}
+
+export function Arrival({ children }) {
+  const [attempt, problem] = useAttempts("arrival-refusal");
+  const [invitation, setInvitation] = useState(null);
+  const incidents = useHref("/ops");
+
+  useEffect(() => {
+    setInvitation(new URLSearchParams(location.hash.slice(1)).get("invitation"));
+    const { code, state, error } = Object.fromEntries(new URLSearchParams(location.search));
+    if (!code && !error) return;
+    history.replaceState(history.state, "", location.pathname);
+    attempt(async () => {
+      if (error) throw new Error(`The provider refused the sign-in (${error.slice(0, 40)}).`);
+      const { page, remember } = JSON.parse(sessionStorage.getItem(BEFORE_SIGN_ON) ?? "{}");
+      await send("/oidc/answer", { code, state, remember });
+      startAnew(page && !page.includes("#") ? page : incidents);
+    })();
+  }, []);
+
+  if (!invitation) return h("div", { className: "console" }, problem, children);
+  const accept = attempt(({ password }) =>
+    send("/invitation", { invitation, password }).then(() => startAnew(incidents)),
+  );
+  return h(
+    "form",
+    { className: "panel control-form sign-in welcome", onSubmit: accept },
+    h("h1", null, "You are invited"),
+    h("p", { className: "muted" }, "Choose a password of at least 12 characters."),
+    field("New password", { name: "password", type: "password", minLength: 12, autoComplete: "new-password" }),
+    button("Create my account", "primary"),
+    problem,
+  );
+}

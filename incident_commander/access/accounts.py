@@ -1,0 +1,203 @@
+"""Invites people, sets their roles and passwords, and issues and revokes their secrets. The ledger records it."""
+
+import secrets
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+
+from ..domain.event import INSTALLATION, NewEvent
+from ..store import Database, Unit
+from ..store.accounts import Account, Credential
+from .authenticator import LONGEST_NAME, Operator, Unauthenticated
+from .passwords import hash_password
+from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
+from .token import digest_of
+
+PREFIXES = {"session": "ics_", "token": "icp_", "invitation": "ici_"}
+"""Let secret scanners and people recognise a secret."""
+INVITATION_LIFE = timedelta(days=7)
+LONGEST_TOKEN_DAYS = 366
+MOST_OF_A_KIND = 50
+"""An account's tokens, and its sessions. A further token is refused; a further session ends the oldest."""
+
+
+class BadAccount(ValueError):
+    """An account cannot be changed like this; the message says why."""
+
+
+@dataclass(frozen=True, slots=True)
+class Accounts:
+    """The accounts of an installation. Methods raise BadAccount, BadRole or BadPassword for wrong arguments."""
+
+    database: Database
+    teams: Teams = field(default_factory=dict)
+    group_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
+
+    def roles_of(self, account: Account) -> tuple[str, ...]:
+        """The account's own roles and those of its groups."""
+        groups = (*account.groups, "*") if account.subject else ()
+        inherited = (role for group in groups for role in self.group_roles.get(group, ()))
+        return () if account.revoked else tuple(dict.fromkeys((*account.roles, *inherited)))
+
+    def rights_of(self, account: Account) -> Rights:
+        """What the account may do now."""
+        return Rights.of(self.roles_of(account), self.teams)
+
+    async def invite(self, name: str, roles: str, by: str) -> str:
+        """Create an account and return the secret of its invitation. An existing one loses its password and secrets."""
+        account = Account(name=_line("name", name), roles=parse_roles(roles, self.teams))
+        async with self.database.write() as unit:
+            await _replace(unit, account)
+            await record(unit, by, account.name, "invited", ", ".join(account.roles))
+            return await issue(unit, "invitation", account.name, INVITATION_LIFE)
+
+    async def accept(self, invitation: str, password: str) -> Account:
+        """Set the password of an invited person. Raises Unauthenticated if the invitation is not valid."""
+        async with self.database.read() as unit:
+            await _invited(unit, invitation)
+        hashed = await hash_password(password)
+        async with self.database.write() as unit:
+            account = (await _invited(unit, invitation)).updated({"password_hash": hashed})
+            await _replace(unit, account)
+            await record(unit, account.name, account.name, "accepted the invitation")
+        return account
+
+    async def admit(self, known: Account, *, verified: bool) -> Account:
+        """The account of a person whom the identity provider or the proxy has signed in; created if need be.
+
+        Args:
+            known: Name, subject and groups as reported.
+            verified: Whether the name is proven, so that it may claim an invitation.
+
+        Raises:
+            Forbidden: The person has no role, was revoked, or the name is somebody else's.
+        """
+        groups = tuple(sorted(self.group_roles.keys() & set(known.groups)))
+        known = known.updated({"name": _line("name", known.name), "groups": groups})
+        async with self.database.read() as unit:
+            stored = await unit.accounts.get(known.name)
+        if (account := self._admitted(known, stored, verified)) == stored:
+            return account
+        async with self.database.write() as unit:
+            stored = await unit.accounts.get(known.name)
+            account = self._admitted(known, stored, verified)
+            await (unit.accounts.put(account) if stored and stored.subject else _replace(unit, account))
+            await record(unit, account.name, account.name, "groups reported", ", ".join(groups))
+        return account
+
+    def _admitted(self, known: Account, stored: Account | None, verified: bool) -> Account:
+        if stored is None:
+            if not self.roles_of(known):
+                raise Forbidden(f"{known.name} has no role here")
+            return known
+        if stored.revoked:
+            raise Forbidden(f"the access of {known.name} was revoked")
+        if stored.subject != known.subject and (stored.subject or stored.password_hash or not verified):
+            raise Forbidden(f"the name {known.name} belongs to an account that signs in another way")
+        return stored.updated({"subject": known.subject, "groups": known.groups})
+
+    async def set_roles(self, name: str, roles: str, by: str) -> Account:
+        """Replace an account's roles. Its sessions and tokens have the new rights at once."""
+        async with self.database.write() as unit:
+            account = (await _existing(unit, name)).updated({"roles": parse_roles(roles, self.teams)})
+            await unit.accounts.put(account)
+            await record(unit, by, account.name, "roles set", ", ".join(account.roles))
+        return account
+
+    async def revoke(self, name: str, by: str) -> Account:
+        """End a person's access with all sessions and tokens, until a new invitation."""
+        async with self.database.write() as unit:
+            account = Account(name=(await _existing(unit, name)).name, revoked=True)
+            await _replace(unit, account)
+            await record(unit, by, account.name, "revoked")
+        return account
+
+    async def set_password(self, operator: Operator, password: str) -> None:
+        """Set one's own password, and end one's other sessions."""
+        hashed = await hash_password(password)
+        async with self.database.write() as unit:
+            await unit.accounts.put((await _existing(unit, operator.name)).updated({"password_hash": hashed}))
+            sessions = await of_kind(unit, operator.name, "session")
+            await unit.accounts.remove(*(each.digest for each in sessions if each.digest != operator.proof))
+            await record(unit, operator.name, operator.name, "password changed")
+
+    async def create_token(self, name: str, label: str, scopes: Sequence[str], days: int) -> str:
+        """Create a personal API token. It has those rights of its owner that `scopes` names."""
+        if not 1 <= days <= LONGEST_TOKEN_DAYS:
+            raise BadAccount(f"a token lasts 1 to {LONGEST_TOKEN_DAYS} days")
+        label, scopes = _line("label", label), tuple(dict.fromkeys(scopes))
+        async with self.database.write() as unit:
+            own = list(filter(self.rights_of(await _existing(unit, name)).has_somewhere, RIGHTS))
+            if not scopes or not set(scopes).issubset(own):
+                raise BadAccount(f"choose scopes among your rights: {', '.join(own)}")
+            if len(await of_kind(unit, name, "token")) >= MOST_OF_A_KIND:
+                raise BadAccount(f"you have {MOST_OF_A_KIND} tokens, which is the limit; revoke one first")
+            await record(unit, name, name, "token created", f"{label}: {', '.join(scopes)}")
+            return await issue(unit, "token", name, timedelta(days), label=label, scopes=scopes)
+
+    async def end(self, name: str, credential_id: str) -> None:
+        """Revoke one of one's own tokens or sessions."""
+        async with self.database.write() as unit:
+            own = {each.id: each for each in await unit.accounts.credentials(name, datetime.now(UTC))}
+            if (ended := own.get(credential_id)) is None:
+                raise BadAccount(f"you have no token or session {credential_id[:40]!a}")
+            await unit.accounts.remove(ended.digest)
+            await record(unit, name, name, f"{ended.kind} revoked", ended.label)
+
+
+async def issue(unit: Unit, kind: str, name: str, life: timedelta, **fields: object) -> str:
+    """Store a credential and return its secret, which cannot be read again."""
+    secret, now = PREFIXES[kind] + secrets.token_urlsafe(32), datetime.now(UTC)
+    fields |= {"digest": digest_of(secret), "kind": kind, "name": name, "created_at": now, "expires_at": now + life}
+    await unit.accounts.add(Credential.model_validate(fields))
+    return secret
+
+
+async def of_kind(unit: Unit, name: str, kind: str) -> list[Credential]:
+    """An account's valid credentials of one kind, the newest first."""
+    return [each for each in await unit.accounts.credentials(name, datetime.now(UTC)) if each.kind == kind]
+
+
+async def record(unit: Unit, by: str, name: str, change: str, detail: str = "") -> None:
+    """Record a change of somebody's access in the ledger."""
+    await unit.ledger.append(
+        NewEvent(
+            key=f"access/{secrets.token_hex(8)}",
+            incident_id=INSTALLATION,
+            kind="access.changed",
+            actor=by,
+            clock="wall",
+            occurred_at=datetime.now(UTC),
+            payload={"name": name, "change": change, "detail": detail},
+        )
+    )
+
+
+async def _replace(unit: Unit, account: Account) -> None:
+    """Store an account without the sessions, tokens and invitations that it had."""
+    await unit.accounts.put(account)
+    ever = await unit.accounts.credentials(account.name, datetime.fromtimestamp(0, UTC))
+    await unit.accounts.remove(*(each.digest for each in ever))
+
+
+async def _invited(unit: Unit, invitation: str) -> Account:
+    found = await unit.accounts.credential(digest_of(invitation), datetime.now(UTC))
+    if found is None or found.kind != "invitation":
+        raise Unauthenticated("invitation", "this invitation was used, withdrawn or has expired", "ask for a new one")
+    return await _existing(unit, found.name)
+
+
+async def _existing(unit: Unit, name: str) -> Account:
+    account = await unit.accounts.get(name.strip())
+    if account is None or account.revoked:
+        raise BadAccount(f"{name[:LONGEST_NAME]!r} has no account, or a revoked one; invite them first")
+    return account
+
+
+def _line(what: str, written: str) -> str:
+    line = written.strip()
+    if not 1 <= len(line) <= LONGEST_NAME or not line.isprintable():
+        raise BadAccount(f"a {what} has 1 to {LONGEST_NAME} printable characters")
+    if what == "name" and "/" in line:
+        raise BadAccount("a name has no slash, since it is part of addresses")
+    return line

@@ -1,0 +1,151 @@
+"""Finds out who makes a request: by a token, a session's cookie, or the header of a trusted proxy."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+from starlette.requests import HTTPConnection
+
+from ..domain.base import Digest
+from ..domain.settings import BadSettings, Settings
+from ..store import Database
+from ..store.accounts import Account
+from .accounts import MOST_OF_A_KIND, PREFIXES, Accounts, issue, of_kind, record
+from .attempts import CLIENT_BURST, CLIENT_SECONDS, ClientLimit, TooManyAttempts
+from .authenticator import Authenticator, Operator, Unauthenticated
+from .passwords import is_password
+from .rights import ROLES, BadRole, Rights, parse_roles
+from .token import digest_of
+
+NAME_HEADER = "Incident-Commander-Operator"
+_ANONYMOUS = {"viewer": Rights.everywhere(*ROLES["viewer"]), "public": Rights.everywhere("browse"), "none": Rights()}
+
+
+class Identity:
+    """Identifies people. Rights are read anew for each request, so a revocation holds at once in every worker."""
+
+    def __init__(self, settings: Settings, database: Database, operator_token: Authenticator) -> None:
+        self.settings = settings
+        self.accounts = accounts_of(settings, database)
+        self.operator_token = operator_token
+        self.nobody = Operator("", Digest(""), _ANONYMOUS[settings.anonymous])
+        self._database = database
+        self._guesses = ClientLimit(CLIENT_BURST, CLIENT_SECONDS)
+
+    async def of(self, request: HTTPConnection) -> Operator:
+        """Who makes the request, or has opened the websocket. With a session that has ended it is `nobody`.
+
+        Raises:
+            Unauthenticated, TooManyAttempts, TokenUnusable: A token was sent and is not accepted.
+            Forbidden: The proxy names somebody who has no access.
+        """
+        scheme, _, token = request.headers.get("authorization", "").partition(" ")
+        token = token.strip() if scheme.lower() == "bearer" else ""
+        if token.startswith(PREFIXES["token"]):
+            found = await self._by_secret(token, "token")
+            if found is None:
+                raise Unauthenticated("token", "this token is unknown, revoked or expired", "create a new one")
+            return found
+        if token and NAME_HEADER in request.headers:
+            return self.operator_token.authenticate(token, _header(request, NAME_HEADER), client_of(request))
+        # Proxies may add a bearer token of their own, so the cookie and their header come before one without a name.
+        secret = request.cookies.get(cookie_name(request))
+        if found := (secret and await self._by_secret(secret, "session")) or await self._by_proxy(request):
+            return found
+        if token:
+            reads = request.scope.get("method") == "GET"  # which the ledger does not record
+            return self.operator_token.authenticate(token, "operator" if reads else "", client_of(request))
+        return self.nobody
+
+    async def by_password(self, name: str, password: str, client: str) -> Account:
+        """The account with this name and password. Raises Unauthenticated or TooManyAttempts."""
+        # Counted before the slow hash, or many requests at once would all be tried.
+        if wait := self._guesses.take(client):
+            raise TooManyAttempts(wait)
+        async with self._database.read() as unit:
+            account = await unit.accounts.get(name.strip())
+        if not await is_password(password, account.password_hash if account else "") or account is None:
+            raise Unauthenticated("password", "the name or the password is wrong", "an admin can invite you again")
+        self._guesses.give_back(client)
+        return account
+
+    async def begin_session(self, who: Account | Operator, life: timedelta, client: str) -> str:
+        """Begin a session for an account or for a holder of the operator token, and return its secret."""
+        proof = who.proof if isinstance(who, Operator) else None
+        async with self._database.write() as unit:
+            if proof is None:
+                if await unit.accounts.get(who.name) != who:
+                    raise Unauthenticated("name", "the account was changed just now", "sign in again")
+                oldest = (await of_kind(unit, who.name, "session"))[MOST_OF_A_KIND - 1 :]
+                await unit.accounts.remove(*(each.digest for each in oldest))
+            await record(unit, who.name, who.name, "signed in" + (" with the operator token" if proof else ""), client)
+            return await issue(unit, "session", who.name, life, label=f"Signed in from {client}", operator_token=proof)
+
+    async def end_session(self, request: HTTPConnection) -> None:
+        """End the session of the request's cookie, if it has one."""
+        secret = request.cookies.get(cookie_name(request))
+        if secret and await self._by_secret(secret, "session"):
+            async with self._database.write() as unit:
+                await unit.accounts.remove(digest_of(secret))
+
+    async def _by_secret(self, secret: str, kind: str) -> Operator | None:
+        async with self._database.read() as unit:
+            found = await unit.accounts.credential(digest_of(secret), datetime.now(UTC))
+            if found is None or found.kind != kind:
+                return None
+            account = await unit.accounts.get(found.name)
+        if found.operator_token:
+            operator = Operator(found.name, found.operator_token)
+            return operator if self.operator_token.holds(operator) else None
+        if account is None or account.revoked:
+            return None
+        person = self._person(account, found.digest)
+        if kind == "token":
+            return replace(person, rights=person.rights.only(found.scopes) | self.nobody.rights, has_account=False)
+        return person
+
+    async def _by_proxy(self, request: HTTPConnection) -> Operator | None:
+        settings = self.settings
+        # Two values mean that the proxy has appended its header to one of the visitor's.
+        if len(request.headers.getlist(settings.proxy_user_header)) != 1:
+            return None
+        name = _header(request, settings.proxy_user_header)
+        if not name or not settings.trusts_proxy(request.scope.get("peer", "")):
+            return None
+        groups = tuple(group.strip() for group in _header(request, settings.proxy_groups_header).split(","))
+        account = await self.accounts.admit(Account(name=name, subject="proxy", groups=groups), verified=True)
+        return self._person(account, Digest(""))
+
+    def _person(self, account: Account, proof: Digest) -> Operator:
+        return Operator(account.name, proof, self.accounts.rights_of(account) | self.nobody.rights, has_account=True)
+
+
+def accounts_of(settings: Settings, database: Database) -> Accounts:
+    """The accounts with the configured teams and groups."""
+    return Accounts(database, settings.teams, group_roles(settings))
+
+
+def group_roles(settings: Settings) -> dict[str, tuple[str, ...]]:
+    """The roles of each group. Raises BadSettings."""
+    try:
+        return {group: parse_roles(roles, settings.teams) for group, roles in settings.group_roles.items()}
+    except BadRole as error:
+        raise BadSettings(f"IC_GROUP_ROLES: {error}") from error
+
+
+def cookie_name(request: HTTPConnection) -> str:
+    """The name of the session's cookie. It has the port, since browsers share cookies among a host's servers."""
+    port = request.headers.get("host", "").rpartition(":")[2]
+    return f"ic_session_{port}" if port.isdecimal() else "ic_session"
+
+
+def client_of(request: HTTPConnection) -> str:
+    """The client's address, as trusted proxies report it."""
+    return request.client.host if request.client else ""
+
+
+def _header(request: HTTPConnection, name: str) -> str:
+    """The last value of a header in UTF-8, which Starlette has decoded as Latin-1."""
+    try:
+        return "".join(request.headers.getlist(name)[-1:]).encode("latin-1").decode()
+    except UnicodeError as error:
+        raise Unauthenticated(name, "this is not UTF-8", "send the name in UTF-8") from error

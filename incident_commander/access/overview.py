@@ -1,0 +1,65 @@
+"""What the API, the account page and the command show about people and their credentials. It has no hashes."""
+
+from datetime import UTC, datetime
+from typing import Literal
+
+from ..domain.base import UtcDatetime, Value
+from ..domain.settings import Settings
+from ..store.accounts import Account
+from .accounts import Accounts
+from .authenticator import Operator
+
+ACCOUNT_PATH = "/ops/account"
+Status = Literal["invited", "password", "single sign-on", "revoked"]
+
+
+class Person(Value):
+    """An account with the roles that an admin gave, and those that it has only through its groups."""
+
+    name: str
+    status: Status
+    roles: tuple[str, ...]
+    group_roles: tuple[str, ...]
+
+
+class OwnCredential(Value):
+    """A session or an API token; `current` marks the session that asks."""
+
+    id: str
+    kind: str
+    label: str
+    scopes: tuple[str, ...]
+    created_at: UtcDatetime
+    expires_at: UtcDatetime
+    current: bool
+
+
+def account_url(settings: Settings, invitation: str = "") -> str:
+    """The address of the account page. An invitation is in the fragment, which browsers send to no server."""
+    return settings.resolved_public_url() + ACCOUNT_PATH + (f"#invitation={invitation}" if invitation else "")
+
+
+async def people(accounts: Accounts) -> list[Person]:
+    """Everybody who has or had an account."""
+    async with accounts.database.read() as unit:
+        return [person(accounts, account) for account in await unit.accounts.all()]
+
+
+def person(accounts: Accounts, account: Account) -> Person:
+    """One account."""
+    way: Status = "single sign-on" if account.subject else "password" if account.password_hash else "invited"
+    inherited = tuple(role for role in accounts.roles_of(account) if role not in account.roles)
+    return Person(
+        name=account.name, status="revoked" if account.revoked else way, roles=account.roles, group_roles=inherited
+    )
+
+
+async def own_credentials(accounts: Accounts, operator: Operator) -> list[OwnCredential]:
+    """The sessions and tokens of somebody with an account."""
+    async with accounts.database.read() as unit:
+        found = await unit.accounts.credentials(operator.name, datetime.now(UTC))
+    shown = set(OwnCredential.model_fields)
+    return [
+        OwnCredential(id=each.id, current=each.digest == operator.proof, **each.model_dump(include=shown))
+        for each in found
+    ]

@@ -1,0 +1,41 @@
+"""Hashes and verifies passwords with argon2id, outside the event loop."""
+
+import asyncio
+import unicodedata
+from concurrent.futures import ThreadPoolExecutor
+
+from argon2 import PasswordHasher
+from argon2.exceptions import VerifyMismatchError
+
+SHORTEST, LONGEST = 12, 256
+
+_hasher = PasswordHasher(time_cost=2, memory_cost=19 * 1024, parallelism=1)  # as OWASP recommends
+_thread = ThreadPoolExecutor(1, "passwords")
+"""One hash at a time, so that a flood of attempts leaves a core for alerts."""
+
+
+class BadPassword(ValueError):
+    """A password cannot be accepted; the message says why."""
+
+
+async def hash_password(password: str) -> str:
+    """The hash of a new password. Raises BadPassword."""
+    if not SHORTEST <= len(password) <= LONGEST:
+        raise BadPassword(f"a password has {SHORTEST} to {LONGEST} characters; this one has {len(password)}")
+    return await asyncio.wrap_future(_thread.submit(_hasher.hash, _encoded(password)))
+
+
+async def is_password(password: str, hashed: str) -> bool:
+    """Whether the password has this hash. An empty hash takes as long, so that time does not reveal a name."""
+    if not hashed:
+        await hash_password("-" * SHORTEST)
+        return False
+    try:
+        return await asyncio.wrap_future(_thread.submit(_hasher.verify, hashed, _encoded(password[: LONGEST + 1])))
+    except VerifyMismatchError:
+        return False
+
+
+def _encoded(password: str) -> bytes:
+    # Keyboards differ in how they compose accents.
+    return unicodedata.normalize("NFKC", password).encode(errors="surrogatepass")

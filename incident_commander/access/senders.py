@@ -1,0 +1,56 @@
+"""Verifies that alerts come from a known source, by its secret as a token or by an HMAC of the body."""
+
+import base64
+import contextlib
+import hmac
+from collections.abc import Awaitable, Callable, Mapping
+
+from pydantic import SecretStr
+from starlette.requests import HTTPConnection
+
+from ..domain.settings import BadSettings
+from .authenticator import Unauthenticated
+from .token import SHORTEST
+
+SIGNATURE_HEADERS = ("X-Signature-256", "X-Hub-Signature-256", "X-Grafana-Alerting-Signature", "Sentry-Hook-Signature")
+"""Each has the HMAC-SHA256 of the body in hex, with or without `sha256=` before it."""
+
+
+class UnknownSender(Unauthenticated):
+    """A request with alerts proves none of the secrets."""
+
+
+class Senders:
+    """The secrets of the alert sources. Raises BadSettings for one that could be guessed."""
+
+    def __init__(self, secrets: Mapping[str, SecretStr]) -> None:
+        for source, secret in secrets.items():
+            if len(secret.get_secret_value()) < SHORTEST:
+                raise BadSettings(
+                    f"IC_ALERT_SECRETS: the secret of {source} has fewer than {SHORTEST} characters; "
+                    "create one with `openssl rand -hex 24`"
+                )
+        self._secrets = [secret.get_secret_value().encode() for secret in secrets.values()]
+
+    async def admit(self, request: HTTPConnection, body: Callable[[], Awaitable[bytes]]) -> bool:
+        """Whether the request proves a secret, or none is needed. The body is read only for a signature."""
+        if not self._secrets or _any_equal(self._secrets, _tokens(request)):
+            return True
+        signed = (request.headers[name] for name in SIGNATURE_HEADERS if name in request.headers)
+        if not (signatures := [each.lower().removeprefix("sha256=").encode() for each in signed]):
+            return False
+        raw = await body()
+        return _any_equal([hmac.digest(secret, raw, "sha256").hex().encode() for secret in self._secrets], signatures)
+
+
+def _tokens(request: HTTPConnection) -> list[bytes]:
+    scheme, _, value = request.headers.get("authorization", "").partition(" ")
+    found = [value.strip().encode("latin-1"), request.query_params.get("token", "").encode()]
+    if scheme.lower() == "basic":
+        with contextlib.suppress(ValueError):  # not base64, so it proves nothing
+            found.append(base64.b64decode(value).partition(b":")[2])
+    return found
+
+
+def _any_equal(known: list[bytes], shown: list[bytes]) -> bool:
+    return any(hmac.compare_digest(one, other) for one in known for other in shown)

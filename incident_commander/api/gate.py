@@ -1,0 +1,113 @@
+"""Checks every request before its route runs: which site sent it, who makes it, and whether they may."""
+
+import contextlib
+from functools import partial
+
+import httpx
+from fastapi import Request
+from starlette.types import ASGIApp
+
+from ..access import Operator, TooManyAttempts, Unauthenticated
+from ..access.identity import client_of, cookie_name
+from ..access.origins import Origins
+from ..access.rights import Forbidden
+from ..access.rules import Rule, rules
+from ..access.senders import Senders, UnknownSender
+from ..domain.base import Digest
+from ..ingest.sources import ENDPOINTS
+from ..response.people.permission import Fields, Permission
+from .body import read_bytes, read_json
+from .problems import Refused
+
+_IN_PROCESS = "incident_commander.in_process"
+"""A key in the ASGI scope of requests that this process makes to itself. No request from outside can have it."""
+
+_SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
+_SET_ADDRESS = "set IC_PUBLIC_URL to the address of the pages, or add it to IC_ALLOWED_ORIGINS"
+
+
+class RequestGate:
+    """The dependency of all routes. It leaves the caller in the scope, as `user`."""
+
+    def __init__(self, permission: Permission) -> None:
+        self._permission, self._identity = permission, permission.identity
+        settings = self._identity.settings
+        self._origins, self._senders = Origins(settings), Senders(settings.alert_secrets)
+        self._checks_its_senders = {
+            "/api/alerts/sns": bool(settings.sns_topics),
+            **dict.fromkeys(("/v2/enqueue", "/v2/change/enqueue"), bool(settings.pagerduty_routing_keys)),
+        }
+
+    async def __call__(self, request: Request) -> None:
+        """Return if the request may go on; else raise what `problems` turns into a refusal."""
+        path = request.scope["path"]
+        rule = rule_of(request.method, path if path in _SOURCES else request.scope["route"].path_format)
+        if rule is None:
+            raise Forbidden("this route has no row in the table of rights")
+        if request.scope.get(_IN_PROCESS):
+            request.scope["user"] = Operator("this process", Digest(""))
+            return
+        if request.method not in ("GET", "HEAD"):
+            self._check_site(request, rule)
+        if rule.needs == "sender":
+            await self._check_sender(request, path)
+        elif rule.needs not in ("nothing", "signature"):
+            who = request.scope["user"] = await self._caller(request, rule)
+            await self._permission.require(who, rule, partial(_fields, request), client_of(request))
+
+    def _check_site(self, request: Request, rule: Rule) -> None:
+        headers = request.headers
+        host, origin = headers.get("host", ""), headers.get("origin")
+        from_browser = origin is not None or cookie_name(request) in request.cookies
+        # Programs with a proof of their own reach a server by any name, such as that of a cluster's service.
+        by_any_name = not from_browser and (rule.needs in ("sender", "signature") or "authorization" in headers)
+        if origin is not None and not self._origins.is_our_page(origin, host):
+            raise Refused(403, "Origin", origin, "pages of this address may not use this server", _SET_ADDRESS)
+        if origin is None and not by_any_name and not self._origins.is_our_host(host):
+            raise Refused(403, "Host", host, "this is not a name of this server", _SET_ADDRESS)
+        kind = headers.get("content-type", "")
+        if from_browser and kind.partition(";")[0].strip().lower() != "application/json":
+            problem = "a request with an Origin or a session must be JSON"
+            raise Refused(415, "Content-Type", kind, problem, "send Content-Type: application/json")
+
+    async def _check_sender(self, request: Request, path: str) -> None:
+        if self._checks_its_senders.get(path) or await self._senders.admit(request, partial(read_bytes, request)):
+            return
+        remedy = "send one of IC_ALERT_SECRETS as a bearer token or a password, or sign the body with it"
+        raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
+
+    async def _caller(self, request: Request, rule: Rule) -> Operator:
+        if (rule.needs, None) not in self._identity.nobody.rights.held:
+            return await self._identity.of(request)
+        # What is open to everybody is also open to a program with an outdated token.
+        with contextlib.suppress(Unauthenticated, TooManyAttempts, Forbidden):
+            if rule.limited:
+                return await self._identity.of(request)
+        return self._identity.nobody
+
+
+def in_process(api: ASGIApp) -> httpx.ASGITransport:
+    """The transport for requests of this process to its own API, which need no credentials."""
+    return httpx.ASGITransport(lambda scope, receive, send: api({**scope, _IN_PROCESS: True}, receive, send))
+
+
+def rule_of(method: str, path: str) -> Rule | None:
+    """The rule of a route, by the path that it is declared with."""
+    path = "/api/alerts/{source}" if path in _SOURCES else path
+    return rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
+
+
+async def _fields(request: Request) -> Fields:
+    """What a request concerns. The routes refuse bodies with fields that they do not use."""
+    named = request.path_params
+    if "silence_id" in named:
+        return {"do": "end-silence", "silence": named["silence_id"]}
+    sent = {} if request.method in ("GET", "HEAD") else await read_json(request, {})
+    body = sent if isinstance(sent, dict) else {}
+    return {
+        "incident": named.get("incident_id"),
+        "other": body.get("to" if "fingerprint" in named else "incident_id"),
+        "class": body.get("scope") == "class" or None,
+        "turn": "on" if body.get("on") is True else "off",
+        **{name: body.get(name) for name in ("plan", "target", "service")},
+    }

@@ -1,0 +1,145 @@
+"""Routes to sign in and out. A session is a cookie that scripts cannot read."""
+
+from datetime import timedelta
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from fastapi import APIRouter, Request, Response
+from pydantic import Field
+
+from ..access import Operator
+from ..access.identity import Identity, client_of, cookie_name
+from ..access.rights import RIGHTS, Right
+from ..domain.base import Value
+from ..store.accounts import Account
+from .body import body_of, read_as
+from .operators import GUARDED
+from .problems import Problem, Refused
+
+if TYPE_CHECKING:
+    from ..access.oidc import Provider
+
+SHORT_SESSION = timedelta(hours=12)
+"""Without `remember`, a session ends with the browser or after this time."""
+AT_THE_PROVIDER = timedelta(minutes=10)
+
+
+class SignIn(Value):
+    """A name with its password, or any name with the operator token."""
+
+    name: str
+    password: str = Field(default="", repr=False)
+    token: str = Field(default="", repr=False)
+    remember: bool = False
+
+
+class Acceptance(Value):
+    """The secret in an invitation's link, and the password that the person has chosen."""
+
+    invitation: str = Field(repr=False)
+    password: str = Field(repr=False)
+
+
+class ProviderAnswer(Value):
+    """The parameters with which the provider has sent the person back."""
+
+    code: str = Field(max_length=8192, repr=False)
+    state: str = Field(max_length=256)
+    remember: bool = False
+
+
+class AtProvider(Value):
+    """Where the person signs in."""
+
+    url: str
+
+
+class Caller(Value):
+    """Who asks, empty for nobody, and for each of their rights the services; null for all."""
+
+    name: str
+    rights: dict[Right, tuple[str, ...] | None]
+
+
+def sessions_router(identity: Identity) -> APIRouter:
+    """The routes under `/api/session`."""
+    router, provider = APIRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
+    if identity.settings.oidc_issuer:
+        from ..access.oidc import Provider  # authlib loads slowly
+
+        provider = Provider(identity.settings)
+
+    async def begun(request: Request, who: Account | Operator, remember: bool = False) -> Response:
+        longest, response = timedelta(hours=identity.settings.session_hours), Response(status_code=204)
+        life = longest if remember else min(longest, SHORT_SESSION)
+        await identity.end_session(request)
+        secret = await identity.begin_session(who, life, client_of(request))
+        _set_cookie(request, response, cookie_name(request), secret, life if remember else None)
+        return response
+
+    @router.get("/api/session", summary="Who you are, and your rights")
+    async def caller(request: Request) -> Caller:
+        who = await identity.of(request)
+        held = filter(who.rights.has_somewhere, RIGHTS)
+        return Caller(name=who.name, rights={right: who.rights.within(right) for right in held})
+
+    @router.post("/api/session", status_code=204, summary="Sign in", openapi_extra=body_of(SignIn))
+    async def sign_in(request: Request) -> Response:
+        asked, client = await read_as(SignIn, request), client_of(request)
+        if asked.token:
+            operator = identity.operator_token.authenticate(asked.token.strip(), asked.name, client)
+            return await begun(request, operator, asked.remember)
+        return await begun(request, await identity.by_password(asked.name, asked.password, client), asked.remember)
+
+    @router.delete("/api/session", status_code=204, summary="Sign out")
+    async def sign_out(request: Request, response: Response) -> None:
+        await identity.end_session(request)
+        _set_cookie(request, response, cookie_name(request), "", timedelta())
+
+    @router.post(
+        "/api/session/invitation", status_code=204, summary="Accept an invitation", openapi_extra=body_of(Acceptance)
+    )
+    async def accept(request: Request) -> Response:
+        asked = await read_as(Acceptance, request)
+        return await begun(request, await identity.accounts.accept(asked.invitation, asked.password))
+
+    @router.post("/api/session/oidc", summary="Begin a single sign-on")
+    async def to_provider(request: Request, response: Response) -> AtProvider:
+        url, secrets = await _configured(provider).begin()
+        _set_cookie(request, response, f"{cookie_name(request)}_oidc", secrets, AT_THE_PROVIDER)
+        return AtProvider(url=url)
+
+    @router.post(
+        "/api/session/oidc/answer",
+        status_code=204,
+        summary="Finish a single sign-on",
+        openapi_extra=body_of(ProviderAnswer),
+    )
+    async def from_provider(request: Request) -> Response:
+        asked, cookie = await read_as(ProviderAnswer, request), f"{cookie_name(request)}_oidc"
+        known, verified = await _configured(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
+        response = await begun(request, await identity.accounts.admit(known, verified=verified), asked.remember)
+        _set_cookie(request, response, cookie, "", timedelta())
+        return response
+
+    return router
+
+
+def _configured(provider: "Provider | None") -> "Provider":
+    if provider is None:
+        raise Refused(409, "request", "", "single sign-on is not set up", "set IC_OIDC_ISSUER, or use a password")
+    return provider
+
+
+def _set_cookie(request: Request, response: Response, name: str, value: str, life: timedelta | None) -> None:
+    """Set a cookie, without `life` until the browser closes. Starlette writes `Partitioned` only from Python 3.14."""
+    page = urlsplit(request.headers.get("origin", ""))
+    secure = "https" in (page.scheme, request.scope["scheme"])
+    attributes = [f"{name}={value}", "Path=/", "HttpOnly"]
+    if request.headers.get("sec-fetch-site") == "cross-site":  # pages hosted apart, as by `reflex deploy`
+        attributes += ["Secure", "SameSite=None", "Partitioned"]
+    else:
+        attributes += ["Secure", "SameSite=Lax"] if secure else ["SameSite=Lax"]
+    if life is not None:
+        attributes.append(f"Max-Age={life.total_seconds():.0f}")
+    response.headers.append("Set-Cookie", "; ".join(attributes))

@@ -1,0 +1,54 @@
+"""`incident-commander people`: manages accounts with write access to the database instead of a token."""
+
+from collections.abc import Awaitable, Callable
+from typing import Annotated, TypeVar
+
+import typer
+
+from ..access.accounts import Accounts, BadAccount
+from ..access.identity import accounts_of
+from ..access.overview import account_url, people
+from ..access.rights import BadRole
+from ..domain.settings import read_settings
+from .installed import on_database, person
+
+T = TypeVar("T")
+Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
+Roles = Annotated[list[str], typer.Argument(help="Such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
+By = Annotated[str, typer.Option("--by", help="Who does it. [default: the current user]")]
+
+app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
+
+
+@app.command("list")
+def show() -> None:
+    """List the accounts, how each signs in, and its roles."""
+    lines = (f"{each.name}\t{each.status}\t{', '.join(each.roles + each.group_roles)}" for each in _run(people))
+    typer.echo("\n".join(lines) or "nobody has an account; create one with `incident-commander people invite`")
+
+
+@app.command()
+def invite(name: Name, roles: Roles, by: By = "") -> None:
+    """Print a link with which a person chooses a password, once and within 7 days. It resets an existing account."""
+    typer.echo(account_url(read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), person(by)))))
+
+
+@app.command("roles")
+def set_roles(name: Name, roles: Roles, by: By = "") -> None:
+    """Replace a person's roles."""
+    account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), person(by)))
+    typer.echo(f"{account.name} is {', '.join(account.roles)}")
+
+
+@app.command()
+def revoke(name: Name, by: By = "") -> None:
+    """End a person's access, sessions and tokens."""
+    typer.echo(f"{_run(lambda accounts: accounts.revoke(name, person(by))).name} has no access any more")
+
+
+def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:
+    try:
+        return on_database("the accounts cannot be read", lambda database: work(accounts_of(read_settings(), database)))
+    except (BadAccount, BadRole) as error:
+        typer.echo(str(error), err=True)
+        raise typer.Exit(2) from error

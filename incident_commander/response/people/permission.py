@@ -1,0 +1,119 @@
+"""Decides whether somebody may make a request, by its rule and the services that it concerns."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import UTC, datetime
+
+from ...access import Operator, Unauthenticated
+from ...access.attempts import ClientLimit
+from ...access.identity import Identity
+from ...access.rights import Forbidden, Right, Rights, lowest_role
+from ...access.rules import Rule
+from ...domain.base import Digest, IncidentId
+from ...domain.incident import Incident
+from ...domain.record import IncidentRecord
+from ...store import Unit, UnknownIncident
+from .silences import silences
+
+RUNS_BURST, RUNS_SECONDS = 30, 10
+"""A client may start so many simulated runs at once, and then one every so many seconds."""
+
+Fields = Mapping[str, object]
+"""What a request concerns, by the names of the pages' forms."""
+
+_FOR = {
+    "all": " for all services",
+    "incident": " for a service of this incident",
+    "both incidents": " for a service of each incident",
+    "target": " for the service that the action changes",
+    "silence": " for the silenced service",
+    "kill switch": "; to allow actions again, approver for all services",
+}
+
+
+class TooManyRuns(Exception):
+    """A limit of simulated runs is reached; the message names it."""
+
+
+class Permission:
+    """Applies the table of rights, alike for the API and the pages."""
+
+    def __init__(self, identity: Identity) -> None:
+        self.identity = identity
+        self._database = identity.accounts.database
+        self._runs = ClientLimit(RUNS_BURST, RUNS_SECONDS)
+
+    async def require(self, who: Operator, rule: Rule, fields: Callable[[], Awaitable[Fields]], client: str) -> None:
+        """Return if the rule allows the request. `fields` is called only if the answer depends on them.
+
+        Raises:
+            Unauthenticated: It does not, and nobody is signed in.
+            Forbidden, TooManyRuns: It does not.
+        """
+        match rule.needs:
+            case "nothing" | "sender" | "signature":
+                return
+            case "account":
+                allowed, needed = who.has_account, "a sign-in with your own account, not a token"
+            case right:
+                allowed = await self._allows(who.rights, right, rule, fields)
+                needed = f"the role {lowest_role(right)}{_FOR.get(rule.over, '')}"
+        if not allowed and not who.name:
+            raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
+        if not allowed:
+            raise Forbidden(f"this needs {needed}")
+        if rule.limited:
+            await self._count_run(who, rule, client)
+
+    async def _allows(self, rights: Rights, right: Right, rule: Rule, read: Callable[[], Awaitable[Fields]]) -> bool:
+        if rights.has("approve" if rule.over == "kill switch" else right) and rights.has(right):
+            return True
+        somewhere = rights.has_somewhere(right)
+        if rule.over in ("all", "any"):
+            return somewhere and rule.over == "any"
+        if not somewhere and not (right == "read" and rights.has_somewhere("browse")):
+            return False
+        fields = {name: str(value) for name, value in (await read()).items() if value is not None}
+        if rule.over == "kill switch":
+            return fields.get("turn") == "on"
+        try:
+            async with self._database.read() as unit:
+                return await _covers(unit, rights, right, rule, fields)
+        except UnknownIncident:
+            return False
+
+    async def _count_run(self, who: Operator, rule: Rule, client: str) -> None:
+        """People who are signed in have a limit of their own and twice the places, so visitors cannot use theirs up."""
+        if rule.needs == "practise":
+            most = self.identity.settings.practice_runs * (2 if who.name else 1)
+            async with self._database.read() as unit:
+                if len(await unit.practice.active()) >= most:
+                    raise TooManyRuns(f"{most} practice runs are going on, which is the limit; wait for one to end")
+        if wait := self._runs.take(f"@{who.name}" if who.name else client):
+            raise TooManyRuns(f"you have started many simulated runs; start the next in {wait} s")
+
+
+def incident_named(written: str) -> IncidentId:
+    """The id in what a person has pasted: an id, or a link to the incident."""
+    return IncidentId(written.strip().partition("?")[0].rstrip("/").rpartition("/")[2])
+
+
+async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: dict[str, str]) -> bool:
+    """Whether rights for some services cover everything that the fields name."""
+    if rule.over == "silence":
+        ended = [each.service for each in await silences(unit, datetime.now(UTC)) if each.id == fields.get("silence")]
+        return rights.has(right, ended if fields.get("do") == "end-silence" else [fields.get("service", "").strip()])
+    incident = await _incident(unit, fields.get("incident", ""))
+    if rule.over == "target":
+        plan = IncidentRecord(incident, await unit.ledger.of_incident(incident.id)).plan(Digest(fields.get("plan", "")))
+        targets = [fields["target"].strip()] if fields.get("target") else []
+        if fields.get("plan") or not targets:
+            targets.append(plan.action.target if plan and plan.action else "")
+        return not fields.get("class") and all(rights.has(right, [target]) for target in targets)
+    other = incident_named(fields.get("other", "")) if rule.over == "both incidents" else None
+    if other and not rights.has(right, (await _incident(unit, other)).services):
+        return False
+    return rights.has(right, incident.services) or (right == "read" and incident.public)
+
+
+async def _incident(unit: Unit, written: str) -> Incident:
+    return await unit.incidents.get(IncidentId(written if written.isprintable() else ""))

@@ -1,0 +1,158 @@
+"""Builds the account page: one's password, API tokens and sessions, and for admins the people."""
+
+import reflex as rx
+from reflex_base.event import EventHandler
+
+from ...access import passwords
+from ...access.accounts import LONGEST_TOKEN_DAYS
+from ...access.overview import ACCOUNT_PATH, Person
+from ...access.rights import RIGHTS
+from ..components.badges import chip
+from ..components.browser import Arrival
+from ..components.chrome import page
+from ..components.dialogs import dialog, opener
+from ..components.operator import SIGNED_IN, closed, control_form, field, may, problem, submit
+from ..components.panels import empty, panel, rows
+from ..operator import OperatorState
+from .state import CONTROL, AccountState, CredentialRow
+
+
+def account() -> rx.Component:
+    """The page. Invitations and single sign-ons arrive here too."""
+    content = rx.el.div(
+        rx.el.header(rx.el.h1(OperatorState.operator), class_name="page-title"),
+        rx.el.div(rx.cond(AccountState.secret != "", _secret()), role="status"),
+        rx.cond(
+            AccountState.status != "",
+            _own(),
+            empty("You are signed in with the shared operator token. Invite yourself to get an account of your own."),
+        ),
+        rx.cond(AccountState.is_admin, _people()),
+        class_name="column account",
+        data_ready="",
+    )
+    return page(Arrival.create(rx.cond(SIGNED_IN, content, closed())), current=ACCOUNT_PATH)
+
+
+def _secret() -> rx.Component:
+    return panel(
+        "Copy it now",
+        rx.el.p(AccountState.secret_for),
+        rx.el.code(AccountState.secret),
+        name="secret",
+        aside=rx.el.div(
+            rx.el.button("Copy", type="button", class_name="primary", data_copy=AccountState.secret, auto_focus=True),
+            rx.el.button("Hide", type="button", class_name="secondary", on_click=AccountState.enter),
+            class_name="buttons",
+        ),
+    )
+
+
+def _own() -> rx.Component:
+    scopes = (
+        rx.cond(may(right), rx.el.label(rx.el.input(type="checkbox", name=right), rx.el.span(right), class_name="tick"))
+        for right in RIGHTS
+        if right != "browse"  # which only the pages need
+    )
+    return rx.fragment(
+        panel(
+            "Your roles",
+            rx.el.p(AccountState.roles),
+            name="roles",
+            aside=rx.cond(AccountState.status == "password", opener("Change password", "password")),
+        ),
+        panel(
+            "API tokens",
+            rows(AccountState.tokens, _credential, empty("None yet. A token lets a program act in your name.")),
+            name="tokens",
+            aside=opener("New token", "token"),
+        ),
+        panel("Sessions", rows(AccountState.sessions, _credential, empty("The proxy signs you in.")), name="sessions"),
+        _form(
+            "password",
+            "Change password",
+            AccountState.change_password,
+            field("Present password", "old", type="password", required=True),
+            field("New password", "new", type="password", required=True, min_length=passwords.SHORTEST),
+        ),
+        _form(
+            "token",
+            "Create token",
+            AccountState.create_token,
+            field("What it is for", "label", required=True, max_length=64),
+            rx.el.fieldset(rx.el.legend("It may"), *scopes),
+            field("Days until it expires", "days", type="number", default_value="90", min=1, max=LONGEST_TOKEN_DAYS),
+        ),
+    )
+
+
+def _credential(row: CredentialRow) -> rx.Component:
+    revoke = rx.el.button("Revoke", type="button", class_name="secondary", on_click=AccountState.end({"id": row.id}))
+    return rx.el.li(
+        rx.el.div(rx.el.strong(row.title), rx.el.p(row.detail, class_name="muted")),
+        rx.cond(row.current, chip("This browser"), revoke),
+    )
+
+
+def _people() -> rx.Component:
+    return panel(
+        "People",
+        rows(AccountState.everybody, _person, empty("Nobody has an account yet.")),
+        _form(
+            "invite",
+            "Create invitation",
+            AccountState.invite,
+            field("Name or email address", "name", required=True, max_length=64),
+            _roles(),
+            rx.el.p("Inviting somebody again resets their password, sessions and tokens.", class_name="muted"),
+        ),
+        _form("roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()),
+        _form(
+            "revoke",
+            "Revoke access",
+            AccountState.revoke,
+            field("Name", "name", read_only=True),
+            rx.el.p("Their sessions and tokens end at once. What they did stays in the ledger.", class_name="muted"),
+        ),
+        name="people",
+        aside=opener("Invite", "invite", "primary", name="", roles="responder"),
+    )
+
+
+def _person(person: Person) -> rx.Component:
+    roles, inherited = (rx.Var.create(each).join(", ") for each in (person.roles, person.group_roles))
+    return rx.el.li(
+        rx.el.div(
+            rx.el.p(rx.el.strong(person.name), " ", chip(person.status)),
+            rx.el.p(roles, rx.cond(inherited != "", f" (by group: {inherited})", ""), class_name="muted"),
+        ),
+        rx.el.div(
+            rx.cond(
+                person.status == "revoked",
+                opener("Invite again", "invite", name=person.name, roles="responder"),
+                rx.fragment(
+                    opener("Roles", "roles", name=person.name, roles=roles),
+                    opener("Revoke", "revoke", name=person.name),
+                ),
+            ),
+            class_name="buttons",
+        ),
+    )
+
+
+def _roles() -> rx.Component:
+    return rx.fragment(
+        field("Roles", "roles", required=True),
+        rx.el.p(
+            "A viewer reads, a responder works on incidents, an approver allows actions, an admin does everything. ",
+            "For one service or team: ",
+            rx.el.code("viewer, approver:checkout, responder:@payments"),
+            rx.cond(AccountState.teams != "", f". Teams: {AccountState.teams}.", "."),
+            class_name="muted",
+        ),
+    )
+
+
+def _form(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+    form = control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False)
+    return dialog(name, title, form, problem(CONTROL))

@@ -1,0 +1,146 @@
+"""The event handlers of the account page."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+
+import reflex as rx
+from pydantic import TypeAdapter
+
+from ...access.accounts import Accounts
+from ...access.overview import OwnCredential, Person, account_url, own_credentials, people
+from ...access.rights import RIGHTS
+from ...domain.base import Value
+from ...views.operations import Operations
+from ..operator import CALLER, TOAST, OperatorState, act
+from ..services import access
+
+CONTROL = f"{TOAST}account"
+Form = dict[str, str]
+
+
+class CredentialRow(Value):
+    """A session or an API token."""
+
+    id: str
+    title: str
+    detail: str
+    current: bool
+
+
+class AccountState(OperatorState):
+    """The viewer's account, and for an admin all accounts.
+
+    Attributes:
+        status: How the viewer signs in; empty without an account.
+        secret: A new token or invitation link, until the page is left; `secret_for` says what it is.
+    """
+
+    status: str = ""
+    roles: str = ""
+    tokens: list[CredentialRow] = []
+    sessions: list[CredentialRow] = []
+    is_admin: bool = False
+    everybody: list[Person] = []
+    teams: str = ""
+    secret: str = ""
+    secret_for: str = ""
+
+    @rx.event()
+    async def enter(self) -> None:
+        """Read what the viewer may see, and forget the last secret."""
+        self.secret = self.secret_for = ""
+        await self._read()
+
+    @rx.event(background=True)
+    async def change_password(self, form: Form) -> None:
+        """Change one's own password."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            await access().identity.by_password(by, form["old"], self.router.session.client_ip)
+            await accounts.set_password(CALLER.get(), form["new"])
+            return "The password is changed, and your other sessions are ended."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def create_token(self, form: Form) -> None:
+        """Create a personal API token."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            days = TypeAdapter(int).validate_python(form["days"])
+            token = await accounts.create_token(by, form["label"], [each for each in RIGHTS if form[each]], days)
+            async with self:
+                self.secret, self.secret_for = token, f"Your token for {form['label']}. It is shown only now."
+            return "The token is created."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def end(self, form: Form) -> None:
+        """Revoke one of one's own tokens or sessions."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            await accounts.end(by, form["id"])
+            return "Revoked."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def invite(self, form: Form) -> None:
+        """Invite a person."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
+            async with self:
+                self.secret, self.secret_for = link, f"Send this link to {form['name']}. It works once, for 7 days."
+            return f"{form['name']} is invited."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def set_roles(self, form: Form) -> None:
+        """Replace a person's roles."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            account = await accounts.set_roles(form["name"], form["roles"], by)
+            return f"{account.name} is {', '.join(account.roles)}."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def revoke(self, form: Form) -> None:
+        """Revoke a person's access."""
+
+        async def change(accounts: Accounts, by: str, form: Form) -> str:
+            return f"{(await accounts.revoke(form['name'], by)).name} has no access any more."
+
+        await _apply(self, form, change)
+
+    async def _read(self) -> None:
+        who, accounts = CALLER.get(), access().identity.accounts
+        self.is_admin = who.rights.has("administer")
+        known = await people(accounts) if who.name else []
+        self.everybody = known if self.is_admin else []
+        self.teams = ", ".join(f"@{team}" for team in accounts.teams) if self.is_admin else ""
+        own = next((each for each in known if who.has_account and each.name == who.name), None)
+        self.status, self.roles = (own.status, ", ".join(own.roles + own.group_roles)) if own else ("", "")
+        credentials = await own_credentials(accounts, who) if own else []
+        self.tokens = [_row(each) for each in credentials if each.kind == "token"]
+        self.sessions = [_row(each) for each in credentials if each.kind == "session"]
+
+
+async def _apply(state: AccountState, form: Form, change: Callable[[Accounts, str, Form], Awaitable[str]]) -> None:
+    async def work(_: Operations, by: str) -> str:
+        fields = defaultdict(str, {name: str(value or "") for name, value in form.items()})
+        notice = await change(access().identity.accounts, by, fields)
+        async with state:
+            await state._read()
+        return notice
+
+    await act(state, CONTROL, work)
+
+
+def _row(credential: OwnCredential) -> CredentialRow:
+    period = f"{credential.created_at:%d %b %Y %H:%M} to {credential.expires_at:%d %b %Y %H:%M} UTC"
+    detail = " · ".join(filter(None, (", ".join(credential.scopes), period)))
+    return CredentialRow(id=credential.id, title=credential.label, detail=detail, current=credential.current)
