@@ -26,7 +26,7 @@ log_to_stderr()
 allow_many_connections()
 settings = Settings()
 commander = build(settings)
-app = app_of(commander.api)
+app = app_of(commander.api, settings)
 
 
 @contextlib.asynccontextmanager

@@ -1,5 +1,6 @@
 """`incident-commander settings`: every setting with its variable, its default and what it is set to."""
 
+import json
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -61,6 +62,8 @@ def _is_secret(field: FieldInfo, value: object) -> bool:
 def _shown(value: object) -> str:
     if isinstance(value, Path) and value.is_relative_to(CHECKOUT):
         value = value.relative_to(CHECKOUT)
+    if isinstance(value, list) and value:
+        return json.dumps(value, default=str)
     return "" if value in (None, "", [], {}) else str(value).lower() if isinstance(value, bool) else str(value)
 
 

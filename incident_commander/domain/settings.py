@@ -1,14 +1,17 @@
 """All settings, read from `IC_...` environment variables or `.env` at startup and passed on as values."""
 
+import ipaddress
 import re
 from decimal import Decimal
 from pathlib import Path
 from typing import Literal
+from urllib.parse import urlsplit
 
 from pydantic import AliasChoices, DirectoryPath, Field, SecretStr, ValidationError
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 
 from .memory import MemoryMode
+from .texts.urls import Network, Origin, PublicUrl, origin_of
 
 RECORDINGS = Path(__file__).resolve().parents[2] / "assets" / "scenarios"
 """The folder of the recordings that are part of the product."""
@@ -237,7 +240,15 @@ class Settings(BaseSettings):
     operator_token: SecretStr | None = Field(
         default=None, description="operator token; none: the one that the first start creates and shows"
     )
-    public_url: str = Field(default="", description="URL of the pages, for links; empty: this machine")
+    public_url: PublicUrl = Field(
+        default="", description="URL of the pages in the browser, with port and sub-path; empty: this machine"
+    )
+    allowed_origins: list[Origin] = Field(
+        default=[], description="origins besides that of public_url whose pages may use this server"
+    )
+    trusted_proxies: list[Network] = Field(
+        default=["127.0.0.0/8", "::1"], description="addresses or networks whose X-Forwarded-* headers are used"
+    )
     slack_webhook_url: SecretStr | None = Field(
         default=None, description="incoming webhook of Slack for approval requests"
     )
@@ -257,6 +268,30 @@ class Settings(BaseSettings):
     def keys_dir(self) -> Path:
         """The folder of the keys and of the operator token's hash."""
         return self.data_dir / "keys"
+
+    @property
+    def base_path(self) -> str:
+        """The sub-path of the pages, such as `/sub`; empty if they are at the root."""
+        return urlsplit(self.public_url).path.rstrip("/")
+
+    def link(self, path: str) -> str:
+        """Where to send a browser for a page such as `/ops`: below the public URL if there is one."""
+        return self.public_url.rstrip("/") + path
+
+    def origins(self) -> list[str]:
+        """The origins whose pages may use this server: the public one, the allowed ones and its own."""
+        hosts = [host for host in (self.host, "127.0.0.1", "localhost", "::1") if host not in ("", "0.0.0.0", "::")]
+        own = [f"http://{f'[{host}]' if ':' in host else host}:{self.port}" for host in hosts]
+        return list(dict.fromkeys(map(origin_of, (self.resolved_public_url(), *self.allowed_origins, *own))))
+
+    def trusts_proxy(self, peer: str) -> bool:
+        """Whether `peer` is the IP address of a trusted proxy."""
+        try:
+            address = ipaddress.ip_address(peer)
+        except ValueError:
+            return False
+        address = getattr(address, "ipv4_mapped", None) or address
+        return any(address in ipaddress.ip_network(network, strict=False) for network in self.trusted_proxies)
 
     def resolved_public_url(self) -> str:
         """The URL of the pages, without a slash at the end."""

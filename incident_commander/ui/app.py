@@ -5,10 +5,12 @@ from reflex.app import default_error_boundary
 from reflex_base.event import EventCallback
 from starlette.applications import Starlette
 
+from ..domain.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
 from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
+from .hosting.app import HostedApp
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
@@ -24,9 +26,9 @@ from .transparency.real_incidents import RealIncidentsState
 from .transparency.what_if_state import WhatIfState
 
 
-def app_of(api: Starlette) -> rx.App:
+def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
     """The app with all pages, and `api` on the same port."""
-    app = rx.App(
+    app = HostedApp(
         api_transformer=api,
         stylesheets=[
             "/tokens.css",
@@ -44,10 +46,7 @@ def app_of(api: Starlette) -> rx.App:
         app_wraps={(55, "ErrorBoundary"): lambda stateful: default_error_boundary()},
         toaster=None,
     )
-    if app.sio is not None:
-        app.sio.eio.cors_allowed_origins = (
-            None  # only accept pages of the same origin, whatever the server's host name is
-        )
+    app.settings = settings or Settings()
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
         applied,

@@ -1,0 +1,45 @@
+"""Checks the addresses in the hosting settings, and writes them as browsers do."""
+
+import ipaddress
+import re
+from typing import Annotated
+from urllib.parse import urlsplit
+
+from pydantic import AfterValidator, AnyHttpUrl, ValidationError
+
+
+def origin_of(url: str) -> str:
+    """The `Origin` header of a page at `url`: lower case, without a default port.
+
+    Raises:
+        ValueError: `url` is not the HTTP address of one host.
+    """
+    try:
+        parts = urlsplit(str(AnyHttpUrl(url)))
+    except ValidationError as error:
+        raise ValueError("expected an address such as https://incidents.example.com") from error
+    if "*" in parts.netloc:
+        raise ValueError("wildcards are not allowed; name each host")
+    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
+
+
+def _public_url(url: str) -> str:
+    if not (url := url.strip()):
+        return url
+    url = url if "://" in url else f"http://{url}"
+    origin_of(url)
+    if not re.fullmatch(r"\w+://[^/?#]+(/[\w~-][\w.~-]*)*/*", url):
+        raise ValueError("only a path of letters, digits and . _ ~ - may follow the host")
+    if not urlsplit(url).path.isascii():
+        raise ValueError("the path must be ASCII")
+    return url
+
+
+def _network(text: str) -> str:
+    ipaddress.ip_network(text, strict=False)
+    return text
+
+
+Origin = Annotated[str, AfterValidator(origin_of)]
+PublicUrl = Annotated[str, AfterValidator(_public_url)]
+Network = Annotated[str, AfterValidator(_network)]

@@ -1,0 +1,91 @@
+"""The outermost middleware: finds the real client of a request, removes the sub-path and checks websocket origins."""
+
+import functools
+import ipaddress
+import logging
+import re
+
+from starlette.datastructures import Headers
+from starlette.types import ASGIApp, Receive, Scope, Send
+from starlette.websockets import WebSocketClose
+
+from ...domain.settings import Settings
+
+log = logging.getLogger(__name__)
+
+_API_REFERENCE = ("/docs", "/openapi.json")
+"""The routes that build links from `root_path`. Mounted apps would not find their files with it."""
+
+
+class BehindProxy:
+    """Makes a request look the same with and without a proxy.
+
+    `scope["peer"]` is the address of the socket's other end. `client` and `scheme` come from `X-Forwarded-For` and
+    `X-Forwarded-Proto` if that is a trusted proxy. `path` has no sub-path, whether or not the proxy removed it.
+    """
+
+    def __init__(self, app: ASGIApp, settings: Settings) -> None:
+        self._app = app
+        self._base = settings.base_path
+        self._origins = frozenset(settings.origins())
+        self._trusts = functools.lru_cache(1024)(settings.trusts_proxy)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass the request on; refuse a websocket of a foreign page with 403."""
+        if scope["type"] != "lifespan":
+            scope = {**scope, "peer": scope["client"][0] if scope.get("client") else ""}
+            if self._trusts(scope["peer"]):
+                self._read_forwarded(scope)
+            if self._base:
+                self._remove_base(scope)
+        if scope["type"] == "websocket" and not self._allows_origin(scope):
+            await WebSocketClose(1008)(scope, receive, send)
+        else:
+            await self._app(scope, receive, send)
+
+    def _read_forwarded(self, scope: Scope) -> None:
+        # Each proxy appends its own client, so what precedes the last untrusted address may be made up.
+        for hop in reversed(_values(scope, b"x-forwarded-for")):
+            if (address := _address(hop)) is None:
+                break
+            scope["client"] = (address, 0)
+            if not self._trusts(address):
+                break
+        if protocols := _values(scope, b"x-forwarded-proto"):
+            plain = "http" if scope["type"] == "http" else "ws"
+            scope["scheme"] = f"{plain}s" if protocols[0] in ("https", "wss") else plain
+
+    def _remove_base(self, scope: Scope) -> None:
+        if f"{scope['path']}/".startswith(f"{self._base}/"):
+            scope["path"] = scope["path"].removeprefix(self._base) or "/"
+            scope["raw_path"] = scope["raw_path"].removeprefix(self._base.encode()) or b"/"
+        if scope["path"] in _API_REFERENCE:
+            scope["root_path"] = self._base
+
+    def _allows_origin(self, scope: Scope) -> bool:
+        origin = Headers(scope=scope).get("origin")
+        if origin is None or origin in self._origins:
+            return True
+        hosts = _values(scope, b"host")
+        if self._trusts(scope["peer"]):
+            hosts += _values(scope, b"x-forwarded-host")
+        scheme, _, host = origin.partition("://")
+        if host in hosts and (scheme == "https" or scope["scheme"] not in ("https", "wss")):
+            return True
+        log.warning("origin=<%.200r> | websocket refused; set IC_PUBLIC_URL or IC_ALLOWED_ORIGINS to allow it", origin)
+        return False
+
+
+def _values(scope: Scope, header: bytes) -> list[str]:
+    """The comma-separated values of all lines of a header, in lower case."""
+    lines = (value.decode("latin-1") for name, value in scope["headers"] if name == header)
+    return [value.strip().lower() for line in lines for value in line.split(",")]
+
+
+def _address(hop: str) -> str | None:
+    """The IP address in an entry of `X-Forwarded-For`, to which some proxies add a port; None if there is none."""
+    with_port = re.fullmatch(r"\[(.+)\](?::\d+)?|([\d.]+):\d+", hop)
+    try:
+        return str(ipaddress.ip_address(with_port[1] or with_port[2] if with_port else hop))
+    except ValueError:
+        return None
