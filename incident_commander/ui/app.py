@@ -46,6 +46,8 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
         app_wraps={(55, "ErrorBoundary"): lambda stateful: default_error_boundary()},
         toaster=None,
     )
+    if app.sio is not None:
+        app.sio.eio.cors_allowed_origins = None  # its own origin only, until the app is wrapped in BehindProxy
     app.settings = settings or Settings()
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
