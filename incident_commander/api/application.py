@@ -59,7 +59,7 @@ def build_api(services: ApiServices) -> FastAPI:
         pagerduty_router(services),
         pagerduty_webhook_router(services),
         sns_router(services),
-        practice_router(services),
+        practice_router(services, permission),
         incidents_router(services),
         taking_router(services),
         people_router(services),

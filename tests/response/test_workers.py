@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -94,3 +95,23 @@ def test_a_worker_does_not_outlive_a_killed_parent() -> None:
         assert not gone(worker)
         parent.kill()
         asyncio.run(until_gone(worker))
+
+
+def until_it_exists(case) -> None:
+    while not case.flag.exists():
+        time.sleep(0.01)
+
+
+async def test_a_real_incident_does_not_wait_behind_practice_runs(tmp_path: Path) -> None:
+    def case(run, flag):
+        return SimpleNamespace(incident=SimpleNamespace(practice_run=run), flag=flag)
+
+    workers = Workers(1)
+    try:
+        practice = asyncio.gather(*(workers.examine(until_it_exists, case("run", tmp_path / "go")) for _ in range(3)))
+        await asyncio.create_task(workers.examine(until_it_exists, case(None, tmp_path)))
+        assert not practice.done()
+        (tmp_path / "go").touch()
+        await practice
+    finally:
+        workers.close()

@@ -1,6 +1,8 @@
 """Decides whether somebody may make a request, by its rule and the services that it concerns."""
 
-from collections.abc import Awaitable, Callable, Mapping
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from datetime import UTC, datetime
 
 from ...access import Operator, Unauthenticated
@@ -41,6 +43,7 @@ class Permission:
         self.identity = identity
         self._database = identity.accounts.database
         self._runs = ClientLimit(RUNS_BURST, RUNS_SECONDS)
+        self._starting = asyncio.Lock()
 
     async def require(self, who: Operator, rule: Rule, fields: Callable[[], Awaitable[Fields]], client: str) -> None:
         """Return if the rule allows the request. `fields` is called only if the answer depends on them.
@@ -61,8 +64,18 @@ class Permission:
             raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
         if not allowed:
             raise Forbidden(f"this needs {needed}")
-        if rule.limited:
-            await self._count_run(who, rule, client)
+        if rule.limited and (wait := self._runs.take(f"@{who.name}" if who.name else client)):
+            raise TooManyRuns(f"you have started many simulated runs; start the next in {wait} s")
+
+    @contextlib.asynccontextmanager
+    async def place_for_a_run(self, who: Operator) -> AsyncIterator[None]:
+        """Hold a place while a practice run is started. Visitors can fill only half of them. Raises TooManyRuns."""
+        most = self.identity.settings.practice_runs * (2 if who.name else 1)
+        async with self._starting:
+            async with self._database.read() as unit:
+                if len(await unit.practice.active()) >= most:
+                    raise TooManyRuns(f"{most} practice runs are going on, which is the limit; wait for one to end")
+            yield
 
     async def _allows(self, rights: Rights, right: Right, rule: Rule, read: Callable[[], Awaitable[Fields]]) -> bool:
         if rights.has("approve" if rule.over == "kill switch" else right) and rights.has(right):
@@ -80,16 +93,6 @@ class Permission:
                 return await _covers(unit, rights, right, rule, fields)
         except UnknownIncident:
             return False
-
-    async def _count_run(self, who: Operator, rule: Rule, client: str) -> None:
-        """People who are signed in have a limit of their own and twice the places, so visitors cannot use theirs up."""
-        if rule.needs == "practise":
-            most = self.identity.settings.practice_runs * (2 if who.name else 1)
-            async with self._database.read() as unit:
-                if len(await unit.practice.active()) >= most:
-                    raise TooManyRuns(f"{most} practice runs are going on, which is the limit; wait for one to end")
-        if wait := self._runs.take(f"@{who.name}" if who.name else client):
-            raise TooManyRuns(f"you have started many simulated runs; start the next in {wait} s")
 
 
 def incident_named(written: str) -> IncidentId:

@@ -10,8 +10,8 @@ from reflex_base.event import EventSpec
 from ...domain.practice import ApproverKind
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
-from ..operator import allowed_address
-from ..services import NotRunning, running
+from ..operator import CALLER, allowed_address
+from ..services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
 
@@ -128,7 +128,8 @@ class OpsState(rx.State):
             self.busy, self.notice, self.started, self.problem = "Starting", "", "", ""
         notice = started = problem = ""
         try:
-            run = await running().operations.start_scenario(scenario, seed, approver=approver)
+            async with access().place_for_a_run(CALLER.get()):
+                run = await running().operations.start_scenario(scenario, seed, approver=approver)
             notice, started = f"Practice run started: {run.scenario}, case {run.seed}, as", run.id
         except Exception as error:  # show any error to the viewer, and enable the control again
             log.exception("scenario=<%s>, seed=<%s> | practice run did not start", scenario, seed)

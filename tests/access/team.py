@@ -1,0 +1,65 @@
+"""The whole API over a real database, with people who are signed in to it. No investigation runs."""
+
+import contextlib
+from dataclasses import dataclass
+from unittest.mock import AsyncMock, patch
+
+import httpx
+
+from incident_commander.composition import Commander, build
+from incident_commander.domain.settings import Settings
+from incident_commander.response.lifecycle import Lifecycle
+from incident_commander.store import migrate
+from incident_commander.ui.hosting.proxy import BehindProxy
+
+from ..api.acting import ACTING, TOKEN
+from ..api.served import webhook
+
+PASSWORD = "four unrelated words here"
+URL = "http://127.0.0.1:8000"
+
+
+@dataclass
+class Team:
+    commander: Commander
+
+    def visitor(self, address="127.0.0.1", url=URL, **headers):
+        transport = httpx.ASGITransport(BehindProxy(self.commander.api, self.commander.settings), client=(address, 1))
+        return httpx.AsyncClient(
+            transport=transport, base_url=url, headers={"Content-Type": "application/json"} | headers
+        )
+
+    @property
+    def operator(self):
+        return self.visitor(**ACTING)
+
+    async def invitation(self, name, roles):
+        invited = await self.operator.post("/api/people", json={"name": name, "roles": [roles]})
+        return invited.raise_for_status().json()["url"].partition("#invitation=")[2]
+
+    async def member(self, roles, name="Grace"):
+        client, accepted = self.visitor(), {"invitation": await self.invitation(name, roles), "password": PASSWORD}
+        (await client.post("/api/session/invitation", json=accepted)).raise_for_status()
+        return client
+
+    async def incident(self, service):
+        alert = webhook({"alertname": f"{service}Down", "service": service, "severity": "critical", "env": service})
+        return (await self.visitor().post("/api/alerts/alertmanager", json=alert)).json()["outcomes"][0]["incident_id"]
+
+
+@contextlib.asynccontextmanager
+async def team_in(folder, operator_token=TOKEN, **settings):
+    with patch.multiple(Lifecycle, respond=AsyncMock(), practise=AsyncMock()):
+        commander = build(Settings(data_dir=folder, operator_token=operator_token, **settings))
+        migrate(commander.settings.resolved_database_url())
+        await commander.database.open()
+        try:
+            yield Team(commander)
+        finally:
+            await commander.company.close()
+            commander.judges.close()
+            await commander.database.close()
+
+
+async def name_of(client):
+    return (await client.get("/api/session")).json()["name"]
