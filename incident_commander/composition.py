@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import secrets
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -9,7 +10,6 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 import httpx
-import structlog
 from fastapi import FastAPI
 
 from .access import Attempts, Authenticator, TokenSource, token_source
@@ -27,11 +27,12 @@ from .connections import (
     outlook_of,
     routing_of,
     service_names,
+    slack_of,
     sources_of,
     usage_of,
 )
 from .consensus.certificate import verify_certificate
-from .consensus.keys import Keyring, key_source
+from .consensus.keys import GivenKeys, Keyring, key_source
 from .consensus.quarantine import load_rules
 from .consensus.rule import rule
 from .domain.ballot import Certificate
@@ -46,10 +47,15 @@ from .domain.settings import Settings
 from .domain.telemetry import Signal
 from .health import health
 from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
-from .notify import AppriseNotifier, Slack, SlackOverHttps
+from .notify import AppriseNotifier, Slack
 from .notify.pagerduty import alert_keys
 from .notify.trackers import tracker_of
-from .process import AlreadyRunning, installation_id, log_to_stderr, single_process
+from .operating.data_folder import prepare_data_folder
+from .operating.jobs import Job, every, in_background
+from .operating.keys import database_of, given_voter_keys
+from .operating.leader import election, leader_lock
+from .operating.traces import tracing
+from .process import AlreadyRunning, installation_id, log_to_stderr
 from .reasoning.services import configured
 from .replay.stored_votes import StoredVotes
 from .response.ai_advisor import AiAdvisor
@@ -75,6 +81,7 @@ from .response.voting import Voters, VotersHere
 from .response.workers import Workers
 from .sandbox import POLICY_FILE, Assumptions, PracticeCompany
 from .store import Database, migrate, workflow_url
+from .store.url import make_folder
 from .telemetry.recorded_changes import RecordedChanges
 from .telemetry.sources import Sources
 from .telemetry.unconfigured import blindfolded
@@ -89,12 +96,14 @@ if TYPE_CHECKING:
 
 __all__ = ["AlreadyRunning", "Commander", "build", "log_to_stderr", "running"]
 
-log = structlog.get_logger(__name__)
-
 JUDGES_REST_SECONDS = 30.0
 """How long the process that scores practice runs stays alive after the last one."""
 TIDY_SECONDS = 1.0
 """How often alerts are expired, running practice simulations advanced and missing workflows started, wall clock."""
+OTHERS_SECONDS = 0.5
+"""How often a worker looks for the changes of other processes."""
+RESUME_SECONDS = 4.0
+"""How often the leader looks for workflows that nobody runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +165,7 @@ def build(
     """
     token = token_source(settings.operator_token, settings.keys_dir)
     access = Authenticator(token, Attempts())
-    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+    database = database_of(settings)
     quorum = rule()
     catalogue = load_catalogue()
     analysts = Workers(settings.analysis_processes)
@@ -220,13 +229,14 @@ def build(
         counsel=advisor,
         same_cause=SameCause(database, merge_incidents),
     )
-    lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive)
+    workflows = workflow_url(settings.resolved_workflow_database_url())
+    lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows)
     follow_up = FollowUp(database, lifecycle.respond)
     manual = ManualControl(database, lifecycle.answer_approval)
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
     notifications = Notifications(database, routing_of(settings), page)
-    slack = _slack(settings)
+    slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, page) if slack else None
     operations = Operations(
         database=database,
@@ -269,6 +279,7 @@ def build(
             slack=_slack_app(settings, slack),
             manual=manual,
             lost_alerts=lost_alerts,
+            leads=lambda: lifecycle.engine.launched,
         )
     )
     own_endpoint.open(api)
@@ -301,64 +312,76 @@ def build(
 
 @contextlib.asynccontextmanager
 async def running(commander: Commander) -> AsyncIterator[Commander]:
-    """Migrate the database, start all services, resume interrupted incidents, and stop at the end of the block.
+    """Migrate the database and run as a worker until the block ends: as the leader whenever no other worker is.
 
     Raises:
-        AlreadyRunning: another process runs with this data folder and worker slot.
-        UnusableKey: a voter's key cannot be used.
+        UnusableKey, LedgerKeyUnusable: a key cannot be used.
     """
-    settings = commander.settings
-    settings.data_dir.mkdir(parents=True, exist_ok=True)
-    with single_process(settings.data_dir / f"worker-{settings.worker_slot}.lock"):
-        await asyncio.to_thread(migrate, settings.resolved_database_url())
-        await asyncio.to_thread(commander.voters.public_keys)
-        await commander.database.open()
+    settings, database = commander.settings, commander.database
+    prepare_data_folder(settings)
+    await asyncio.to_thread(migrate, settings.resolved_database_url())
+    await asyncio.to_thread(commander.voters.public_keys)
+    await commander.company.lead(False)
+    await database.open()
+    async with contextlib.AsyncExitStack() as stack:
+        stack.push_async_callback(database.close)
+        for pool in (commander.analysts, commander.judges):
+            pool.open()
+            stack.callback(pool.close)
+        jobs: list[Job] = [
+            every(OTHERS_SECONDS, database.announce_others),
+            every(TIDY_SECONDS, commander.company.tick),
+            commander.analysts.warm,
+            commander.sources.check,
+            commander.lost_alerts.run,
+            lambda: commander.notifications.stand_by(lambda: commander.lifecycle.engine.launched),
+        ]
         if commander.ai_services is not None:
             await commander.ai_services.open()
-        commander.analysts.open()
-        commander.judges.open()
-        try:
-            executor = f"{installation_id(settings.data_dir)}-{settings.worker_slot}"
-            async with commander.lifecycle.running(workflow_url(settings.resolved_workflow_database_url()), executor):
-                commander.follow_up.open()
-                await commander.lifecycle.take_up()
-                background = [
-                    asyncio.create_task(_maintain(commander)),
-                    asyncio.create_task(commander.analysts.warm()),
-                    asyncio.create_task(commander.sources.check()),
-                    asyncio.create_task(commander.notifications.run()),
-                    asyncio.create_task(commander.follow_up.watch(commander.sources)),
-                    asyncio.create_task(commander.lost_alerts.run()),
-                ]
-                if commander.end_of_life is not None:
-                    background.append(asyncio.create_task(commander.end_of_life.look()))
-                if commander.asking is not None:
-                    background.append(asyncio.create_task(commander.asking.run()))
-                if commander.queues is not None:
-                    background.append(asyncio.create_task(commander.queues.run()))
-                if commander.ai_services is not None:
-                    background.append(asyncio.create_task(commander.ai_services.warm()))
+            stack.callback(commander.ai_services.close)
+            jobs.append(commander.ai_services.warm)
+        if commander.end_of_life is not None:
+            stack.callback(commander.end_of_life.close)
+            jobs.append(commander.end_of_life.look)
+        if commander.queues is not None:
+            stack.callback(commander.queues.close)
+            jobs.append(commander.queues.run)
+        if commander.executor is not None:
+            stack.push_async_callback(commander.executor.close)
+        stack.push_async_callback(commander.sources.close)
+        stack.push_async_callback(commander.company.close)
+        commander.lifecycle.tracer = await stack.enter_async_context(tracing(settings))
+        duties = partial(_leading, commander, installation_id(settings.data_dir))
+        async with election(leader_lock(settings), database.require_own_key, duties), in_background(*jobs):
+            yield commander
+
+
+@contextlib.asynccontextmanager
+async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
+    """Run what only one worker may run at a time."""
+    lifecycle, follow_up, intake = commander.lifecycle, commander.follow_up, commander.intake
+    jobs: list[Job] = [
+        every(TIDY_SECONDS, intake.expire, lifecycle.take_up, lambda: follow_up.look(storm=intake.in_storm)),
+        every(RESUME_SECONDS, lifecycle.engine.resume_idle),
+        commander.notifications.run,
+        lambda: follow_up.watch(commander.sources),
+    ]
+    if commander.asking is not None:
+        jobs.append(commander.asking.run)
+    make_folder(lifecycle.engine.url)
+    await commander.company.lead(True)
+    follow_up.open()
+    try:
+        async with lifecycle.running(lifecycle.engine.url, f"{name}-{secrets.token_hex(4)}"):
+            await lifecycle.take_up()
+            async with in_background(*jobs):
                 try:
-                    yield commander
+                    yield
                 finally:
-                    for task in background:
-                        task.cancel()
-                    await asyncio.gather(*background, return_exceptions=True)
-        finally:
-            commander.follow_up.close()
-            await commander.company.close()
-            if commander.executor is not None:
-                await commander.executor.close()
-            await commander.sources.close()
-            if commander.queues is not None:
-                commander.queues.close()
-            if commander.ai_services is not None:
-                commander.ai_services.close()
-            if commander.end_of_life is not None:
-                commander.end_of_life.close()
-            commander.analysts.close()
-            commander.judges.close()
-            await commander.database.close()
+                    lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
+    finally:
+        follow_up.close()
+        await commander.company.lead(False)
 
 
 def _with_executor(
@@ -376,14 +399,6 @@ def _with_executor(
     return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 
 
-def _slack(settings: Settings) -> Slack | None:
-    if settings.slack_webhook_url is None and settings.slack_bot_token is None:
-        return None
-    return SlackOverHttps(
-        settings.slack_webhook_url, settings.slack_bot_token, settings.slack_channel, settings.slack_api_url
-    )
-
-
 def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:
     if settings.slack_signing_secret is None:
         return None
@@ -399,9 +414,10 @@ def _pagerduty_webhooks(settings: Settings, database: Database, manual: ManualCo
 
 def _voters(settings: Settings, analysts: Workers) -> Voters:
     """The voters in this process, or each in its own process."""
+    given = given_voter_keys(settings)
     if settings.voters == "processes":
-        return VoterProcesses(voter_command(settings.voter_keys, settings.keys_dir), settings.keys_dir)
-    source = key_source(settings.voter_keys, settings.keys_dir)
+        return VoterProcesses(voter_command(settings.voter_keys, settings.keys_dir), settings.keys_dir, given=given)
+    source = GivenKeys(given) if given else key_source(settings.voter_keys, settings.keys_dir)
 
     @cache
     def keyring() -> Keyring:
@@ -441,15 +457,3 @@ class _OwnEndpoint:
         if self._client is None:
             raise RuntimeError("no application to post to was set")
         (await self._client.post("/api/alerts/alertmanager", json=body)).raise_for_status()
-
-
-async def _maintain(commander: Commander) -> None:
-    while True:
-        try:
-            await commander.intake.expire()
-            await commander.company.tick()
-            await commander.lifecycle.take_up()
-            await commander.follow_up.look(storm=commander.intake.in_storm)
-        except Exception:
-            log.exception("periodic maintenance failed, trying again")
-        await asyncio.sleep(TIDY_SECONDS)

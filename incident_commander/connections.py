@@ -10,7 +10,7 @@ from .domain.base import ServiceName
 from .domain.ports import ChangesPort
 from .domain.settings import Settings
 from .ingest import Intake
-from .notify import channels_of
+from .notify import Slack, SlackOverHttps, channels_of
 from .notify.on_call import OnCall
 from .notify.routing import Routing
 from .notify.routing_file import load_routing
@@ -58,6 +58,15 @@ def routing_of(settings: Settings) -> Routing:
     file = load_routing(settings.notify_file)
     folder, token = settings.data_dir / "on-call", settings.pagerduty_api_token
     return Routing(always, file, OnCall(file.schedules, file.people, folder, settings.pagerduty_api_url, token))
+
+
+def slack_of(settings: Settings) -> Slack | None:
+    """The client for Slack; None if there is none. Raises BadSlack if its settings are incomplete."""
+    if settings.slack_webhook_url is None and settings.slack_bot_token is None:
+        return None
+    return SlackOverHttps(
+        settings.slack_webhook_url, settings.slack_bot_token, settings.slack_channel, settings.slack_api_url
+    )
 
 
 def service_names(settings: Settings) -> Mapping[str, ServiceName]:

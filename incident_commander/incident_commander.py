@@ -6,8 +6,9 @@ import sys
 from collections.abc import AsyncIterator
 
 from .access import require_safe_bind
-from .composition import AlreadyRunning, build, log_to_stderr, running
+from .composition import build, running
 from .domain.settings import Settings
+from .operating.logs import configure_logs
 from .process import allow_many_connections
 from .ui.app import app_of, sockets_of
 from .ui.recordings import Recordings
@@ -22,9 +23,9 @@ COLLECTION_THRESHOLDS = (2_000, 1, 250)
 THREAD_SWITCH_SECONDS = 0.001
 """After each SQLite call the event loop waits so long for a busy thread to give up the GIL; the default is 5 ms."""
 
-log_to_stderr()
 allow_many_connections()
 settings = Settings()
+configure_logs(settings)
 commander = build(settings)
 app = app_of(commander.api)
 
@@ -41,7 +42,7 @@ async def services() -> AsyncIterator[None]:
     """Run the services while the server is up, but not in Reflex's compile step, which also imports this module."""
     require_safe_bind(settings.host, commander.token)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
-    async with serving(sockets_of(app), response, recordings, commander.access, final=(AlreadyRunning,)):
+    async with serving(sockets_of(app), response, recordings, commander.access, final=()):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()

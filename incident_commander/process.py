@@ -16,7 +16,7 @@ _OPEN_FILES = 10_240
 
 
 class AlreadyRunning(Exception):
-    """Another process already runs with this data folder and worker slot; the message says what to do."""
+    """Another process holds the lock."""
 
 
 def log_to_stderr(level: int = logging.WARNING) -> None:
@@ -45,19 +45,17 @@ def allow_many_connections() -> None:
 @contextlib.contextmanager
 def single_process(path: Path) -> Iterator[None]:
     """Hold a file lock while the process runs. The kernel releases it however the process ends."""
+    path.touch(mode=0o600)
     with path.open("a") as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
-            raise AlreadyRunning(
-                f"another process already uses {path.parent} with worker slot {path.stem.rpartition('-')[2]}; stop it, "
-                "or give this one its own IC_DATA_DIR or IC_WORKER_SLOT"
-            ) from error
+            raise AlreadyRunning(f"another process holds {path}") from error
         yield
 
 
 def installation_id(data_dir: Path) -> str:
-    """This installation's id, created at the first start."""
+    """The id of a data folder, created at the first start. It only tells which machine ran a workflow."""
     path = data_dir / "installation-id"
     with contextlib.suppress(FileExistsError):
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -16,6 +16,7 @@ from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
 from .practice import practice_router
+from .probes import probes_router
 from .problems import map_errors
 from .regrouping import regrouping_router
 from .services import ApiServices
@@ -59,6 +60,7 @@ def build_api(services: ApiServices) -> FastAPI:
         memory_router(services),
         usage_router(services),
         health_router(services),
+        probes_router(services),
     ):
         app.include_router(router)
     if services.manual is not None:

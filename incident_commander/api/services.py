@@ -1,5 +1,6 @@
 """The services that the API's routes use."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ..access import Authenticator
@@ -39,6 +40,7 @@ class ApiServices:
         pagerduty_integrations: The integrations that may use the PagerDuty endpoints; empty for all.
         pagerduty_webhooks: None if no signing secret is set.
         lost_alerts: Notifies people if a request is too large.
+        leads: Whether this worker is the leader.
     """
 
     intake: Intake
@@ -49,5 +51,6 @@ class ApiServices:
     slack: SlackApp | None = None
     manual: ManualControl | None = None
     lost_alerts: LostAlerts = field(default_factory=LostAlerts)
+    leads: Callable[[], bool] = lambda: False
     sns: SnsTrust = field(default_factory=lambda: SnsTrust(SnsOverHttps()))
     pagerduty_webhooks: PagerDutyWebhooks | None = None

@@ -19,8 +19,9 @@ from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId, ServiceName
 from ..domain.incident import Incident
 from ..domain.settings import Settings
+from ..operating.keys import database_of
 from ..process import allow_many_connections
-from ..store import Database, migrate
+from ..store import migrate
 from .figures import Figure, figure
 from .ingest import ENDPOINT, alertmanager_body
 
@@ -37,7 +38,7 @@ def store_incidents(count: int, data_dir: Path) -> None:
     migrate(settings.resolved_database_url())
 
     async def fill() -> None:
-        database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+        database = database_of(settings)
         await database.open()
         async with database.write() as unit:
             for number in range(count):

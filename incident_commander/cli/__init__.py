@@ -10,6 +10,8 @@ import typer
 
 COMMANDS = (
     "up",
+    "worker",
+    "secret-key",
     "operator-token",
     "kill-switch",
     "trust",
@@ -68,6 +70,14 @@ def _add(app: typer.Typer, command: str) -> None:
             from .up import up
 
             app.command(command)(up)
+        case "worker":
+            from .worker import worker
+
+            app.command(command)(worker)
+        case "secret-key":
+            from .secret_key import secret_key
+
+            app.command(command)(secret_key)
         case "operator-token":
             from .operator_token import operator_token
 
@@ -140,7 +150,7 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..notify import BadChannel, BadSlack
     from ..notify.routing_file import RoutingError
     from ..reasoning.models import ModelsError
-    from ..store import DatabaseUnusable, UnsupportedDatabase
+    from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
     from ..telemetry.source import SourceMisconfigured
     from .permissions import NoAccount
 
@@ -153,6 +163,7 @@ def _mistakes() -> dict[type[Exception], str]:
         RoutingError: "",
         SourceMisconfigured: "",
         DatabaseUnusable: "",
+        LedgerKeyUnusable: "",
         PolicyError: "",
         ResourcesError: "",
         ModelsError: "",

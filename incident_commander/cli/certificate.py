@@ -12,7 +12,8 @@ from ..consensus.examination import examine
 from ..consensus.known_keys import UnusableKey, as_json, known_keys
 from ..domain.base import IncidentId
 from ..domain.settings import Settings, read_settings
-from ..store import Database, SchemaMissing
+from ..operating.keys import database_of, public_keys
+from ..store import SchemaMissing
 
 app = typer.Typer(no_args_is_help=True)
 _KEYS_HELP = "The voters' public keys: a folder of VOTER.pub files, or a JSON file. [default: this installation's]"
@@ -31,7 +32,7 @@ def verify(
 ) -> None:
     """Verify a certificate without a server or database. Exits with 0 if it is valid, else with 1 and the reason."""
     try:
-        known = known_keys(keys or read_settings().keys_dir)
+        known = known_keys(keys) if keys else public_keys(read_settings())
         held = read_certificate(file)
     except (UnusableKey, UnreadableCertificate) as error:
         typer.echo(str(error), err=True)
@@ -83,7 +84,7 @@ def keys(
 ) -> None:
     """Export the voters' public keys, to verify certificates on other machines."""
     try:
-        known = as_json(known_keys(read_settings().keys_dir))
+        known = as_json(public_keys(read_settings()))
     except UnusableKey as error:
         typer.echo(str(error), err=True)
         raise typer.Exit(2) from error
@@ -100,7 +101,7 @@ def _verdict(held: CertificateFile) -> str:
 
 
 async def _read(settings: Settings, incident: IncidentId, round: int | None) -> CertificateFile | None:
-    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+    database = database_of(settings)
     await database.open()
     try:
         async with database.read() as unit:

@@ -1,15 +1,18 @@
 """`incident-commander doctor`: checks the configuration and all dependencies, and says how to fix problems."""
 
 import asyncio
+import contextlib
 import os
 import shutil
 import sqlite3
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
+import httpx
 import typer
 from pydantic import SecretStr
+from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import SetToken, TokenUnusable, WeakToken, token_source
 from ..actions.catalogue import load_catalogue
@@ -19,11 +22,14 @@ from ..consensus.keys import FileKeys
 from ..consensus.known_keys import UnusableKey, known_keys
 from ..domain.ballot import VOTERS
 from ..domain.health import HealthRow
-from ..domain.settings import Settings, read_settings
+from ..domain.settings import BadSettings, Settings, read_settings
 from ..health import queue_rows, telemetry_rows
 from ..ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from ..operating.keys import database_of
+from ..operating.preflight import CHECKS, ignored_settings, port_problem
 from ..reasoning.services import configured
-from ..store import DatabaseUnusable, UnsupportedDatabase, check_database, shown_url
+from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
+from ..store.database import has_events
 from ..telemetry.unconfigured import NoTelemetry
 from .notifications import notifications
 
@@ -58,7 +64,9 @@ def doctor(
         from .aws_services import print_services
 
         raise typer.Exit(0 if print_services(settings, as_json=json) else 1)
-    rows = _examine(settings)
+    refused = tuple(_refusals(settings))
+    names = {row.name for row in refused}
+    rows = (*(row for row in _examine(settings) if row.name not in names), *refused)
     if json:
         import json as codec
 
@@ -69,12 +77,60 @@ def doctor(
     raise typer.Exit(1 if any(row.state == "down" for row in rows) else 0)
 
 
+def _refusals(settings: Settings) -> Iterator[HealthRow]:
+    """A row for each reason why `up` would not start."""
+    for name, check in CHECKS.items():
+        try:
+            check(settings)
+        except Exception as error:  # noqa: BLE001 - whatever it is, it stops `up`
+            yield HealthRow(name=name, state="down", detail=str(error))
+
+
+def _port(settings: Settings) -> HealthRow:
+    """Whether the port can be bound. It is no problem if this product is what serves there."""
+    host, port = settings.host, settings.port
+    if not (problem := port_problem(host, port)):
+        return HealthRow(name="port", state="ok", detail=f"{port} of {host} is free")
+    if not port_problem(host, 0):  # an address of this machine
+        local = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
+        with contextlib.suppress(httpx.HTTPError):  # then it is another program
+            answer = httpx.get(httpx.URL(scheme="http", host=local, port=port, path="/health/live"), trust_env=False)
+            if answer.text == '{"live":true}':
+                return HealthRow(name="port", state="ok", detail=f"Incident Commander serves on {port} of {host}")
+    return HealthRow(name="port", state="down", detail=problem)
+
+
+def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
+    """A row if the ledger in the database needs another key than this installation has."""
+
+    async def check() -> None:
+        database = database_of(settings)
+        # Opening an empty ledger would create its key file.
+        if has_events(settings.resolved_database_url()):
+            await database.open()
+            try:
+                await database.require_own_key()
+            finally:
+                await database.close()
+
+    try:
+        asyncio.run(check())
+    except LedgerKeyUnusable as error:
+        return (HealthRow(name="ledger key", state="down", detail=str(error)),)
+    except (BadSettings, SQLAlchemyError, DatabaseUnusable, UnsupportedDatabase):
+        return ()  # other rows report these, and the first start creates the schema
+    return ()
+
+
 def _examine(settings: Settings) -> tuple[HealthRow, ...]:
     return (
         HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
         _node(),
+        *(HealthRow(name="settings", state="degraded", detail=each) for each in ignored_settings()),
+        _port(settings),
         _data(settings.data_dir),
         _database(settings),
+        *_ledger_key(settings),
         _voters(settings),
         _policy(settings.policy_file),
         _resources(settings.resources_file, settings.runbook_secrets),
@@ -178,14 +234,7 @@ def _node() -> HealthRow:
 
 
 def _data(directory: Path) -> HealthRow:
-    there = next(folder for folder in (directory.resolve(), *directory.resolve().parents) if folder.exists())
-    if not there.is_dir():
-        return HealthRow(name="data", state="down", detail=f"{there} is not a folder; set IC_DATA_DIR to one")
-    if not os.access(there, os.W_OK | os.X_OK):
-        return HealthRow(
-            name="data", state="down", detail=f"{there} is not writable; fix its permissions or IC_DATA_DIR"
-        )
-    if not directory.exists():
+    if not os.path.exists(directory):
         return HealthRow(name="data", state="ok", detail=f"{directory.resolve()} will be created at the first start")
     return HealthRow(name="data", state="ok", detail=str(directory.resolve()))
 
@@ -193,7 +242,10 @@ def _data(directory: Path) -> HealthRow:
 def _voters(settings: Settings) -> HealthRow:
     """How the voters run and where their keys are. Creates no key and does not call AWS."""
     directory, apart = settings.keys_dir, settings.voters == "processes"
-    how = f"{'each in a process of its own' if apart else 'together in one process'}, keys in {settings.voter_keys}"
+    how = "each in a process of its own" if apart else "together in one process"
+    if settings.secret_key is not None and settings.voter_keys == "files":
+        return HealthRow(name="voters", state="ok", detail=f"{how}, keys from IC_SECRET_KEY")
+    how += f", keys in {settings.voter_keys}"
     try:
         if settings.voter_keys == "files":
             for voter in VOTERS:

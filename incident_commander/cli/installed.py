@@ -9,6 +9,7 @@ import typer
 
 from ..access import BadReason, reason_of
 from ..domain.settings import read_settings
+from ..operating.keys import database_of
 from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 
 T = TypeVar("T")
@@ -27,7 +28,7 @@ def on_database(what: str, work: Callable[[Database], Awaitable[T]]) -> T:
         raise typer.Exit(2)
 
     async def opened() -> T:
-        database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+        database = database_of(settings)
         await database.open()
         try:
             return await work(database)

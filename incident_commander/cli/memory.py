@@ -15,8 +15,9 @@ from ..domain.base import IncidentId, ServiceName
 from ..domain.findings import FaultKind
 from ..domain.memory import Cause
 from ..domain.settings import Settings, read_settings
+from ..operating.keys import database_of
 from ..response.memory import Learned, LocalMemory, NotRemembered
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
+from ..store import DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from ..views.memory import memory_views
 
 app = typer.Typer(no_args_is_help=True)
@@ -94,7 +95,7 @@ def _with_memory(work: Callable[[LocalMemory], Awaitable[T]]) -> T:
 
 
 async def _in_database(settings: Settings, work: Callable[[LocalMemory], Awaitable[T]]) -> T:
-    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+    database = database_of(settings)
     await database.open()
     try:
         return await work(LocalMemory(database, settings.memory))

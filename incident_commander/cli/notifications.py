@@ -8,11 +8,12 @@ from sqlalchemy.exc import SQLAlchemyError
 from ..connections import routing_of
 from ..domain.health import HealthRow
 from ..domain.notification import Notification
-from ..domain.settings import Settings
+from ..domain.settings import BadSettings, Settings
 from ..notify import BadChannel
 from ..notify.routing_file import RoutingError
+from ..operating.keys import LEDGER_FILE, database_of
 from ..response.notifying.state import NAME, notification_rows
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+from ..store import DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
 
 
 def notifications(settings: Settings) -> tuple[HealthRow, ...]:
@@ -32,13 +33,14 @@ def notifications(settings: Settings) -> tuple[HealthRow, ...]:
 
 async def _waiting(settings: Settings) -> Mapping[int, Notification]:
     """The messages in the outbox; none if the database is missing or cannot be read, which its own row reports."""
-    key = settings.keys_dir / "ledger.pem"
-    if not key.exists():
+    if settings.secret_key is None and not (settings.keys_dir / LEDGER_FILE).exists():
         return {}
     try:
-        database = Database(settings.resolved_database_url(), key)
+        database = database_of(settings)
+        if database.file and not database.file.exists():
+            return {}
         await database.open()
-    except (SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable):
+    except (SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
         return {}
     try:
         async with database.read() as unit:

@@ -42,6 +42,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
             *(each for name in own for each in _in_account(settings, resources, name, resources.accounts[name])),
             *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
             *_voter_keys(settings.voter_keys, where),
+            *_secret_key(settings, where),
             *_roles(by_role),
         )
     )
@@ -84,6 +85,15 @@ def _voter_keys(kept: str, where: Where) -> tuple[Statement, ...]:
         calls = ("kms:GetPublicKey", "kms:Sign")
         return (Statement(sid="SignBallots", actions=calls, resources=(arn,), condition=by_alias),)
     return ()
+
+
+def _secret_key(settings: Settings, where: Where) -> tuple[Statement, ...]:
+    service, _, name = (settings.secret_key.get_secret_value() if settings.secret_key else "").partition(":")
+    if service != "secretsmanager":
+        return ()
+    if not name.startswith("arn:"):
+        name = where.fill("arn:{partition}:secretsmanager:{region}:{account}:secret:{name}-??????", {"name": name})
+    return (Statement(sid="ReadSecretKey", actions=("secretsmanager:GetSecretValue",), resources=(name,)),)
 
 
 def _roles(by_role: dict[str, Account]) -> tuple[Statement, ...]:

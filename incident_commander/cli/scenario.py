@@ -147,6 +147,9 @@ async def _commander_for_one_run(
             workflow_database_url="",
             notify_urls=[],
             voter_keys="files",
+            secret_key=None,
+            retention_days=None,
+            otlp_endpoint="",
             ai="aws" if services == "aws" else "off",
             ai_practice=services == "aws",
         )

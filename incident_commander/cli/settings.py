@@ -9,12 +9,14 @@ from pydantic import SecretStr
 from pydantic.fields import FieldInfo
 
 from ..domain.settings import RECORDINGS, Settings, read_settings, variable_of
+from ..operating.preflight import ignored_settings
 
 CHECKOUT = RECORDINGS.parents[1]
 _PAGE = """\
 # Settings
 
 Set them as environment variables or as lines of a `.env` file in the working directory. Lists and objects are JSON.
+An empty value means unset. An unknown `IC_` name is reported with the nearest known one.
 `incident-commander settings` prints what they are set to, and `incident-commander doctor` what each missing one costs.
 
 | variable | default | |
@@ -44,6 +46,8 @@ def settings(
         return
     for row in _rows(read_settings()):
         typer.echo(f"{row.variable} = {row.is_now or row.default or '(empty)'}\n    {row.description}")
+    for ignored in ignored_settings():
+        typer.echo(ignored, err=True)
 
 
 def _rows(current: Settings) -> Iterator[_Row]:

@@ -9,6 +9,7 @@ import typer
 
 from ..domain.permission import policy_document
 from ..domain.settings import Settings, read_settings
+from ..operating.keys import database_of
 from ..reasoning.setup.parts import Document, Step
 
 app = typer.Typer(no_args_is_help=True)
@@ -106,11 +107,10 @@ async def _set_up(
 async def _documents(settings: Settings) -> tuple[tuple[Document, ...], frozenset[str]]:
     """The articles of ended incidents, and the names of removed ones; none if there is no database yet."""
     from ..response.knowledge import articles
-    from ..store import Database
 
     if not settings.database_url and not (settings.data_dir / "incident-commander.db").exists():
         return (), frozenset()
-    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem")
+    database = database_of(settings)
     await database.open()
     try:
         found, forgotten = await articles(database, "live")

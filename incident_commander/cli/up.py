@@ -2,7 +2,6 @@
 
 import os
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -13,12 +12,11 @@ from pathlib import Path
 
 import typer
 
-from ..access import KeptToken, require_safe_bind, token_source
+from ..access import KeptToken, token_source
 from ..access.bind import is_loopback
-from ..actions.policy_file import load_policy
 from ..domain.settings import Settings, read_settings
-from ..ingest.queue_messages import Queue
-from ..reasoning.models import load_models
+from ..operating.data_folder import prepare_data_folder
+from ..operating.preflight import ignored_settings, port_problem, require_startable
 from ..store import DatabaseUnusable, check_database, migrate
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -39,10 +37,11 @@ def up(
     if not (ROOT / "rxconfig.py").exists():
         typer.echo(f"there is no rxconfig.py in {ROOT}; run this from a checkout's own environment", err=True)
         raise typer.Exit(2)
-    _read_reviewed_files(settings)
+    for ignored in ignored_settings():
+        typer.echo(ignored, err=True)
+    require_startable(settings, host)
     token = token_source(settings.operator_token, settings.keys_dir)
-    require_safe_bind(host, token)
-    settings.data_dir.mkdir(parents=True, exist_ok=True)
+    prepare_data_folder(settings)
     if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
         typer.echo(first_shown(made))
     _warn_of_databases(settings)
@@ -56,34 +55,9 @@ def up(
 
 def _require_free(host: str, port: int) -> None:
     """Exit if the port cannot be bound; else another server there would be announced as this one."""
-    try:
-        socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
-    except OSError as error:
-        typer.echo(f"cannot serve on port {port} of {host}: {error.strerror}; choose another with --port", err=True)
-        raise typer.Exit(1) from error
-
-
-def _read_reviewed_files(settings: Settings) -> None:
-    """Validate the configured files and settings before anything is created; an error says what is wrong and where."""
-    if settings.policy_file is not None:
-        load_policy(settings.policy_file)
-    if settings.notify_file is not None or settings.notify_urls:
-        # Importing apprise is slow, so only do it if it is used.
-        from ..connections import routing_of
-
-        routing_of(settings)
-    if settings.resources_file is not None:
-        # Importing the AWS client is slow, so only do it if it is used.
-        from ..actions.aws import load_resources
-
-        load_resources(settings.resources_file)
-    if settings.cloudwatch_metrics is not None:
-        from ..telemetry.aws import load_readings
-
-        load_readings(settings.cloudwatch_metrics)
-    for url in settings.sqs_queue_urls:
-        Queue.at(url)
-    load_models().with_ids(settings.model_ids)
+    if problem := port_problem(host, port):
+        typer.echo(problem, err=True)
+        raise typer.Exit(1)
 
 
 def first_shown(token: str) -> str:
@@ -111,7 +85,7 @@ def _warn_of_databases(settings: Settings) -> None:
 def migrate_command() -> None:
     """Migrate the database to the current schema."""
     settings = read_settings()
-    settings.data_dir.mkdir(parents=True, exist_ok=True)
+    prepare_data_folder(settings)
     migrate(settings.resolved_database_url())
 
 

@@ -59,8 +59,12 @@ class SecretKeys:
             return await self._read(name)
 
     async def _read(self, name: str) -> bytes:
-        secret = await self._aws.read(_Secret, "secretsmanager", "GetSecretValue", {"SecretId": name})
-        return secret.secret_string.encode()
+        return (await read_secret(self._aws, name)).encode()
+
+
+async def read_secret(aws: Aws, name: str) -> str:
+    """The text of a secret in Secrets Manager. Raises AwsError."""
+    return (await aws.read(_Secret, "secretsmanager", "GetSecretValue", {"SecretId": name})).secret_string
 
 
 class KmsKeys:

@@ -55,6 +55,17 @@ class FileKeys:
         return from_pem(voter, _read(path), str(path), "delete it so that a new one is made")
 
 
+class GivenKeys:
+    """Keys that are given as their 32 bytes, and never stored."""
+
+    def __init__(self, keys: Mapping[Voter, bytes]) -> None:
+        self._keys = keys
+
+    def load(self, voter: Voter) -> VoterKey:
+        """See KeySource."""
+        return local_key(voter, Ed25519PrivateKey.from_private_bytes(self._keys[voter]))
+
+
 class Keyring:
     """The keys of all voters of this installation, in this process."""
 

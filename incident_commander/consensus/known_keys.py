@@ -26,7 +26,7 @@ def remember(directory: Path, voter: Voter, public_key: str) -> None:
         UnusableKey: another key of this voter is known.
     """
     path = directory / f"{voter}.pub"
-    written_once(path, f"{public_key}\n".encode(), mode=0o644)
+    written_once(path, f"{public_key}\n".encode(), mode=0o600)
     known = _checked(path.read_text("utf-8"), path)
     if known != public_key:
         raise UnusableKey(

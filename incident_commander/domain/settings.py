@@ -6,9 +6,16 @@ from pathlib import Path
 from typing import Literal
 
 from pydantic import AliasChoices, DirectoryPath, Field, SecretStr, ValidationError
-from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
+from pydantic_settings import (
+    BaseSettings,
+    DotEnvSettingsSource,
+    PydanticBaseSettingsSource,
+    SettingsConfigDict,
+    SettingsError,
+)
 
 from .memory import MemoryMode
+from .texts.env_file import env_values
 
 RECORDINGS = Path(__file__).resolve().parents[2] / "assets" / "scenarios"
 """The folder of the recordings that are part of the product."""
@@ -18,10 +25,20 @@ class BadSettings(Exception):
     """A setting has an invalid value; the message names it and says what to do."""
 
 
+class _EnvFile(DotEnvSettingsSource):
+    def _read_env_file(self, file_path: Path) -> dict[str, str]:
+        try:
+            return {name.lower(): value for name, value in env_values(file_path).items()}
+        except OSError as error:
+            raise BadSettings(f"{file_path} cannot be read: {error.strerror}; give this user access to it") from error
+
+
 class Settings(BaseSettings):
     """The settings of one installation. The defaults work on a laptop with nothing configured."""
 
-    model_config = SettingsConfigDict(env_prefix="IC_", env_file=".env", extra="ignore", populate_by_name=True)
+    model_config = SettingsConfigDict(
+        env_prefix="IC_", env_file=(), env_ignore_empty=True, extra="ignore", populate_by_name=True
+    )
 
     data_dir: Path = Field(default=Path(".data"), description="folder of databases and keys")
     database_url: str = Field(
@@ -34,7 +51,29 @@ class Settings(BaseSettings):
     )
     host: str = Field(default="127.0.0.1", description="address to bind")
     port: int = Field(default=8000, ge=1, le=65535, description="port of pages, API and websocket")
-    worker_slot: int = Field(default=0, ge=0, description="number of this process among the installation's workers")
+    worker_slot: int = Field(default=0, ge=0, description="accepted and ignored: workers need no number")
+    secret_key: SecretStr | None = Field(
+        default=None,
+        description="secret that gives all keys, or file:PATH or secretsmanager:NAME; none: key files in data_dir",
+    )
+    log_format: Literal["text", "json"] = Field(default="text", description="form of the server's log: text or json")
+    log_level: str = Field(
+        default="",
+        pattern=r"(?i)^(|debug|info|warning|error)$",
+        description="debug, info, warning or error; empty: warning for text, info for json",
+    )
+    otlp_endpoint: str = Field(
+        default="",
+        repr=False,
+        validation_alias=AliasChoices("IC_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"),
+        description="URL that receives this product's own traces by OTLP over HTTP; empty: no traces",
+    )
+    retention_days: int | None = Field(
+        default=None, ge=1, le=36_500, description="days after which ended incidents move to the archive; none: never"
+    )
+    archive_dir: Path | None = Field(
+        default=None, description="folder of archived incidents; none: archive in data_dir, with SQLite only"
+    )
     analysis_processes: int = Field(default=1, ge=1, description="worker processes for analysis")
     notify_urls: list[str] = Field(default=[], repr=False, description="apprise URLs for updates; none: timeline only")
     notify_file: Path | None = Field(
@@ -252,6 +291,25 @@ class Settings(BaseSettings):
     slack_approvers: list[str] = Field(
         default=[], description="ids of the Slack users who may answer; none: all who see the message"
     )
+
+    @classmethod
+    def settings_customise_sources(
+        cls,
+        settings_cls: type[BaseSettings],
+        init_settings: PydanticBaseSettingsSource,
+        env_settings: PydanticBaseSettingsSource,
+        dotenv_settings: PydanticBaseSettingsSource,
+        file_secret_settings: PydanticBaseSettingsSource,
+    ) -> tuple[PydanticBaseSettingsSource, ...]:
+        """Arguments, then the environment, then `.env`. The library's own reader fails on files that are not UTF-8."""
+        named = isinstance(dotenv_settings, DotEnvSettingsSource) and dotenv_settings.env_file != ()
+        return init_settings, env_settings, dotenv_settings if named else _EnvFile(settings_cls, env_file=".env")
+
+    def resolved_archive_dir(self) -> Path:
+        """The folder of the archive. Raises BadSettings if PostgreSQL is used and none is set."""
+        if self.archive_dir is None and self.database_url.strip().startswith("postgres"):
+            raise BadSettings("with PostgreSQL, set IC_ARCHIVE_DIR to a durable folder that all workers share")
+        return self.archive_dir or self.data_dir / "archive"
 
     @property
     def keys_dir(self) -> Path:

@@ -11,6 +11,7 @@ from datetime import datetime
 
 import structlog
 from cachetools import TTLCache
+from prometheus_client import Counter, Histogram
 
 from ..domain.alert import Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, Value
@@ -39,6 +40,9 @@ TOPOLOGY_WAIT_SECONDS = 1.0
 TOPOLOGY_SHARED_SECONDS = 1.0
 """How long the requests of an alert storm use the same topology."""
 
+_ACCEPTED = Counter("ic_alerts_accepted", "Alerts that were stored")
+_REFUSED = Counter("ic_alerts_refused", "Valid alerts that could not be stored")
+_SECONDS = Histogram("ic_intake_seconds", "Time to store the alerts of a request", buckets=(0.025, 0.1, 0.5, 2, 10))
 _NO_TOPOLOGY = Topology()
 _log = structlog.get_logger(__name__)
 
@@ -102,8 +106,18 @@ class Intake:
         Raises:
             Overloaded: too many requests are in progress; nothing of this one was stored.
         """
-        with self._in_work(len(alerts)):
-            return await self._accept(alerts)
+        began = time.monotonic()
+        try:
+            with self._in_work(len(alerts)):
+                acceptance = await self._accept(alerts)
+        except Exception:
+            _REFUSED.inc(len(alerts))
+            raise
+        if failed := len(acceptance.failed):
+            _REFUSED.inc(failed)
+        _ACCEPTED.inc(len(alerts) - failed)
+        _SECONDS.observe(time.monotonic() - began)
+        return acceptance
 
     async def record_changes(self, changes: Sequence[ReportedChange]) -> tuple[bool, ...]:
         """Store changes as evidence for diagnosis; returns for each, in order, whether it was new.

@@ -9,6 +9,7 @@ from pathlib import Path
 import structlog
 from pydantic import SecretStr, TypeAdapter, ValidationError
 
+from ..store.upkeep.private_files import written_whole
 from .calendars import CalendarUnreadable, Shift, read_ical, read_pagerduty
 from .routing_file import Person, Schedule
 
@@ -77,10 +78,8 @@ class OnCall:
         self.troubles.pop(name, None)
         self._shifts[name] = shifts
         try:
-            self._folder.mkdir(parents=True, exist_ok=True)
-            new = self._copy(name).with_suffix(".new")
-            new.write_bytes(_SHIFTS.dump_json(shifts))
-            new.replace(self._copy(name))
+            with written_whole(self._copy(name)) as copy:
+                copy.write(_SHIFTS.dump_json(shifts))
         except OSError as error:
             log.warning("schedule=<%s>, error=<%s> | copy of the on-call schedule could not be stored", name, error)
 

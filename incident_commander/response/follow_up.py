@@ -100,7 +100,8 @@ class FollowUp:
         self._unsubscribe: Callable[[], None] = lambda: None
 
     def open(self) -> None:
-        """Subscribe to changes of incidents."""
+        """Subscribe to changes of incidents. The next look checks all of them."""
+        self._all_due = datetime.min.replace(tzinfo=UTC)
         self._unsubscribe = self._database.subscribe(lambda touched: self._changed.update(touched))
 
     def close(self) -> None:
@@ -110,13 +111,14 @@ class FollowUp:
     async def look(self, *, storm: bool = False) -> None:
         """Start the investigations that are due; in an alert storm only first ones, and the longest overdue."""
         now = datetime.now(UTC)
+        if not now < self._all_due <= now + LOOK_AT_ALL_EVERY:  # due, or the clock was set back
+            async with self._database.read() as unit:
+                unfinished = await unit.incidents.unfinished(practice=False)
+            self._changed.update(incident.id for incident in unfinished)
+            self._all_due, self._renewed_at = now + LOOK_AT_ALL_EVERY, min(self._renewed_at, now)
+            self._started.clear()
         due = self._changed | {incident_id for incident_id, at in self._due.items() if at <= now}
         self._changed = set()
-        if self._all_due <= now:
-            self._all_due = now + LOOK_AT_ALL_EVERY
-            self._started.clear()
-            async with self._database.read() as unit:
-                due |= {incident.id for incident in await unit.incidents.unfinished(practice=False)}
         for incident_id in sorted(due, key=lambda each: self._due.get(each, now)):
             held = storm and now < self._renewed_at + APART_IN_STORM
             if held and incident_id in self._due:
@@ -231,6 +233,8 @@ async def _why_again(unit: Unit, incident: Incident, last: Investigation, now: d
         return "it was closed", None if last.learned else now
     if not incident.held_open and not await unit.alerts.any_firing(incident.id):
         return "no alert fires any more", now
+    if since > now + LOOK_AT_ALL_EVERY:
+        return "the clock was set back", now
     orders = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
     if (order := IncidentRecord(incident, orders).waiting_order(now)) and orders[0].recorded_at > since:
         return f"{order.by} ordered an action", now

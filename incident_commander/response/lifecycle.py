@@ -1,16 +1,15 @@
 """Runs the stages of an investigation as one durable workflow, which resumes at its stage after a crash."""
 
-import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
-from contextvars import Context
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import ParamSpec
+from typing import TypeVar
 
 import structlog
-from dbos import DBOS, SetWorkflowID, StepOptions
+from dbos import DBOS, StepOptions
 from dbos import error as dbos_error
+from opentelemetry.trace import NoOpTracer, Tracer
 from pydantic import TypeAdapter
 
 from ..domain.base import Digest, IncidentId, RunId
@@ -20,9 +19,12 @@ from ..domain.ports import Environments
 from ..domain.record import IncidentRecord
 from ..domain.texts.wording import duration
 from ..store import Database
+from ..store.upkeep.outage import despite_outages
 from .follow_up import is_due
 from .stage_context import Next, StageContext, load_record, open_desk
 from .stages import MOST_ROUNDS, Stages
+from .workflows.engine import Engine
+from .workflows.instruments import in_stage, investigating
 
 log = structlog.get_logger(__name__)
 
@@ -30,7 +32,7 @@ WORKFLOW_VERSION = "4"
 """Raise it when the order of steps changes: the workflow engine resumes only workflows of its own version."""
 
 StageWork = Callable[[StageContext], Awaitable[Next]]
-P = ParamSpec("P")
+T = TypeVar("T")
 
 _BEFORE_ACTING: tuple[Stage, ...] = ("detect", "diagnose", "predict", "propose", "deliberate", "authorise")
 
@@ -39,12 +41,13 @@ _LISTEN = timedelta(minutes=1)
 _RETRIES = StepOptions(retries_allowed=True, max_attempts=3, interval_seconds=1.0, backoff_rate=2.0)
 _PERSISTENT_RETRIES = StepOptions(retries_allowed=True, max_attempts=16, interval_seconds=1.0, backoff_rate=2.0)
 """Tries for about four hours, since no pause is longer than an hour. A workflow that still fails is started again."""
-_FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
-"""The states of a workflow that ended without completing its work."""
 
 
 class Lifecycle:
-    """Runs the response to each incident, and each practice run, as a durable workflow."""
+    """Runs the response to each incident, and each practice run, as a durable workflow.
+
+    Workflows run on the leader. On other workers, starting one has no effect: the leader finds it in the database.
+    """
 
     def __init__(
         self,
@@ -52,7 +55,10 @@ class Lifecycle:
         environments: Environments,
         stages: Stages,
         practise: Callable[[RunId], Awaitable[None]],
+        workflow_database_url: str = "",
     ) -> None:
+        self.engine = Engine(workflow_database_url)
+        self.tracer: Tracer = NoOpTracer()
         self._database = database
         self._environments = environments
         self._stages = stages
@@ -60,7 +66,6 @@ class Lifecycle:
         self._respond_workflow: Callable[[str, int], Coroutine[None, None, None]] | None = None
         self._practise_workflow: Callable[[str], Coroutine[None, None, None]] | None = None
         self._restarted: frozenset[str] = frozenset()
-        self._running_tasks: set[asyncio.Task[object]] = set()
 
     @contextlib.asynccontextmanager
     async def running(self, system_database_url: str, executor_id: str) -> AsyncIterator[None]:
@@ -69,31 +74,14 @@ class Lifecycle:
         On exit, running workflows are cancelled and release their database connections; the next process resumes them.
 
         Args:
-            executor_id: Unique among live processes and the same after a restart: the engine finds unfinished work by
-                it.
+            executor_id: Names this launch in the records of workflows.
         """
         if self._respond_workflow is None:
             self._respond_workflow = DBOS.workflow(name="respond")(self._respond_durably())
             self._practise_workflow = DBOS.workflow(name="practise")(self._practise_durably())
-        DBOS(
-            config={
-                "name": "incident-commander",
-                "system_database_url": system_database_url,
-                "application_version": WORKFLOW_VERSION,
-                "executor_id": executor_id,
-                "log_level": "WARNING",
-            }
-        )
-        try:
-            DBOS.launch()
-            await _forget_other_versions(executor_id)
+        self.engine.url, self._restarted = system_database_url, frozenset()
+        async with self.engine.running(executor_id, WORKFLOW_VERSION):
             yield
-        finally:
-            # The engine would leave them running until the event loop ends, holding connections of a closed database.
-            for task in self._running_tasks:
-                task.cancel()
-            await asyncio.gather(*self._running_tasks, return_exceptions=True)
-            await asyncio.to_thread(DBOS.destroy)
 
     async def respond(self, incident_id: IncidentId, round: int = 1) -> None:
         """Start an investigation of an incident and the response to it. Starting the same one again has no effect.
@@ -101,11 +89,11 @@ class Lifecycle:
         Args:
             round: The round of voting that the investigation begins with.
         """
-        await _start(self._respond_workflow, _workflow_id(incident_id, round), incident_id, round)
+        await self.engine.start(self._respond_workflow, _workflow_id(incident_id, round), incident_id, round)
 
     async def practise(self, run: RunId) -> None:
         """Start a practice run. Starting it again has no effect."""
-        await _start(self._practise_workflow, f"practise/{run}", run)
+        await self.engine.start(self._practise_workflow, f"practise/{run}", run)
 
     async def take_up(self) -> None:
         """Start workflows for practice runs and incidents that have none after a crash or a failed start.
@@ -127,33 +115,21 @@ class Lifecycle:
         """Send a person's answer to the investigation that waits for it."""
         record = await load_record(self._database, incident_id)
         workflow = _workflow_id(incident_id, record.investigations[-1])
-        await DBOS.send_async(workflow, answer.model_dump_json(), topic="approval")
+        await self.engine.send(workflow, answer.model_dump_json(), topic="approval")
 
     def _respond_durably(self) -> Callable[[str, int], Coroutine[None, None, None]]:
         async def respond(incident_id: str, round: int) -> None:
-            with self._cancelled_on_stop():
+            with self.engine.supervised(), investigating(self.tracer, incident_id, round):
                 await self._respond(IncidentId(incident_id), round)
 
         return respond
 
     def _practise_durably(self) -> Callable[[str], Coroutine[None, None, None]]:
         async def practise(run: str) -> None:
-            with self._cancelled_on_stop():
-                await DBOS.run_step_async(_RETRIES, self._practise, RunId(run))
+            with self.engine.supervised():
+                await _durably({**_RETRIES, "name": self._practise.__qualname__}, partial(self._practise, RunId(run)))
 
         return practise
-
-    @contextlib.contextmanager
-    def _cancelled_on_stop(self) -> Iterator[None]:
-        """Register the workflow of this task, so that it is cancelled when the engine stops."""
-        task = asyncio.current_task()
-        if task is None:
-            raise AssertionError("the engine runs workflows in tasks")
-        self._running_tasks.add(task)
-        try:
-            yield
-        finally:
-            self._running_tasks.discard(task)
 
     async def _respond(self, incident_id: IncidentId, first_round: int) -> None:
         last_update: StageWork = self._stages.communicate
@@ -207,13 +183,13 @@ class Lifecycle:
 
     async def _await_answer(self, incident_id: IncidentId, round: int) -> ApprovalAnswer:
         """Wait durably for a person's answer about this round's plan, or until none is needed any more."""
-        asked = await DBOS.run_step_async({"name": f"approval asked/{round}"}, self._asked, incident_id)
+        asked = await _durably({"name": f"approval asked/{round}"}, partial(self._asked, incident_id))
         while True:
             message = await DBOS.recv_async("approval", timeout_seconds=_LISTEN.total_seconds())
             answer = ApprovalAnswer.model_validate_json(message) if message is not None else None
             if answer is None:
                 # Compare with the clock instead of counting waits: nothing is counted while the process is down.
-                not_needed = await DBOS.run_step_async({"name": "approval due"}, self._why_not_needed, incident_id)
+                not_needed = await _durably({"name": "approval due"}, partial(self._why_not_needed, incident_id))
                 if not_needed:
                     break
             elif answer.plan in (None, asked):
@@ -274,7 +250,8 @@ class Lifecycle:
             elif _is_cancelled(record, stage):
                 following = "stop"
             else:
-                following = await work(context)
+                with in_stage(self.tracer, incident_id, stage):
+                    following = await work(context)
             if following == "ask":
                 await context.flush()
             else:
@@ -282,7 +259,7 @@ class Lifecycle:
             return following
 
         name = f"{stage}/{round}{part}" if round > 1 else stage + part
-        return await DBOS.run_step_async({**options, "name": name}, run)
+        return await _durably({**options, "name": name}, run)
 
     async def _is_reset(self, incident: Incident) -> bool:
         """Whether its practice run has already ended, which normally happens only after its incidents have."""
@@ -292,20 +269,13 @@ class Lifecycle:
             return (await unit.practice.get(incident.practice_run)).ended
 
 
-async def _forget_other_versions(executor_id: str) -> None:
-    """Delete unfinished workflows of other versions of this program, so that `take_up` starts them again.
+async def _durably(options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
+    """Run a step and record its result. An outage of the database uses up none of its attempts."""
 
-    Their steps had another order, so they cannot be resumed. The ledger prevents the new ones from repeating an action.
-    """
-    left = await DBOS.list_workflows_async(
-        status=["PENDING", "ENQUEUED"], executor_id=executor_id, load_input=False, load_output=False
-    )
-    other = [each.workflow_id for each in left if each.app_version != WORKFLOW_VERSION]
-    if other:
-        log.warning(
-            "workflows=<%d>, version=<%s> | started by another version, starting again", len(other), WORKFLOW_VERSION
-        )
-        await DBOS.delete_workflows_async(other)
+    async def step() -> T:
+        return await despite_outages(work)
+
+    return await DBOS.run_step_async(options, step)
 
 
 def _why(error: dbos_error.DBOSMaxStepRetriesExceeded) -> str:
@@ -337,25 +307,3 @@ async def _skip_stage(context: StageContext, reason: str) -> Next:
 
 def _workflow_id(incident_id: IncidentId, round: int) -> str:
     return f"respond/{incident_id}" if round == 1 else f"respond/{incident_id}/{round}"
-
-
-async def _start(
-    workflow: Callable[P, Coroutine[None, None, None]] | None, workflow_id: str, *args: P.args, **kwargs: P.kwargs
-) -> None:
-    if workflow is None:
-        raise RuntimeError("the lifecycle is not running; enter `running()` first")
-    begin = workflow
-
-    async def start() -> None:
-        known = await DBOS.get_workflow_status_async(workflow_id)
-        if known is not None and known.status in _FAILED_STATES:
-            log.error("workflow=<%s>, status=<%s> | ended without completing its work", workflow_id, known.status)
-            await DBOS.delete_workflows_async([workflow_id])
-            known = None
-        if known is None:
-            with SetWorkflowID(workflow_id):
-                await DBOS.start_workflow_async(begin, *args, **kwargs)
-
-    # In a task and context of its own: a practice environment resumed within a step posts its alerts as part of that
-    # step, where no workflow can be started.
-    await asyncio.create_task(start(), context=Context())

@@ -20,7 +20,7 @@ from pydantic import Field, TypeAdapter
 from ..agents import panel
 from ..agents.panel import Vote
 from ..consensus.ballots import MAX_BALLOT_BYTES
-from ..consensus.keys import key_source, load_key
+from ..consensus.keys import GivenKeys, key_source, load_key
 from ..consensus.known_keys import UnusableKey
 from ..consensus.poll import Submission
 from ..domain.ballot import SignedBallot, Voter
@@ -28,6 +28,8 @@ from ..domain.base import Value
 from ..domain.findings import Evidence
 from .voting import Question, answer
 
+KEY_VARIABLE = "VOTER_KEY"
+"""The environment variable with this voter's key in hex, if the server has the keys from IC_SECRET_KEY."""
 HEADER_BYTES = 4
 MAX_ANSWER_BYTES = 2**19
 MAX_BALLOTS = 64
@@ -89,7 +91,8 @@ def main(arguments: Sequence[str]) -> int:
 def _serve(voter: Voter, keys: str, directory: Path, channel: BinaryIO) -> int:
     raw = sys.stdin.buffer.read()
     try:
-        key = load_key(key_source(keys, directory), voter, directory)
+        given = bytes.fromhex(os.environ.get(KEY_VARIABLE, ""))
+        key = load_key(GivenKeys({voter: given}) if given else key_source(keys, directory), voter, directory)
     except UnusableKey as error:
         print(error, file=sys.stderr)
         if raw:

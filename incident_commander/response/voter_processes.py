@@ -24,7 +24,7 @@ from ..agents.panel import Vote
 from ..consensus.known_keys import UnusableKey, known_keys
 from ..consensus.poll import Submission
 from ..domain.ballot import VOTERS, Voter
-from .voter import HEADER_BYTES, MAX_ANSWER_BYTES, Answer, Asked, BadVoterAnswer, read_answer
+from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, Answer, Asked, BadVoterAnswer, read_answer
 from .voting import Question, VoteResult, shown
 
 log = structlog.get_logger(__name__)
@@ -61,9 +61,18 @@ class VoterProcesses:
     Args:
         command: Returns the command that starts a voter.
         keys_dir: The folder where the voters write their public keys.
+        given: Private keys that are stored nowhere. Each voter gets only its own.
     """
 
-    def __init__(self, command: Command, keys_dir: Path, *, grace_seconds: float = GRACE_SECONDS) -> None:
+    def __init__(
+        self,
+        command: Command,
+        keys_dir: Path,
+        *,
+        grace_seconds: float = GRACE_SECONDS,
+        given: Mapping[Voter, bytes] | None = None,
+    ) -> None:
+        self._given = given or {}
         self._command = command
         self._keys_dir = keys_dir
         self._grace = timedelta(seconds=grace_seconds)
@@ -82,7 +91,7 @@ class VoterProcesses:
         if self._known is None:
             for voter in VOTERS:
                 if not (self._keys_dir / f"{voter}.pub").exists():
-                    _make_key(self._command(voter))
+                    _make_key(self._command(voter), self._given.get(voter))
             self._known = known_keys(self._keys_dir)
         return self._known
 
@@ -92,7 +101,7 @@ class VoterProcesses:
         started_at, start = datetime.now(UTC), time.perf_counter()
         answer, failure = Answer(), ""
         try:
-            answer = read_answer(await _exchange(self._command(voter), raw, timeout_seconds))
+            answer = read_answer(await _exchange(self._command(voter), raw, timeout_seconds, self._given.get(voter)))
         except VoterFailed as error:
             failure = str(error)
         except BadVoterAnswer as error:
@@ -115,12 +124,13 @@ def voter_command(keys: str, directory: Path) -> Command:
     return lambda voter: (*start, voter, keys, str(directory.resolve()))
 
 
-def _environment() -> dict[str, str]:
+def _environment(key: bytes | None) -> dict[str, str]:
     """The environment variables passed to a voter: AWS settings for its key, but no database password or token."""
-    return {name: value for name, value in os.environ.items() if name in _PASSED_ON or name.startswith("AWS_")}
+    own = {KEY_VARIABLE: key.hex()} if key else {}
+    return own | {name: value for name, value in os.environ.items() if name in _PASSED_ON or name.startswith("AWS_")}
 
 
-async def _exchange(command: Sequence[str], question: bytes, seconds: float) -> bytes:
+async def _exchange(command: Sequence[str], question: bytes, seconds: float, key: bytes | None) -> bytes:
     """Start a process, send it a question, and kill it after its answer or when the time is up.
 
     Raises:
@@ -133,7 +143,12 @@ async def _exchange(command: Sequence[str], question: bytes, seconds: float) -> 
         errors, error_end = await _pipe(stack)
         try:
             process = await asyncio.create_subprocess_exec(
-                *command, stdin=asked, stdout=answer_end, stderr=error_end, env=_environment(), start_new_session=True
+                *command,
+                stdin=asked,
+                stdout=answer_end,
+                stderr=error_end,
+                env=_environment(key),
+                start_new_session=True,
             )
         except OSError as error:
             raise VoterFailed(f"its process could not be started: {error}") from error
@@ -199,10 +214,15 @@ async def _cancel(task: "asyncio.Task[None]") -> None:
     await asyncio.gather(task, return_exceptions=True)
 
 
-def _make_key(command: Sequence[str]) -> None:
+def _make_key(command: Sequence[str], key: bytes | None) -> None:
     try:
         done = subprocess.run(
-            command, env=_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=_KEY_SECONDS
+            command,
+            env=_environment(key),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=_KEY_SECONDS,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         raise UnusableKey(f"a voter could not be started to make its key: {error}") from error

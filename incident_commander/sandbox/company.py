@@ -124,7 +124,7 @@ class PracticeCompany:
         self._wall = wall
         self._running: dict[RunId, _Simulation] = {}
         self._building = asyncio.Lock()
-        self._resumed = False
+        self._leads = True
         self._hindsight: dict[tuple[str, int], asyncio.Future[Hindsight]] = {}
         self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], Outcome] = {}
 
@@ -173,8 +173,9 @@ class PracticeCompany:
             clock_at=opened_at,
         )
         await self._runs.add(run)
-        await self._simulation_of(run.id)
-        self._derive(run.scenario, run.seed)
+        if self._leads:
+            await self._simulation_of(run.id)
+            self._derive(run.scenario, run.seed)
         return run
 
     async def run_to_first_alert(self, run: RunId) -> bool:
@@ -219,13 +220,24 @@ class PracticeCompany:
         for run in await self._runs.active():
             await self.end(run.id)
 
+    async def lead(self, leads: bool) -> None:
+        """Say whether this worker is the leader. On others, simulations are copies to read, and post no alerts."""
+        async with self._building:
+            self._leads = leads
+            await self.close()
+
     async def tick(self) -> None:
-        """Resume the paced runs of an earlier process; from then on they run by themselves."""
-        if not self._resumed:
-            for run in await self._runs.active():
-                if run.pace is not None:
-                    await self._simulation_of(run.id)
-            self._resumed = True
+        """Catch up with other processes: resume their paced runs, stop those they ended, and renew outdated copies."""
+        here = [simulation.run for simulation in self._running.values() if not simulation.run.ended]
+        active = {run.id: run for run in await self._runs.active()}
+        for run in here:
+            if run.id not in active:
+                await self.end(run.id)
+            elif not self._leads and run != active[run.id] and (outdated := self._running.pop(run.id, None)):
+                await _stop(outdated)
+        for run in active.values():
+            if run.pace is not None and run.id not in self._running:
+                await self._simulation_of(run.id)
 
     async def close(self) -> None:
         """Stop every simulation. The runs continue from the same point when they are needed again."""
@@ -321,8 +333,9 @@ class PracticeCompany:
                     sampled(world.archive, row)
                 await asyncio.sleep(0)
             line = Line()
+            role = run if self._leads else run.model_copy(update={"external_alerting": True})
             task = asyncio.create_task(
-                keep(run, world, alarms, line, dial, self._runs, self._post_alerts), name=f"practice world {run_id}"
+                keep(role, world, alarms, line, dial, self._runs, self._post_alerts), name=f"practice world {run_id}"
             )
             task.add_done_callback(lambda _: line.close())
             simulation = self._running[run_id] = _Simulation(run, line, dial, world.archive, task)

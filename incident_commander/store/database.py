@@ -1,12 +1,15 @@
 """Opens the database, runs transactions, and tells subscribers after each commit which incidents changed."""
 
 import asyncio
+import math
+import secrets
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 import structlog
-from sqlalchemy import select
+from sqlalchemy import func, select
 from sqlalchemy.exc import (
     DatabaseError,
     InterfaceError,
@@ -22,27 +25,32 @@ from ..domain.base import IncidentId
 from .alerts import Alerts
 from .certificates import Certificates
 from .changes import Changes
-from .dialect import WRITES, DatabaseUnusable, async_engine, unusable
+from .dialect import WRITES, DatabaseUnusable, async_engine, migration_engine, unusable
 from .executions import Executions
 from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
 from .incident_list import IncidentList
 from .incidents import Incidents
 from .ledger import Ledger, LedgerBroken
-from .ledger_key import LedgerKey
+from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .outbox import Outbox
 from .outcomes import Outcomes
 from .passages import Passages
 from .practice import PracticeRuns
 from .senders import Senders
-from .tables import EventRow
+from .tables import EventRow, PracticeRunRow
 from .ties import Ties
+from .upkeep.outage import is_outage
+from .url import sqlite_file
 from .usage import UsageLog
 from .values import Values
 
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = structlog.get_logger(__name__)
 _UNAVAILABLE = (OperationalError, InterfaceError, InternalError, TimeoutError, LedgerBroken)
+_NEWEST = select(func.coalesce(func.max(EventRow.sequence), 0))
+_PROGRESS = _NEWEST.add_columns(select(func.count()).where(col(PracticeRunRow.ended).is_(False)).scalar_subquery())
+"""The newest event and the number of practice runs, which begin and end without an event."""
 
 
 class DatabaseClosed(Exception):
@@ -104,12 +112,17 @@ class Database:
 
     Args:
         url: `sqlite:///...` or `postgresql://...`.
-        ledger_key: File of the Ed25519 key that seals the ledger. Created with a new ledger, with mode 0600.
+        ledger_key: The key that seals the ledger, or its file, which is created with a new ledger, with mode 0600.
+
+    Attributes:
+        failed_at: When a write last failed because of an outage, on the monotonic clock.
     """
 
-    def __init__(self, url: str, ledger_key: Path) -> None:
+    def __init__(self, url: str, ledger_key: Path | LedgerKey) -> None:
         self._url = url
-        self._key_path = ledger_key
+        self._key_source = ledger_key
+        self.failed_at = -math.inf
+        self._announced = self._practice_runs = 0
         self._engine: AsyncEngine | None = None
         self._key: LedgerKey | None = None
         self._writing = asyncio.Lock()
@@ -128,8 +141,9 @@ class Database:
         engine = async_engine(self._url)
         try:
             async with AsyncSession(engine) as session:
-                begun = (await session.execute(select(col(EventRow.sequence)).limit(1))).first() is not None
-            self._key = LedgerKey.load(self._key_path) if begun else LedgerKey.load_or_create(self._key_path)
+                self._announced = (await session.execute(_NEWEST)).scalar_one()
+            load = LedgerKey.load if self._announced else LedgerKey.load_or_create
+            self._key = load(self._key_source) if isinstance(self._key_source, Path) else self._key_source
         except DatabaseError as error:
             await engine.dispose()
             raise _why_not_opened(self._url, error) from error
@@ -165,10 +179,14 @@ class Database:
                 await unit.flush()
                 await unit.ledger.sign_head()
                 await session.commit()  # also returns the connection
-            except BaseException:
+            except BaseException as error:
+                if is_outage(error):
+                    self.failed_at = time.monotonic()
                 await asyncio.shield(session.close())
                 raise
             self._last = unit, session
+            if self._announced + 1 in unit.ledger.written:
+                self._announced = unit.ledger.written[-1]
         self._tell(unit.touched)
 
     @asynccontextmanager
@@ -178,8 +196,43 @@ class Database:
         async with AsyncSession(engine, expire_on_commit=False) as session:
             yield Unit(session, key)
 
+    @property
+    def file(self) -> Path | None:
+        """The file of a SQLite database; None for PostgreSQL."""
+        return sqlite_file(self._url)
+
+    async def try_write(self) -> None:
+        """Commit a small change without telling listeners. Raises what appending an event would raise."""
+        engine, key = self._opened()
+        async with self._writing, AsyncSession(engine) as session:
+            await session.connection(execution_options={WRITES: True})
+            unit = Unit(session, key)
+            await unit.ledger.signed_head()
+            await unit.values.put("readiness", {"probe": secrets.token_hex(8)})
+            await session.commit()
+
+    async def require_own_key(self) -> None:
+        """Raise LedgerKeyUnusable if the ledger was written with another key than this process has."""
+        async with self.read() as unit:
+            if await unit.ledger.has_other_key():
+                raise LedgerKeyUnusable(
+                    "the ledger was written with another key; give all workers the same IC_SECRET_KEY. "
+                    "`incident-commander secret-key` prints it where the key files are"
+                )
+
+    async def announce_others(self) -> None:
+        """Tell listeners what other processes have changed since the last call."""
+        async with AsyncSession(self._opened()[0]) as session:
+            newest, runs = (await session.execute(_PROGRESS)).one()
+            if newest <= self._announced and runs == self._practice_runs:
+                return
+            since = select(col(EventRow.incident_id)).where(col(EventRow.sequence) > self._announced)
+            touched = frozenset(map(IncidentId, await session.scalars(since)))
+        self._announced, self._practice_runs = max(newest, self._announced), runs
+        self._tell(touched)
+
     def subscribe(self, listener: Listener) -> Callable[[], None]:
-        """Call `listener` after each commit of this process with the changed incidents; returns the unsubscriber."""
+        """Call `listener` with the changed incidents after commits and `announce_others`; returns the unsubscriber."""
         self._listeners.append(listener)
 
         def unsubscribe() -> None:
@@ -199,6 +252,14 @@ class Database:
                 listener(touched)
             except Exception:  # noqa: BLE001 - the commit succeeded, so the writer must not get an error
                 _log.exception("a listener failed after a commit")
+
+
+def has_events(url: str) -> bool:
+    """Whether a database has a ledger with events. Creates nothing; raises SQLAlchemyError if it has no schema."""
+    if (file := sqlite_file(url)) and not file.exists():
+        return False
+    with migration_engine(url).connect() as connection:
+        return bool(connection.scalar(_NEWEST))
 
 
 def is_unavailable(error: Exception) -> bool:

@@ -1,6 +1,6 @@
 """The differences between SQLite and PostgreSQL: connections, serialised writers, append-only tables, integrity checks.
 
-SQLite is the default. No other file of this package has SQL that works on only one of them.
+SQLite is the default. Outside `upkeep`, no other file has SQL that works on only one of them.
 """
 
 from operator import methodcaller
@@ -25,7 +25,7 @@ seconds after which Prometheus aborts a delivery, so that it still receives the 
 CONNECT_TIMEOUT_SECONDS = 5
 """How long PostgreSQL may take to answer a new connection."""
 
-ABANDONED_MS = 60_000
+ABANDONED_MS = 20_000
 """PostgreSQL ends a transaction that has been idle for so long, and releases its lock: its process hangs."""
 
 _PG_WRITE_LOCK = 0x1C0DE

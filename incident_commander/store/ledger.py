@@ -237,6 +237,18 @@ class Ledger:
         """Whether the ledger is known to end where an earlier transaction left it."""
         return await self._end() == (earlier._head or earlier._began_at)
 
+    @property
+    def written(self) -> range:
+        """The sequence numbers of the events that this transaction has appended."""
+        return range(self._began_at[0] + 1, self._head[0] + 1) if self._began_at and self._head else range(0)
+
+    async def has_other_key(self) -> bool:
+        """Whether neither the first event nor the head is by this key, which tampering alone does not explain."""
+        first = (await self._session.execute(select(*_COLUMNS).order_by(_TABLE.c.sequence).limit(1))).first()
+        if first is None or self._key.sealed(sealed_text(first.hash), first.seal):
+            return False
+        return not (await self._check_head(*await self._end())).valid
+
     async def sign_head(self) -> None:
         """Write the queued events and sign the new head. `Database.write` calls this before the commit."""
         await self.flush()
@@ -267,7 +279,7 @@ class Ledger:
         for event in new:
             stored = read_fields(rows[event.key]) if event.key in rows else known.get(event.key)
             if stored is None:
-                events, last_hash = head or await self._signed_head()
+                events, last_hash = head or await self.signed_head()
                 fields = rows[event.key] = chained_fields(event, events + 1, datetime.now(UTC), last_hash)
                 head = events + 1, Digest(str(fields["hash"]))
                 self._touch(event.incident_id)
@@ -289,7 +301,7 @@ class Ledger:
             found |= {event.key: event for event in await self._read(_WITH_KEYS, these)}
         return found
 
-    async def _signed_head(self) -> tuple[int, Digest]:
+    async def signed_head(self) -> tuple[int, Digest]:
         """The end of the ledger. Raises LedgerBroken if tampered with: signing it again would hide that."""
         events, last_hash = await self._end()
         report = await self._check_head(events, last_hash)

@@ -1,4 +1,4 @@
-"""The installation's Ed25519 key, which seals the ledger: a file with mode 0600 outside the database."""
+"""The installation's Ed25519 key, which seals the ledger. It is never stored in the database."""
 
 import hmac
 import os
@@ -10,6 +10,8 @@ from pathlib import Path
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from .upkeep.private_files import private_folder
 
 _KEY_BYTES = 32
 
@@ -39,7 +41,8 @@ class LedgerKey:
             raw = path.read_bytes()
         except FileNotFoundError as missing:
             raise LedgerKeyUnusable(
-                f"the ledger has events but its key {str(path)!r} is missing; restore that file from a backup"
+                f"the ledger has events but its key {str(path)!r} is missing; restore that file from a backup, "
+                "or set the IC_SECRET_KEY that the other workers have"
             ) from missing
         if len(raw) != _KEY_BYTES:
             raise LedgerKeyUnusable(
@@ -51,7 +54,7 @@ class LedgerKey:
     def load_or_create(cls, path: Path) -> "LedgerKey":
         """Read the key, or create it. Processes that start at the same time get the same key."""
         if not path.exists():
-            path.parent.mkdir(parents=True, exist_ok=True)
+            private_folder(path.parent)
             draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
             descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
             try:
@@ -64,6 +67,11 @@ class LedgerKey:
             finally:
                 draft.unlink()
         return cls.load(path)
+
+    @property
+    def fingerprint(self) -> str:
+        """The public key in hex, which identifies the installation."""
+        return self._public.public_bytes_raw().hex()
 
     def sign(self, message: bytes) -> str:
         """The signature in base64."""

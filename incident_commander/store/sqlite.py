@@ -16,6 +16,7 @@ from sqlalchemy.dialects import registry
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import URL
 from sqlalchemy.engine.interfaces import DBAPIConnection, DBAPICursor, ExecutionContext
+from sqlalchemy.exc import OperationalError
 from sqlalchemy.util import await_only
 
 DRIVER = "sqlite+inline"
@@ -99,7 +100,10 @@ def begin_immediate(connection: Connection) -> None:
         connection.exec_driver_sql("BEGIN IMMEDIATE")
         return
     if not _begins_at_once(driver):
-        dialect.wait_for(lambda: driver.execute("BEGIN IMMEDIATE"))
+        try:
+            dialect.wait_for(lambda: driver.execute("BEGIN IMMEDIATE"))
+        except sqlite3.OperationalError as error:  # SQLAlchemy does not wrap the errors of event listeners
+            raise OperationalError("BEGIN IMMEDIATE", None, error) from error
 
 
 def _begins_at_once(driver: sqlite3.Connection) -> bool:

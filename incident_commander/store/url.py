@@ -6,6 +6,7 @@ from sqlalchemy import URL, make_url
 from sqlalchemy.exc import ArgumentError
 
 from .sqlite import DRIVER
+from .upkeep.private_files import private_file
 
 _SQLITE = ("sqlite", "sqlite+pysqlite", "sqlite+aiosqlite")
 _POSTGRESQL = ("postgresql", "postgres", "postgresql+psycopg", "postgres+psycopg")
@@ -55,11 +56,16 @@ def shown_url(written: str) -> str:
     return f"postgresql {url.host or 'local'}{f':{url.port}' if url.port else ''}/{url.database or ''}"
 
 
-def make_folder(written: str) -> None:
-    """Create the folder of a SQLite file."""
+def sqlite_file(written: str) -> Path | None:
+    """The file of a SQLite database; None for PostgreSQL."""
     url = _read(written)
-    if url.get_backend_name() == "sqlite" and url.database is not None:
-        Path(url.database).parent.mkdir(parents=True, exist_ok=True)
+    return Path(url.database) if url.get_backend_name() == "sqlite" and url.database else None
+
+
+def make_folder(written: str) -> None:
+    """Create a missing SQLite file and its folder, for their owner only. SQLite gives its journals the same mode."""
+    if file := sqlite_file(written):
+        private_file(file)
 
 
 def _read(written: str) -> URL:

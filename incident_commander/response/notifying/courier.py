@@ -11,13 +11,25 @@ from ...domain.base import IncidentId
 from ...domain.notification import Delivery, Notification
 from ...notify import Channel
 from ...store import Database, Unit
-from .batch import FIRST_RETRY, after_attempt, failures_of, in_order, is_to_record, message_of, next_batch
+from ...store.upkeep.outage import despite_outages
+from .batch import (
+    FIRST_RETRY,
+    LONGEST_RETRY,
+    after_attempt,
+    failures_of,
+    in_order,
+    is_to_record,
+    message_of,
+    next_batch,
+)
 from .publishing import publish
 
 TOGETHER = timedelta(seconds=15)
 """After a non-urgent message, further ones wait this long and are then sent as one."""
-LOOK_AGAIN = timedelta(minutes=1)
-"""How often the outbox is read when nothing announces a change."""
+LOOK_AGAIN = timedelta(seconds=5)
+"""How often the outbox is read when nothing announces a change: other workers add to it too."""
+FINISH_SECONDS = 3.0
+"""How long messages that are being sent may take at a stop. The next leader would send them again."""
 
 log = structlog.get_logger(__name__)
 
@@ -69,6 +81,8 @@ class Courier:
                         await self._changed.wait()
         finally:
             tasks = tuple(self._sending.values())
+            if tasks:
+                await asyncio.wait(tasks, timeout=FINISH_SECONDS)
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -91,8 +105,8 @@ class Courier:
                 continue
             if channel.keeps_incidents:
                 own = in_order(own)
-            due = {number: each for number, each in own.items() if each[1].next_at <= now}
-            list_at = self._list_at.get(name, now)
+            due = {number: each for number, each in own.items() if _is_due(each[1], now)}
+            list_at = self._list_at[name] = min(self._list_at.get(name, now), now + self._together)
             batch = next_batch(due, apart=channel.keeps_incidents, may_list=list_at <= now)
             if batch:
                 self._sending[name] = asyncio.create_task(self._send(channel, batch))
@@ -109,24 +123,27 @@ class Courier:
                 self._list_at[channel.name] = now + self._together
             if failure:
                 log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
-            async with self._database.write() as unit:
-                for number in batch:
-                    notification = await unit.outbox.get(number)
-                    if notification is None:
-                        continue
-                    left = after_attempt(notification, channel.name, failure, now)
-                    if is_to_record(left):
-                        await publish(unit, left, failures_of(left))
-                        left = left.model_copy(update={"taken": (), "recorded": left.recorded + 1})
-                    await unit.outbox.update(number, left)
-                    if notification.ending and channel.keeps_incidents and not failure:
-                        await _drop_earlier(unit, notification.incident_id, number, channel.name)
+            await despite_outages(lambda: self._record(channel, batch, failure, now))
         except Exception:
             log.exception("channel=<%s> | the result of a notification could not be stored, trying again", channel.name)
             await asyncio.sleep(FIRST_RETRY.total_seconds())
         finally:
             self._sending.pop(channel.name, None)
             self.wake()
+
+    async def _record(self, channel: Channel, batch: Mapping[int, Notification], failure: str, now: datetime) -> None:
+        async with self._database.write() as unit:
+            for number in batch:
+                notification = await unit.outbox.get(number)
+                if notification is None:
+                    continue
+                left = after_attempt(notification, channel.name, failure, now)
+                if is_to_record(left):
+                    await publish(unit, left, failures_of(left))
+                    left = left.model_copy(update={"taken": (), "recorded": left.recorded + 1})
+                await unit.outbox.update(number, left)
+                if notification.ending and channel.keeps_incidents and not failure:
+                    await _drop_earlier(unit, notification.incident_id, number, channel.name)
 
     async def _readdressed(self) -> None:
         """Move messages whose channels are no longer configured to channels that are."""
@@ -139,6 +156,11 @@ class Courier:
                 others = () if known or notification.acknowledging else self._readdress(notification)
                 deliveries = (*known, *(Delivery(channel=name, next_at=now) for name in others))
                 await unit.outbox.update(number, notification.model_copy(update={"deliveries": deliveries}))
+
+
+def _is_due(delivery: Delivery, now: datetime) -> bool:
+    """Whether its time has come, or is so far ahead that the clock must have been set back."""
+    return not now < delivery.next_at <= now + (LONGEST_RETRY if delivery.attempts else FIRST_RETRY)
 
 
 async def _drop_earlier(unit: Unit, incident_id: IncidentId, resolve: int, channel: str) -> None:

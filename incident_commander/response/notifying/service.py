@@ -1,6 +1,7 @@
 """Runs the notifications of one process: watches real incidents, queues messages about them and sends them."""
 
 import asyncio
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
 import structlog
@@ -9,6 +10,7 @@ from ...domain.alert import Severity
 from ...domain.event import INSTALLATION
 from ...domain.health import HealthRow
 from ...domain.notification import Delivery, Notification
+from ...notify.on_call import REFRESH_SECONDS
 from ...notify.routing import RouteCriteria, Routing
 from ...store import Database
 from .courier import TOGETHER, Courier
@@ -58,6 +60,13 @@ class Notifications:
                 tasks.create_task(self._routing.on_call.run())
             tasks.create_task(self._courier.run())
             tasks.create_task(self._watcher.run())
+
+    async def stand_by(self, leads: Callable[[], bool]) -> None:
+        """Keep the on-call schedules current while another worker leads: `notice` and `state` need them."""
+        while self._routing.on_call is not None:
+            if not leads():
+                await self._routing.on_call.refresh()
+            await asyncio.sleep(REFRESH_SECONDS)
 
     async def state(self) -> tuple[HealthRow, ...]:
         """Whether channels accept messages, and who would be notified now."""

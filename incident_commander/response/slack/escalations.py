@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
+from functools import partial
 
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId, UtcDatetime, Value
@@ -9,6 +10,7 @@ from ...domain.incident import Incident
 from ...notify import Slack
 from ...store import Database, Unit
 from ...store.incident_list import Filters
+from ...store.upkeep.outage import despite_outages
 from ..people.silences import moment
 from .message import escalation, escalation_list
 
@@ -59,7 +61,7 @@ class Escalations:
             else:
                 await self._slack.post(escalation_list(posted, self._page))
             window = window.updated({"messages": window.messages + 1})
-            await self._record(posted, window)
+            await despite_outages(partial(self._record, posted, window))
 
     async def _waiting(self, unit: Unit, now: datetime) -> list[Incident]:
         at = await moment(unit, now)

@@ -4,12 +4,14 @@ import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
+from functools import partial
 
 import structlog
 
 from ...domain.base import IncidentId
 from ...notify import Slack, SlackRefused
 from ...store import Database
+from ...store.upkeep.outage import despite_outages
 from ..pending_approval import PendingApproval
 from ..people.silences import moment
 from .escalations import Escalations
@@ -92,11 +94,14 @@ class SlackAsking:
                     "incident=<%s>, reason=<%s> | Slack rejected an approval request", asked.incident_id, refusal
                 )
                 continue
-            async with self._database.write() as unit:
-                await unit.values.put(name, {"plan": asked.plan})
+            await despite_outages(partial(self._record, name, asked))
         try:
             await self._escalations.post(now)
         except SlackRefused as refusal:
             trouble = str(refusal)
             log.warning("reason=<%s> | Slack rejected a message about an escalated incident", refusal)
         self.trouble = trouble
+
+    async def _record(self, name: str, asked: PendingApproval) -> None:
+        async with self._database.write() as unit:
+            await unit.values.put(name, {"plan": asked.plan})

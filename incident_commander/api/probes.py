@@ -1,0 +1,90 @@
+"""Routes for load balancers and Prometheus: liveness, readiness and this worker's metrics."""
+
+import asyncio
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+import structlog
+from fastapi import APIRouter, Response
+from fastapi.responses import PlainTextResponse
+from prometheus_client import Metric, generate_latest
+from prometheus_client.core import GaugeMetricFamily
+from pydantic import BaseModel
+from sqlalchemy.exc import SQLAlchemyError
+
+from ..store import DatabaseClosed
+from ..store.upkeep.outage import brief
+from ..store.upkeep.readiness import ANSWER_SECONDS, Readiness
+from .practice import EXPOSITION
+from .services import ApiServices
+
+_log = structlog.get_logger(__name__)
+
+
+class Live(BaseModel):
+    """The process answers requests."""
+
+    live: bool = True
+
+
+class Ready(BaseModel):
+    """Whether this worker can accept alerts, or the `reason` why not, and whether it runs the investigations."""
+
+    ready: bool
+    leader: bool
+    reason: str
+
+
+def probes_router(services: ApiServices) -> APIRouter:
+    """`GET /health/live`, `GET /health/ready` and `GET /metrics`."""
+    router = APIRouter(tags=["operations"])
+    readiness = Readiness(services.database)
+
+    @router.get("/health/live", summary="200 while the process answers; does not use the database")
+    async def live() -> Live:
+        return Live()
+
+    @router.get("/health/ready", responses={503: {"model": Ready}}, summary="200 while alerts can be accepted")
+    async def ready(response: Response) -> Ready:
+        problem = await readiness.problem()
+        response.status_code = 503 if problem else 200
+        return Ready(ready=not problem, leader=services.leads(), reason=problem)
+
+    @router.get("/metrics", response_class=PlainTextResponse, summary="This worker's metrics, for Prometheus")
+    async def metrics() -> Response:
+        gauges = [GaugeMetricFamily("ic_ready", "1 while alerts can be accepted", not await readiness.problem())]
+        if (free := readiness.free_bytes()) is not None:
+            gauges.append(GaugeMetricFamily("ic_disk_free_bytes", "Free space on the disk of SQLite", free))
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                gauges += await _stored_gauges(services)
+        except (SQLAlchemyError, DatabaseClosed, TimeoutError) as error:
+            _log.warning("error=<%s> | the metrics from the database are left out", brief(error))
+        return Response(generate_latest() + generate_latest(_Collected(gauges)), media_type=EXPOSITION)
+
+    return router
+
+
+async def _stored_gauges(services: ApiServices) -> list[GaugeMetricFamily]:
+    incidents = GaugeMetricFamily("ic_incidents", "Real incidents by status", labels=["status"])
+    async with services.database.read() as unit:
+        for status in ("open", "awaiting_approval", "escalated"):
+            incidents.add_metric([status], await unit.incidents.count(statuses=(status,), practice=False))
+        waiting = (await unit.outbox.waiting()).values()
+    oldest = max(((datetime.now(UTC) - each.created_at).total_seconds() for each in waiting), default=0)
+    failing = sum(row.state in ("degraded", "down") for row in await services.operations.health())
+    return [
+        incidents,
+        GaugeMetricFamily("ic_notifications_waiting", "Messages that a channel has not yet accepted", len(waiting)),
+        GaugeMetricFamily("ic_notification_age_seconds", "Age of the oldest waiting message", oldest),
+        GaugeMetricFamily("ic_dependencies_failing", "Rows of /health that are degraded or down", failing),
+    ]
+
+
+@dataclass(frozen=True, slots=True)
+class _Collected:
+    metrics: Iterable[Metric]
+
+    def collect(self) -> Iterable[Metric]:
+        return self.metrics

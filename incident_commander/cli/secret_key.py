@@ -1,0 +1,22 @@
+"""`incident-commander secret-key`: prints a value for IC_SECRET_KEY."""
+
+import secrets
+
+import typer
+
+from ..domain.settings import read_settings
+from ..operating.keys import LEDGER_FILE, packed
+
+
+def secret_key() -> None:
+    """Print a value for IC_SECRET_KEY: with the keys in the data folder, or a new one if it has none."""
+    folder = read_settings().keys_dir
+    if not (folder / LEDGER_FILE).exists():
+        typer.echo(f"there are no keys in {folder}; this is a new secret, for a new database", err=True)
+        typer.echo(secrets.token_urlsafe(32))
+        return
+    try:
+        typer.echo(packed(folder))
+    except (OSError, ValueError) as error:
+        typer.echo(f"the keys in {folder} cannot be read: {error}", err=True)
+        raise typer.Exit(2) from error

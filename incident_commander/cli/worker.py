@@ -1,0 +1,64 @@
+"""`incident-commander worker`: a worker without pages, which needs no JavaScript and no build."""
+
+import asyncio
+import gc
+import signal
+
+import structlog
+import typer
+import uvicorn
+
+from ..composition import Commander, build, running
+from ..domain.settings import read_settings
+from ..operating.jobs import in_background
+from ..operating.logs import configure_logs
+from ..operating.preflight import ignored_settings, port_problem, require_startable
+from ..process import allow_many_connections
+
+DRAIN_SECONDS = 10
+"""How long requests in progress may take after the signal to stop."""
+
+_log = structlog.get_logger(__name__)
+
+
+def worker(
+    port: int = typer.Option(None, min=1, max=65535, help="The port of the API. [default: IC_PORT or 8000]"),
+    host: str = typer.Option(None, help="The address to bind. [default: IC_HOST or 127.0.0.1]"),
+) -> None:
+    """Accept alerts, serve the API and respond to incidents until Ctrl-C, without the pages."""
+    settings = read_settings()
+    settings = settings.model_copy(update={"host": host or settings.host, "port": port or settings.port})
+    configure_logs(settings)
+    for ignored in ignored_settings():
+        _log.warning(ignored)
+    require_startable(settings, settings.host)
+    if problem := port_problem(settings.host, settings.port):
+        typer.echo(problem, err=True)
+        raise typer.Exit(1)
+    allow_many_connections()
+    commander = build(settings)
+    config = uvicorn.Config(
+        commander.api,
+        settings.host,
+        settings.port,
+        log_config=None,
+        access_log=False,
+        proxy_headers=False,
+        ws="none",
+        timeout_graceful_shutdown=DRAIN_SECONDS,
+    )
+    gc.freeze()
+    with asyncio.Runner(loop_factory=config.get_loop_factory()) as runner:
+        runner.run(_serve(commander, uvicorn.Server(config)))
+
+
+async def _serve(commander: Commander, server: uvicorn.Server) -> None:
+    async def respond() -> None:
+        async with running(commander):
+            await asyncio.Future[None]()
+
+    # Uvicorn raises the signal again when it has stopped, which would end the process before the handover.
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, server.handle_exit)
+    async with in_background(respond, patience_seconds=60):
+        await server.serve()

@@ -1,0 +1,40 @@
+"""Reads a `.env` file as editors and shells save it."""
+
+import codecs
+import re
+from io import StringIO
+from pathlib import Path
+
+from dotenv import dotenv_values
+from dotenv.parser import parse_stream
+
+_CURLY_QUOTED = re.compile(r"^([^=\n]*=[ \t]*)[\u201c\u201e\u2018](.*)[\u201d\u201c\u2019][ \t]*$", re.MULTILINE)
+_ONLY_A_COMMENT = re.compile(r"^([\w \t]*=)[ \t]+#[ \t].*$", re.MULTILINE)
+_INVISIBLE = re.compile("[\ufeff\u200b\x1a]")
+
+
+def env_values(path: Path) -> dict[str, str]:
+    """The variables of a file that have a value."""
+    return {name: value for name, value in dotenv_values(stream=_text(path)).items() if value and value.strip()}
+
+
+def unread_lines(path: Path) -> list[int]:
+    """The numbers of the lines that are neither `NAME=value`, a comment nor empty."""
+    bad = (each.original for each in parse_stream(_text(path)) if each.error or (each.key and each.value is None))
+    # A statement begins with the empty lines before it.
+    return [each.line + each.string.removesuffix(each.string.lstrip()).count("\n") for each in bad]
+
+
+def _text(path: Path) -> StringIO:
+    text = re.sub(r"\r+\n?", "\n", _INVISIBLE.sub("", _decoded(path.read_bytes())))
+    return StringIO(_ONLY_A_COMMENT.sub(r"\1", _CURLY_QUOTED.sub(r"\1'\2'", text)))
+
+
+def _decoded(raw: bytes) -> str:
+    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return raw.decode("utf-16", "replace")
+    try:
+        # PowerShell's `>>` appends UTF-16 without a mark, whatever the file's encoding is.
+        return raw.replace(b"\0", b"").decode("utf-8")
+    except UnicodeDecodeError:
+        return raw.replace(b"\0", b"").decode("cp1252", "replace")

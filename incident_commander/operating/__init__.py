@@ -1,0 +1,1 @@
+"""Operates the product itself: its keys, workers, logs, traces, retention and backups."""

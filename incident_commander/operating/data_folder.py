@@ -1,0 +1,31 @@
+"""Creates the data folder and keeps other users out of it."""
+
+import os
+import stat
+
+import structlog
+
+from ..domain.settings import Settings
+from ..store.upkeep.private_files import private_folder
+
+_OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
+        "on-call/*", "archive", "home")  # fmt: skip
+"""What earlier versions may have left readable. Private keys are not listed: a readable one is refused."""
+
+_log = structlog.get_logger(__name__)
+
+
+def prepare_data_folder(settings: Settings) -> None:
+    """Create the folder, and restrict the product's files. A folder that has other files too keeps its mode."""
+    folder = settings.data_dir
+    private_folder(folder)
+    own = {path for pattern in _OWN for path in folder.glob(pattern)}
+    if own.issuperset(folder.iterdir()):
+        own.add(folder)
+    for path in own:
+        try:
+            found = path.stat()
+            if found.st_mode & 0o077 and found.st_uid == os.geteuid() and not found.st_mode & stat.S_ISVTX:
+                path.chmod(found.st_mode & 0o700)
+        except OSError as error:
+            _log.warning("path=<%s>, error=<%s> | could not be closed to other users", path, error.strerror)

@@ -1,0 +1,59 @@
+"""Runs background jobs, and starts again those that fail."""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Callable
+
+import structlog
+from prometheus_client import Counter
+
+from ..store.upkeep.outage import brief, is_outage
+
+Job = Callable[[], Awaitable[object]]
+
+RESTART_SECONDS = 2.0
+
+_FAILURES = Counter("ic_job_failures", "Failures of background jobs, each of which is started again")
+_log = structlog.get_logger(__name__)
+
+
+@contextlib.asynccontextmanager
+async def in_background(*jobs: Job, patience_seconds: float = 5) -> AsyncIterator[None]:
+    """Run each job until it returns or the block ends. One that outlasts `patience_seconds` is cancelled again."""
+    tasks = [asyncio.create_task(_until_done(job)) for job in jobs]
+    try:
+        yield
+    finally:
+        # A driver may turn a cancellation into an error of its own, which a job then survives.
+        while running := [task for task in tasks if task.cancel()]:
+            await asyncio.wait(running, timeout=patience_seconds)
+
+
+def every(seconds: float, *steps: Job) -> Job:
+    """The job that repeats steps with a pause in between. A step that fails does not hold up the others."""
+
+    async def repeat() -> None:
+        while True:
+            for step in steps:
+                await _succeeds(step)
+            await asyncio.sleep(seconds)
+
+    return repeat
+
+
+async def _until_done(job: Job) -> None:
+    while True:
+        if await _succeeds(job):
+            return
+        await asyncio.sleep(RESTART_SECONDS)
+
+
+async def _succeeds(job: Job) -> bool:
+    try:
+        await job()
+    except Exception as error:  # noqa: BLE001 - most causes are fixed outside this process
+        _FAILURES.inc()
+        name = getattr(job, "__qualname__", type(job).__name__)
+        _log.error("job=<%s>, error=<%s> | failed, trying again", name, brief(error), exc_info=not is_outage(error))
+        return False
+    return True

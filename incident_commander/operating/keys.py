@@ -1,0 +1,122 @@
+"""Gives the ledger's and the voters' keys from IC_SECRET_KEY, so that no worker needs a file of its own."""
+
+import asyncio
+import hmac
+import re
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache
+from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+from ..consensus.keys import GivenKeys
+from ..consensus.known_keys import known_keys
+from ..domain.ballot import VOTERS, Voter
+from ..domain.settings import BadSettings, Settings
+from ..store import Database
+from ..store.ledger_key import LedgerKey
+
+LEDGER_FILE = "ledger.pem"
+SHORTEST = 32
+
+_NAMES = ("ledger", *sorted(VOTERS))
+_PACKED = "ickeys1_"
+"""The prefix of a secret that lists existing keys, from which none is derived."""
+
+
+def database_of(settings: Settings) -> Database:
+    """The installation's database with its ledger key, not yet open.
+
+    Raises:
+        BadSettings: IC_SECRET_KEY cannot be used.
+    """
+    return Database(settings.resolved_database_url(), given_ledger_key(settings) or settings.keys_dir / LEDGER_FILE)
+
+
+def given_ledger_key(settings: Settings) -> LedgerKey | None:
+    """The ledger's key from IC_SECRET_KEY; None if that is not set."""
+    if settings.secret_key is None:
+        return None
+    return LedgerKey(Ed25519PrivateKey.from_private_bytes(_keys(settings.secret_key.get_secret_value())["ledger"]))
+
+
+def given_voter_keys(settings: Settings) -> Mapping[Voter, bytes]:
+    """The voters' private keys from IC_SECRET_KEY; empty if that is not set, or IC_VOTER_KEYS names a place in AWS."""
+    if settings.secret_key is None or settings.voter_keys != "files":
+        return {}
+    return {voter: _keys(settings.secret_key.get_secret_value())[voter] for voter in VOTERS}
+
+
+def public_keys(settings: Settings) -> Mapping[Voter, str]:
+    """The voters' public keys. Creates none.
+
+    Raises:
+        UnusableKey: there are none yet.
+    """
+    given = given_voter_keys(settings)
+    return {voter: GivenKeys(given).load(voter).public_key for voter in given} or known_keys(settings.keys_dir)
+
+
+def packed(keys_dir: Path) -> str:
+    """The value of IC_SECRET_KEY that gives the keys in a folder, and new ones for those that it lacks.
+
+    Raises:
+        OSError, ValueError: a file cannot be read, or is not a key.
+    """
+    return _PACKED + "_".join(_stored(keys_dir / f"{name}.pem").private_bytes_raw().hex() for name in _NAMES)
+
+
+def _stored(path: Path) -> Ed25519PrivateKey:
+    if not path.exists():
+        return Ed25519PrivateKey.generate()
+    if path.name == LEDGER_FILE:
+        return Ed25519PrivateKey.from_private_bytes(path.read_bytes())
+    key = load_pem_private_key(path.read_bytes(), password=None)
+    if not isinstance(key, Ed25519PrivateKey):
+        raise ValueError(f"{path} holds a key that is not Ed25519")
+    return key
+
+
+@cache
+def _keys(setting: str) -> Mapping[str, bytes]:
+    secret = _secret(setting).strip()
+    if secret.startswith(_PACKED):
+        listed = secret.removeprefix(_PACKED).split("_")
+        if len(listed) != len(_NAMES) or not all(re.fullmatch("[0-9a-f]{64}", each) for each in listed):
+            raise BadSettings("IC_SECRET_KEY is incomplete; copy the whole line of `incident-commander secret-key`")
+        return dict(zip(_NAMES, map(bytes.fromhex, listed), strict=True))
+    if len(secret) < SHORTEST:
+        raise BadSettings(
+            f"IC_SECRET_KEY has {len(secret)} characters; it needs at least {SHORTEST} random ones, "
+            "such as those of `incident-commander secret-key`"
+        )
+    return {name: hmac.digest(secret.encode(), f"incident-commander key/{name}".encode(), "sha256") for name in _NAMES}
+
+
+def _secret(setting: str) -> str:
+    kind, _, place = setting.partition(":")
+    if kind == "file":
+        try:
+            return Path(place).read_text("utf-8-sig")
+        except (OSError, UnicodeError) as error:
+            raise BadSettings(f"IC_SECRET_KEY names the file {place}, which cannot be read: {error}") from error
+    if kind == "secretsmanager":
+        with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop
+            return thread.submit(asyncio.run, _from_secrets_manager(place)).result()
+    return setting
+
+
+async def _from_secrets_manager(name: str) -> str:
+    # Importing the AWS client is slow, so only do it if it is used.
+    from ..aws import Aws, AwsError
+    from ..consensus.aws_keys import read_secret
+
+    aws = Aws()
+    try:
+        return await read_secret(aws, name)
+    except AwsError as error:
+        raise BadSettings(f"IC_SECRET_KEY names the secret {name}, which cannot be read: {error}") from error
+    finally:
+        aws.close()

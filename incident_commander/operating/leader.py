@@ -1,0 +1,128 @@
+"""Elects one of an installation's workers as its leader, which runs investigations, notifications and upkeep."""
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+from typing import Protocol
+
+from prometheus_client import Counter, Gauge
+
+from ..domain.settings import Settings
+from ..process import AlreadyRunning, single_process
+from ..store.upkeep.outage import despite_outages
+from ..store.url import sqlite_file
+from .jobs import in_background
+
+TRY_SECONDS = 1.0
+"""How often the other workers try to become the leader."""
+CHECK_SECONDS = 10.0
+"""How often the leader checks that it is still eligible."""
+
+_LEADS = Gauge("ic_leader", "1 on the worker that runs investigations and notifications")
+_TERMS = Counter("ic_leader_terms", "How often this worker became the leader")
+_log = logging.getLogger(__name__)
+
+
+class LeaderLock(Protocol):
+    """A lock that one worker has at a time, and that ends with its process."""
+
+    async def acquire(self) -> bool:
+        """Take the lock if it is free."""
+
+    async def hold(self) -> None:
+        """Keep the lock until cancelled. Raises when it may have been lost."""
+
+    async def release(self) -> None:
+        """Give the lock up, if this worker has it."""
+
+
+def leader_lock(settings: Settings) -> LeaderLock:
+    """The lock of the configured database."""
+    if file := sqlite_file(settings.resolved_database_url()):
+        # The second file is the one that earlier versions lock.
+        return _FileLock(file.with_name(f"{file.name}.lock"), settings.data_dir / "worker-0.lock")
+    # Importing PostgreSQL's driver is slow, so only do it if it is used.
+    from ..store.upkeep.session_lock import SessionLock
+
+    return SessionLock(settings.resolved_database_url())
+
+
+@contextlib.asynccontextmanager
+async def election(
+    lock: LeaderLock, eligible: Callable[[], Awaitable[None]], duties: Callable[[], AbstractAsyncContextManager[None]]
+) -> AsyncIterator[None]:
+    """Run `duties` whenever this worker has the lock. On entry it leads, or another worker does.
+
+    Args:
+        eligible: Raises if this worker must not lead.
+
+    Raises:
+        Exception: whatever made the first attempt fail. Later attempts are repeated.
+    """
+    decided = asyncio.Future[None]()
+
+    def settle() -> None:
+        if not decided.done():
+            decided.set_result(None)
+
+    async def one_term() -> None:
+        try:
+            await eligible()
+            while not await lock.acquire():
+                settle()
+                await asyncio.sleep(TRY_SECONDS)
+            await eligible()
+            async with duties():
+                _TERMS.inc()
+                _log.info("this worker is now the leader")
+                settle()
+                with _LEADS.track_inprogress():
+                    await _keep(lock, eligible)
+        except Exception as error:
+            if decided.done():
+                raise
+            decided.set_exception(error)
+        finally:
+            await lock.release()
+
+    async with in_background(one_term, patience_seconds=60):
+        await decided
+        yield
+
+
+async def _keep(lock: LeaderLock, eligible: Callable[[], Awaitable[None]]) -> None:
+    try:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(lock.hold())
+            while True:
+                await asyncio.sleep(CHECK_SECONDS)
+                await despite_outages(eligible)
+    except ExceptionGroup as group:
+        _log.warning("this worker is no longer the leader")
+        raise group.exceptions[0] from None
+
+
+class _FileLock:
+    """The lock for SQLite, whose workers are all on one machine."""
+
+    def __init__(self, *paths: Path) -> None:
+        self._paths = paths
+        self._held = contextlib.ExitStack()
+
+    async def acquire(self) -> bool:
+        try:
+            for path in self._paths:
+                self._held.enter_context(single_process(path))
+        except AlreadyRunning:
+            self._held.close()
+            return False
+        return True
+
+    async def hold(self) -> None:
+        await asyncio.Future[None]()
+
+    async def release(self) -> None:
+        self._held.close()

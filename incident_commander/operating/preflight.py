@@ -1,0 +1,143 @@
+"""What `up` and `worker` refuse to start with. `doctor` runs the same checks. None of them creates anything."""
+
+import os
+import socket
+from collections.abc import Callable, Iterator
+from difflib import get_close_matches
+from pathlib import Path
+
+from ..access import require_safe_bind, token_source
+from ..actions.policy_file import load_policy
+from ..domain.settings import BadSettings, Settings
+from ..domain.texts.env_file import env_values, unread_lines
+from ..ingest.queue_messages import Queue
+from ..reasoning.models import load_models
+from ..store.url import sqlite_file
+from .keys import LEDGER_FILE, given_ledger_key
+
+_SOURCES = ("prometheus", "loki", "tempo", "jaeger", "datadog", "opensearch", "aws", "topology", "repositories", "git")
+"""The prefixes of the settings of telemetry sources."""
+
+
+def require_startable(settings: Settings, host: str) -> None:
+    """Run all CHECKS for a server on `host`. Raises the first error, which says what is wrong and where."""
+    for check in CHECKS.values():
+        check(settings.model_copy(update={"host": host}))
+
+
+def port_problem(host: str, port: int) -> str:
+    """Why a port cannot be bound; empty if it can."""
+    try:
+        socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
+    except OSError as error:
+        return f"cannot serve on port {port} of {host}: {error.strerror}; choose another with --port"
+    return ""
+
+
+def ignored_settings() -> Iterator[str]:
+    """Describe each unknown `IC_` name, and each line of `.env` that cannot be read. Values are never shown."""
+    file = Path(".env")
+    places = dict.fromkeys(os.environ, "the environment")
+    if file.is_file():
+        places |= dict.fromkeys(env_values(file), ".env")
+        yield from (f"line {line} of .env is not NAME=value and is ignored" for line in unread_lines(file))
+    for name, place in sorted(places.items()):
+        field = name.lower().removeprefix("ic_")
+        if field != name.lower() and field not in Settings.model_fields:
+            (nearest,) = get_close_matches(field, Settings.model_fields, 1, cutoff=0)
+            yield f"{name} in {place} is not a setting and is ignored; the nearest is IC_{nearest.upper()}"
+
+
+def _data(settings: Settings) -> None:
+    _require_writable(settings.data_dir, "IC_DATA_DIR")
+
+
+def _database(settings: Settings) -> None:
+    for url in (settings.database_url, settings.workflow_database_url):
+        if url and (file := sqlite_file(url)):
+            _require_writable(file.parent, "the folder in the database's URL")
+
+
+def _secret_key(settings: Settings) -> None:
+    given, file = given_ledger_key(settings), settings.keys_dir / LEDGER_FILE
+    if given is not None and file.exists() and given.fingerprint != given.load(file).fingerprint:
+        raise BadSettings(
+            f"IC_SECRET_KEY gives other keys than those in {settings.keys_dir}; "
+            "set it to what `incident-commander secret-key` prints"
+        )
+
+
+def _retention(settings: Settings) -> None:
+    if settings.archive_dir is not None:
+        _require_writable(settings.archive_dir, "IC_ARCHIVE_DIR")
+    elif settings.retention_days is not None:
+        settings.resolved_archive_dir()
+
+
+def _policy(settings: Settings) -> None:
+    if settings.policy_file is not None:
+        load_policy(settings.policy_file)
+
+
+# The following checks import late: apprise and the AWS client load slowly.
+
+
+def _notifications(settings: Settings) -> None:
+    if _any_set(settings, "notify", "slack", "jira", "github_issues"):
+        from ..connections import routing_of, slack_of
+        from ..notify.trackers import tracker_of
+
+        routing_of(settings)
+        slack_of(settings)
+        tracker_of(settings)
+
+
+def _actions(settings: Settings) -> None:
+    if settings.resources_file is not None:
+        from ..actions.aws import load_resources
+
+        load_resources(settings.resources_file)
+
+
+def _telemetry(settings: Settings) -> None:
+    if settings.cloudwatch_metrics is not None:
+        from ..telemetry.aws import load_readings
+
+        load_readings(settings.cloudwatch_metrics)
+    if _any_set(settings, *_SOURCES):
+        from ..connections import sources_of
+        from ..telemetry.unconfigured import NoTelemetry
+
+        sources_of(settings, NoTelemetry())
+
+
+def _operator_token(settings: Settings) -> None:
+    require_safe_bind(settings.host, token_source(settings.operator_token, settings.keys_dir))
+
+
+def _any_set(settings: Settings, *prefixes: str) -> bool:
+    return any(name.startswith(prefixes) for name in settings.model_fields_set)
+
+
+def _require_writable(folder: Path, setting: str) -> None:
+    there = next(each for each in (folder.resolve(), *folder.resolve().parents) if os.path.exists(each))
+    if not there.is_dir():
+        raise BadSettings(f"{there} is not a folder; set {setting} to one")
+    if not os.access(there, os.W_OK | os.X_OK):
+        raise BadSettings(f"{there} is not writable; fix its permissions or {setting}")
+
+
+CHECKS: dict[str, Callable[[Settings], object]] = {
+    "data": _data,
+    "database": _database,
+    "secret key": _secret_key,
+    "retention": _retention,
+    "policy": _policy,
+    "notifications": _notifications,
+    "actions": _actions,
+    "telemetry": _telemetry,
+    "queues": lambda settings: [Queue.at(url) for url in settings.sqs_queue_urls],
+    "models": lambda settings: load_models().with_ids(settings.model_ids),
+    "operator token": _operator_token,
+}
+"""By the name of their row in `doctor`."""

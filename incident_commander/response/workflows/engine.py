@@ -1,0 +1,155 @@
+"""Starts and stops the workflow engine, which runs on the leader only, and resumes the workflows that nobody runs."""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import Context
+from datetime import datetime
+from typing import ParamSpec
+
+import structlog
+from dbos import DBOS, DBOSClient, SetWorkflowID
+
+from ...store.dialect import ABANDONED_MS
+from ...store.upkeep.outage import brief, is_outage
+
+P = ParamSpec("P")
+
+_NAME = "incident-commander"
+_FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
+"""The states of a workflow that ended without completing its work."""
+_STOP_SECONDS = 5.0
+_THREADS = 64
+
+_log = structlog.get_logger(__name__)
+
+
+class Engine:
+    """The workflow engine on the database at `url`."""
+
+    def __init__(self, url: str) -> None:
+        self.url = url
+        self.launched = False
+        self._tasks: dict[asyncio.Task[object], str | None] = {}
+        self._idle: set[str] = set()
+
+    @contextlib.asynccontextmanager
+    async def running(self, executor_id: str, version: str) -> AsyncIterator[None]:
+        """Launch the engine in this event loop and resume what earlier leaders left. On exit, cancel its workflows."""
+        DBOS(
+            config={
+                "name": _NAME,
+                "system_database_url": self.url,
+                "application_version": version,
+                "executor_id": executor_id,
+                "log_level": "WARNING",
+                "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
+            }
+        )
+        try:
+            DBOS.launch()
+            self.launched = True
+            await _take_over(executor_id, version)
+            yield
+        finally:
+            self.halt()
+            if self._tasks:
+                await asyncio.wait(tuple(self._tasks), timeout=_STOP_SECONDS)
+            await _destroy()
+
+    def halt(self) -> None:
+        """Cancel the running workflows and start no more. The engine would leave them running until the loop ends."""
+        if self.launched:
+            self.launched = False
+            for task in self._tasks:
+                task.cancel()
+
+    async def start(
+        self, workflow: Callable[P, Coroutine[None, None, None]] | None, name: str, *args: P.args, **kwargs: P.kwargs
+    ) -> None:
+        """Start a workflow unless it runs or is complete. Other workers leave this to the leader's next look."""
+
+        async def start() -> None:
+            if workflow is None or not self.launched:
+                return
+            known = await DBOS.get_workflow_status_async(name)
+            if known is not None and known.status in _FAILED_STATES:
+                _log.error("workflow=<%s>, status=<%s> | ended without completing its work", name, known.status)
+                await DBOS.delete_workflows_async([name])
+                known = None
+            if known is None:
+                with SetWorkflowID(name):
+                    await DBOS.start_workflow_async(workflow, *args, **kwargs)
+
+        # In a task and context of its own: a practice environment resumed within a step posts its alerts as part of
+        # that step, where no workflow can be started.
+        await asyncio.create_task(start(), context=Context())
+
+    async def send(self, workflow: str, message: str, topic: str) -> None:
+        """Store a message for a workflow, whichever worker runs it."""
+
+        def as_client() -> None:
+            client = DBOSClient(system_database_url=self.url, application_name=_NAME, retry_connection_errors=False)
+            try:
+                client.send(workflow, message, topic)
+            finally:
+                client.destroy()
+
+        await (DBOS.send_async(workflow, message, topic=topic) if self.launched else asyncio.to_thread(as_client))
+
+    @contextlib.contextmanager
+    def supervised(self) -> Iterator[None]:
+        """Wrap the body of a workflow. If the engine stops or cannot record a step, the workflow stays pending."""
+        task = asyncio.current_task()
+        if task is None or not self.launched:
+            raise asyncio.CancelledError
+        self._tasks[task] = DBOS.workflow_id
+        try:
+            yield
+        except Exception as error:
+            if not is_outage(error):
+                raise
+            _log.warning("workflow=<%s>, error=<%s> | paused until the database works", self._tasks[task], brief(error))
+            raise asyncio.CancelledError from error
+        finally:
+            del self._tasks[task]
+
+    async def resume_idle(self) -> None:
+        """Resume the pending workflows that ran neither at the last call nor now, as after a full disk."""
+        pending = await DBOS.list_workflows_async(status="PENDING", load_input=False, load_output=False)
+        idle = {each.workflow_id for each in pending}.difference(self._tasks.values())
+        if stuck := idle & self._idle:
+            await DBOS.resume_workflows_async(sorted(stuck))
+        self._idle = idle - stuck
+
+    async def forget(self, before: datetime) -> None:
+        """Delete the records of the complete workflows that began before a time."""
+        while old := await DBOS.list_workflows_async(
+            status="SUCCESS", end_time=before.isoformat(), limit=200, load_input=False, load_output=False
+        ):
+            await DBOS.delete_workflows_async([each.workflow_id for each in old])
+
+
+async def _take_over(executor_id: str, version: str) -> None:
+    """Resume unfinished workflows. Those of other versions are deleted, so that they are started again.
+
+    Their steps had another order, so they cannot be resumed. The ledger prevents the new ones from repeating an action.
+    """
+    left = await DBOS.list_workflows_async(status=["PENDING", "ENQUEUED"], load_input=False, load_output=False)
+    if other := [each.workflow_id for each in left if each.app_version != version]:
+        _log.warning("workflows=<%d>, version=<%s> | started by another version, starting again", len(other), version)
+        await DBOS.delete_workflows_async(other)
+    pending = (each for each in left if each.app_version == version and each.status == "PENDING")
+    if orphans := [each.workflow_id for each in pending if each.executor_id != executor_id]:
+        await DBOS.resume_workflows_async(orphans)
+
+
+async def _destroy() -> None:
+    """Stop the engine. Each of its calls makes its threads the event loop's, which needs others from now on."""
+    loop, threads = asyncio.get_running_loop(), ThreadPoolExecutor(_THREADS)
+    loop.set_default_executor(threads)
+    try:
+        await asyncio.to_thread(DBOS.destroy)
+    finally:
+        loop.set_default_executor(threads)

@@ -1,0 +1,49 @@
+"""Tells an outage of the database from a wrong statement, and repeats work until the outage is over."""
+
+import asyncio
+import sqlite3
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+import structlog
+from sqlalchemy import exc
+
+T = TypeVar("T")
+
+RETRY_SECONDS = 2.0
+
+_SQLITE_CODES = ("SQLITE_BUSY", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_CANTOPEN", "SQLITE_READONLY")
+_POSTGRESQL_STATES = ("08", "25006", "25P03", "53", "55P03", "57P", "58")
+"""No connection, read-only, idle for too long, out of resources, locked, shutting down, I/O error."""
+
+_log = structlog.get_logger(__name__)
+
+
+def is_outage(error: BaseException) -> bool:
+    """Whether the database was down, locked or full, so that the same work can succeed later."""
+    if isinstance(error, sqlite3.Error):
+        return getattr(error, "sqlite_errorname", "").startswith(_SQLITE_CODES)
+    if isinstance(error, exc.DBAPIError):
+        if isinstance(error.orig, sqlite3.Error):
+            return is_outage(error.orig)
+        state: str | None = getattr(error.orig, "sqlstate", None)
+        return state.startswith(_POSTGRESQL_STATES) if state else isinstance(error, exc.OperationalError)
+    return isinstance(error, exc.TimeoutError) or (error.__cause__ is not None and is_outage(error.__cause__))
+
+
+async def despite_outages(work: Callable[[], Awaitable[T]]) -> T:
+    """Return the result of `work`, which is repeated for as long as it fails because of an outage."""
+    while True:
+        try:
+            return await work()
+        except Exception as error:
+            if not is_outage(error):
+                raise
+            _log.warning("error=<%s> | waiting for the database", brief(error))
+        await asyncio.sleep(RETRY_SECONDS)
+
+
+def brief(error: BaseException) -> str:
+    """The first line of an error, without the statement and its parameters."""
+    cause = error.orig if isinstance(error, exc.DBAPIError) else error
+    return str(cause).partition("\n")[0][:300] or type(error).__name__

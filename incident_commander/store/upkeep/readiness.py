@@ -1,0 +1,58 @@
+"""Finds out whether the database would store an alert now."""
+
+import asyncio
+import shutil
+import time
+
+import structlog
+
+from ..database import Database, DatabaseClosed
+from ..ledger import LedgerBroken
+from .outage import brief
+
+ANSWER_SECONDS = 3.0
+"""A write that takes longer counts as failed. Senders give up after about ten seconds."""
+FRESH_SECONDS = 1.0
+"""How long a result is used again, so that probes cannot compete with alerts."""
+AFTER_FAILURE_SECONDS = 3.0
+"""How long a failed write counts: a nearly full disk may still have room for the small write of a probe."""
+LEAST_FREE_BYTES = 2**20
+
+_log = structlog.get_logger(__name__)
+
+
+class Readiness:
+    """Tries a write, at most one at a time."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._trying: asyncio.Task[str] | None = None
+        self._tried_at = 0.0
+
+    async def problem(self) -> str:
+        """Why alerts cannot be stored, without addresses or paths; empty if they can."""
+        if self._trying is None or (self._trying.done() and time.monotonic() - self._tried_at > FRESH_SECONDS):
+            self._trying, self._tried_at = asyncio.create_task(self._try()), time.monotonic()
+        done, _ = await asyncio.wait([self._trying], timeout=ANSWER_SECONDS)
+        return done.pop().result() if done else "the database is locked or does not answer"
+
+    def free_bytes(self) -> int | None:
+        """The free space on the disk of a SQLite database; None for PostgreSQL."""
+        file = self._database.file
+        return shutil.disk_usage(file).free if file and file.exists() else None
+
+    async def _try(self) -> str:
+        try:
+            if (free := self.free_bytes()) is not None and free < LEAST_FREE_BYTES:
+                return "the disk of the database is full"
+            await self._database.try_write()
+        except DatabaseClosed:
+            return "the database is not open; the server's log says why"
+        except LedgerBroken:
+            return "the ledger does not match its signature; run `incident-commander ledger verify`"
+        except Exception as error:  # noqa: BLE001 - whatever it is, an alert would meet it too
+            _log.error("error=<%s> | not ready", brief(error))
+            return "the database is down, locked or full; the server's log says which"
+        if time.monotonic() - self._database.failed_at < AFTER_FAILURE_SECONDS:
+            return "the database refused a write a moment ago; the server's log says why"
+        return ""
