@@ -1,20 +1,24 @@
 """Finds out who makes a request: by a token, a session's cookie, or the header of a trusted proxy."""
 
+import logging
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
+from sqlalchemy.exc import SQLAlchemyError
 from starlette.requests import HTTPConnection
 
 from ..domain.base import Digest
 from ..domain.settings import BadSettings, Settings
-from ..store import Database
+from ..store import Database, DatabaseClosed
 from ..store.accounts import Account
-from .accounts import MOST_OF_A_KIND, PREFIXES, Accounts, issue, of_kind, record
+from .accounts import MOST_OF_A_KIND, PREFIXES, Accounts, BadAccount, issue, of_kind, record
 from .attempts import CLIENT_BURST, CLIENT_SECONDS, ClientLimit, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated
 from .passwords import is_password
-from .rights import ROLES, BadRole, Rights, parse_roles
-from .token import digest_of
+from .rights import ROLES, BadRole, Forbidden, Rights, parse_roles
+from .token import TokenUnusable, digest_of
+
+log = logging.getLogger(__name__)
 
 NAME_HEADER = "Incident-Commander-Operator"
 _ANONYMOUS = {"viewer": Rights.everywhere(*ROLES["viewer"]), "public": Rights.everywhere("browse"), "none": Rights()}
@@ -55,6 +59,16 @@ class Identity:
             reads = request.scope.get("method") == "GET"  # which the ledger does not record
             return self.operator_token.authenticate(token, "operator" if reads else "", client_of(request))
         return self.nobody
+
+    async def or_nobody(self, request: HTTPConnection) -> Operator:
+        """Like `of`, but whoever cannot be identified now is a visitor."""
+        try:
+            return await self.of(request)
+        except (Unauthenticated, TooManyAttempts, Forbidden, BadAccount):
+            return self.nobody
+        except (TokenUnusable, SQLAlchemyError, DatabaseClosed) as error:
+            log.warning("a credential could not be checked: %s", type(error).__name__)
+            return self.nobody
 
     async def by_password(self, name: str, password: str, client: str) -> Account:
         """The account with this name and password. Raises Unauthenticated or TooManyAttempts."""

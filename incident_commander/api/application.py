@@ -21,6 +21,7 @@ from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
 from .practice import practice_router
+from .probes import probes_router
 from .problems import map_errors
 from .regrouping import regrouping_router
 from .services import ApiServices
@@ -72,7 +73,8 @@ def build_api(services: ApiServices) -> FastAPI:
         sessions_router(permission.identity),
         accounts_router(permission.identity),
         usage_router(services),
-        health_router(services),
+        health_router(services, permission.identity),
+        probes_router(services),
     ):
         app.include_router(router)
     if services.manual is not None:

@@ -1,13 +1,12 @@
 """Checks every request before its route runs: which site sent it, who makes it, and whether they may."""
 
-import contextlib
 from functools import partial
 
 import httpx
 from fastapi import Request
 from starlette.types import ASGIApp
 
-from ..access import Operator, TooManyAttempts, Unauthenticated
+from ..access import Operator
 from ..access.identity import client_of, cookie_name
 from ..access.origins import Origins
 from ..access.rights import Forbidden
@@ -80,10 +79,7 @@ class RequestGate:
         if (rule.needs, None) not in self._identity.nobody.rights.held:
             return await self._identity.of(request)
         # What is open to everybody is also open to a program with an outdated token.
-        with contextlib.suppress(Unauthenticated, TooManyAttempts, Forbidden):
-            if rule.limited:
-                return await self._identity.of(request)
-        return self._identity.nobody
+        return await self._identity.or_nobody(request) if rule.limited else self._identity.nobody
 
 
 def in_process(api: ASGIApp) -> httpx.ASGITransport:

@@ -3,10 +3,11 @@
 import asyncio
 from typing import Literal
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Request
 from pydantic import BaseModel
 from sqlalchemy.exc import SQLAlchemyError
 
+from ..access.identity import Identity
 from ..domain.health import HealthRow
 from ..store import DatabaseClosed, LedgerReport
 from .problems import Problem
@@ -23,12 +24,12 @@ class Health(BaseModel):
     dependencies: tuple[HealthRow, ...]
 
 
-def health_router(services: ApiServices) -> APIRouter:
+def health_router(services: ApiServices, identity: Identity) -> APIRouter:
     """`GET /health` and `GET /api/ledger/verify`."""
     router = APIRouter(tags=["operations"])
 
     @router.get("/health", summary="200 while the process serves")
-    async def health() -> Health:
+    async def health(request: Request) -> Health:
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
                 dependencies = await services.operations.health()
@@ -36,6 +37,8 @@ def health_router(services: ApiServices) -> APIRouter:
             detail = f"the dependencies could not be checked: {type(error).__name__}; see the server's log"
             dependencies = (HealthRow(name="database", state="down", detail=detail),)
         well = all(row.state in ("ok", "off") for row in dependencies)
+        if not (identity.nobody.rights.has("read") or (await identity.or_nobody(request)).rights.has("read")):
+            dependencies = ()
         return Health(status="ok" if well else "degraded", dependencies=dependencies)
 
     @router.get("/api/ledger/verify", responses={503: {"model": Problem}}, summary="Check the whole ledger")
