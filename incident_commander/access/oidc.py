@@ -9,6 +9,7 @@ import httpx2
 from authlib.common.errors import AuthlibBaseError
 from authlib.integrations.starlette_client import OAuth
 from joserfc.errors import JoseError
+from joserfc.jwt import ClaimsOption
 
 from ..domain.settings import BadSettings, Settings
 from ..store.accounts import Account
@@ -53,13 +54,15 @@ class Provider:
         if len(parts) != 3 or not all(parts) or not hmac.compare_digest(parts[0].encode(), state.encode()):
             raise Unauthenticated("state", "this sign-in began in another browser, or too long ago", "sign in again")
         issuer = settings.oidc_issuer.rstrip("/")
-        expected = {
+        expected: dict[str, ClaimsOption] = {
             "iss": {"essential": True, "values": [issuer, f"{issuer}/"]},
             "aud": {"essential": True, "value": settings.oidc_client_id},
         }
         with _as_refusal():
             token = await self._client.fetch_access_token(account_url(settings), code=code, code_verifier=parts[2])
             claims = await self._client.parse_id_token(token, parts[1], claims_options=expected)
+        if claims is None:
+            raise Unauthenticated("code", "the provider gave no ID token", "allow the scope openid for this client")
         name, groups = claims.get(settings.oidc_name_claim), claims.get(settings.oidc_groups_claim) or []
         # Cognito writes booleans as text.
         verified = str(claims.get("email_verified")).lower() if settings.oidc_name_claim == "email" else "true"

@@ -34,7 +34,7 @@ _NAME = Header(alias=NAME_HEADER, description="With the operator token: your nam
 async def admitted(
     request: Request,
     shown: Annotated[HTTPAuthorizationCredentials | None, Security(_BEARER)],
-    name: Annotated[str, _NAME] = "",
+    operator_name: Annotated[str, _NAME] = "",
 ) -> Operator:
     """The FastAPI dependency that returns who calls a route."""
     operator: Operator = request.scope["user"]

@@ -71,7 +71,7 @@ class OperatorState(rx.State):
         who, path = CALLER.get(), self.router.url.path
         if who.name and who.name != self.operator:
             self.told_by = self.notice = self.problem = ""
-        self.operator, self.rights = who.name, list(filter(who.rights.has_somewhere, RIGHTS))
+        self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
         ways = ["oidc"] if access().identity.settings.oidc_issuer else []
         # The pages say elsewhere that the database is away.

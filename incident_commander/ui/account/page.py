@@ -11,7 +11,7 @@ from ..components.badges import chip
 from ..components.browser import Arrival
 from ..components.chrome import page
 from ..components.dialogs import dialog, opener
-from ..components.operator import SIGNED_IN, closed, control_form, field, may, problem, submit
+from ..components.operator import SIGNED_IN, closed, control_form, field, hidden, may, problem, submit
 from ..components.panels import empty, panel, rows
 from ..operator import OperatorState
 from .state import CONTROL, AccountState, CredentialRow
@@ -87,7 +87,8 @@ def _own() -> rx.Component:
 
 
 def _credential(row: CredentialRow) -> rx.Component:
-    revoke = rx.el.button("Revoke", type="button", class_name="secondary", on_click=AccountState.end({"id": row.id}))
+    button = rx.el.button("Revoke", type="submit", class_name="secondary")
+    revoke = rx.el.form(hidden("id", row.id), button, on_submit=AccountState.end)
     return rx.el.li(
         rx.el.div(rx.el.strong(row.title), rx.el.p(row.detail, class_name="muted")),
         rx.cond(row.current, chip("This browser"), revoke),

@@ -56,7 +56,7 @@ class SignIn(_Session):
     tag = "SignIn"
 
     ways: rx.Var[list[str]]
-    on_signed_in: rx.EventHandler[no_args_event_spec]
+    on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
 class SignOut(_Session):

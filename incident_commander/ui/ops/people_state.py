@@ -38,7 +38,7 @@ class PeopleState(OperatorState):
     @rx.event()
     def undo(self) -> EventSpec | None:
         """Send the command that takes the last one back."""
-        return PeopleState.command({**self._undo}) if self.undoable else None
+        return PeopleState.event_handlers["command"]({**self._undo}) if self.undoable else None
 
 
 class VariantRow(Value):
