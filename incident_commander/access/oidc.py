@@ -8,8 +8,8 @@ from urllib.parse import urlsplit
 import httpx2
 from authlib.common.errors import AuthlibBaseError
 from authlib.integrations.starlette_client import OAuth
+from authlib.oauth2.claims import ClaimsOption
 from joserfc.errors import JoseError
-from joserfc.jwt import ClaimsOption
 
 from ..domain.settings import BadSettings, Settings
 from ..store.accounts import Account

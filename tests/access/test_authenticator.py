@@ -4,8 +4,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from pydantic import SecretStr
 
-from incident_commander.access import Attempts, Authenticator, KeptToken, TooManyAttempts, Unauthenticated
+from incident_commander.access import Attempts, Authenticator, KeptToken, SetToken, TooManyAttempts, Unauthenticated
 from incident_commander.access.attempts import CLIENT_BURST
 
 HERE = "127.0.0.1"
@@ -73,10 +74,17 @@ def test_without_a_token_nobody_is_an_operator_and_the_remedy_is_told(authentica
     assert "operator-token --new" in refusal.value.remedy
 
 
-def test_after_too_many_wrong_tokens_the_right_one_is_not_looked_at_either(
-    kept: KeptToken, authenticator: Authenticator
-) -> None:
+def test_a_visitor_at_the_same_address_cannot_lock_out_a_created_token(kept, authenticator) -> None:
     token = kept.make()
+    for refusal in (*[Unauthenticated] * CLIENT_BURST, TooManyAttempts):
+        with pytest.raises(refusal):
+            authenticator.authenticate("wrong", "Ada", HERE)
+    assert authenticator.authenticate(token, "Ada", HERE)
+
+
+def test_after_too_many_wrong_tokens_a_chosen_one_is_not_looked_at_either() -> None:
+    token = "chosen by a person, so it may be guessed"
+    authenticator = Authenticator(SetToken(SecretStr(token)), Attempts())
     for _ in range(CLIENT_BURST):
         with pytest.raises(Unauthenticated):
             authenticator.authenticate("wrong", "Ada", HERE)

@@ -1,27 +1,18 @@
 """Single sign-on at a provider on 127.0.0.1 that issues signed ID tokens."""
 
-import sys
-from urllib.parse import parse_qsl, urlsplit
-
 import httpx
 import pytest
 
-from ..running import ProcessGroup, free_port
+from .provider import provider_for
 from .team import URL, name_of, team_in
 
-CLIENT = {"oidc_client_id": "commander", "oidc_client_secret": "of the client", "group_roles": {"sre": "approver"}}
+CLIENT = {"oidc_client_id": "commander", "oidc_client_secret": "of-the-client", "group_roles": {"sre": "approver"}}
 
 
 @pytest.fixture(scope="module")
 def issuer(tmp_path_factory):
-    folder, port = tmp_path_factory.mktemp("provider"), free_port()
-    url, command = f"http://127.0.0.1:{port}", [sys.executable, "-m", "oidc_provider_mock", "--port", str(port)]
-    provider = ProcessGroup(command, log=folder / "log")
-    try:
-        provider.wait_until(lambda: httpx.get(f"{url}/jwks").is_success, 60, "the provider")
+    with provider_for(URL, tmp_path_factory.mktemp("provider")) as url:
         yield url
-    finally:
-        provider.stop()
 
 
 @pytest.fixture
@@ -35,10 +26,11 @@ async def at_provider(client, subject, changed=None, **claims):
     url = httpx.URL((await client.post("/api/session/oidc")).json()["url"])
     assert url.params["code_challenge_method"] == "S256"
     async with httpx.AsyncClient() as browser:
-        await browser.put(url.join(f"/users/{subject}"), json={"email": "grace@example.com"} | claims)
-        back = (await browser.post(url.copy_merge_params(changed or {}), data={"sub": subject})).headers["location"]
-    assert back.startswith(f"{URL}/ops/account?")
-    return dict(parse_qsl(urlsplit(back).query))
+        await browser.put(url.join("/person"), json={"sub": subject, "email": "grace@example.com"} | claims)
+        url = url.copy_merge_params(changed or {})
+        while not str(url).startswith(f"{URL}/ops/account?"):
+            url = url.join((await browser.get(url)).headers["location"])
+    return {name: url.params[name] for name in ("code", "state")}
 
 
 async def sign_on(client, subject, changed=None, **claims):

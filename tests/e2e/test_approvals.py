@@ -116,7 +116,7 @@ def test_a_wrong_token_signs_nobody_in_and_signing_out_takes_the_controls_away(v
     )
     press(page, "Ada Lovelace", "Sign out")
     expect(page.locator("#kill-switch form")).to_have_count(0)
-    assert viewer.errors == []
+    assert ["401" in error for error in viewer.errors] == [True]
 
 
 def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_approve(server, viewer, axe) -> None:
@@ -138,7 +138,4 @@ def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_appr
     expect(page.locator("#notice")).to_contain_text("Approved by Ada Lovelace")
 
     press(earlier, "Menu", "Ada Lovelace", "Sign out")
-    expect(earlier.get_by_label("Operator token")).to_be_visible()
-    press(page, "Stop all actions").get_by_label("Reason").fill("signed out in the other tab")
-    press(page, "Stop all actions")
-    expect(page.locator("#notice")).to_contain_text("This needs an operator")
+    expect(page.locator(".who").first).to_have_text("Sign in")

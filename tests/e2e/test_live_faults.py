@@ -56,7 +56,7 @@ def test_without_the_token_nothing_is_changed(honest: Server, viewer: Viewer) ->
     body = {"fault": "lie", "reason": "nobody may"}
     assert httpx.put(f"{honest.url}/api/faults/detection", json=body, timeout=20).status_code == 401
     assert honest.get("/api/faults").json() == {"faults": {}}
-    assert viewer.errors == []
+    assert ["401" in error for error in viewer.errors] == [True]
 
 
 def test_a_fault_is_seen_by_everyone_and_in_the_next_real_vote(honest: Server, viewer: Viewer) -> None:
