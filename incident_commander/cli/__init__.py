@@ -14,6 +14,7 @@ COMMANDS = (
     "secret-key",
     "operator-token",
     "kill-switch",
+    "people",
     "trust",
     "memory",
     "knowledge",
@@ -86,6 +87,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .kill_switch import kill_switch
 
             app.command(command)(kill_switch)
+        case "people":
+            from . import people
+
+            app.add_typer(people.app, name=command, help="Accounts, invitations and roles.")
         case "trust":
             from . import trust
 

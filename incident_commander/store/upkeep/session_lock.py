@@ -3,9 +3,10 @@
 import asyncio
 
 from psycopg import AsyncConnection
+from psycopg.conninfo import make_conninfo
 
 from ..dialect import ABANDONED_MS, CONNECT_TIMEOUT_SECONDS
-from ..url import workflow_url
+from ..url import blocking_url
 
 PING_SECONDS = 2.0
 ANSWER_SECONDS = 8.0
@@ -19,14 +20,14 @@ class SessionLock:
     """See `LeaderLock`. The server releases it when its holder dies, or is silent for ABANDONED_MS."""
 
     def __init__(self, url: str) -> None:
-        self._url = workflow_url(url)
+        parsed = blocking_url(url)
+        _, options = parsed.get_dialect()().create_connect_args(parsed)
+        self._address = make_conninfo(**{"connect_timeout": CONNECT_TIMEOUT_SECONDS, **options})
         self._connection: AsyncConnection | None = None
 
     async def acquire(self) -> bool:
         if self._connection is None:
-            self._connection = await AsyncConnection.connect(
-                self._url, autocommit=True, connect_timeout=CONNECT_TIMEOUT_SECONDS
-            )
+            self._connection = await AsyncConnection.connect(self._address, autocommit=True)
             await self._ask(_END_WHEN_SILENT, str(ABANDONED_MS))
         return await self._ask("SELECT pg_try_advisory_lock(%s)", _LOCK) == (True,)
 
