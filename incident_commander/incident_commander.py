@@ -27,7 +27,7 @@ allow_many_connections()
 settings = Settings()
 configure_logs(settings)
 commander = build(settings)
-app = app_of(commander.api)
+app = app_of(commander.api, settings)
 
 
 @contextlib.asynccontextmanager

@@ -60,7 +60,7 @@ def build_api(services: ApiServices) -> FastAPI:
         pagerduty_router(services),
         pagerduty_webhook_router(services),
         sns_router(services),
-        practice_router(services),
+        practice_router(services, permission),
         incidents_router(services),
         taking_router(services),
         people_router(services),
@@ -73,7 +73,7 @@ def build_api(services: ApiServices) -> FastAPI:
         sessions_router(permission.identity),
         accounts_router(permission.identity),
         usage_router(services),
-        health_router(services),
+        health_router(services, permission.identity),
         probes_router(services),
     ):
         app.include_router(router)

@@ -11,6 +11,7 @@ from ..domain.base import RunId
 from ..domain.fault import VoterFault
 from ..domain.practice import ApproverKind
 from ..replay.run_report import RunReport
+from ..response.people.permission import Permission
 from .body import body_of, read_as
 from .incidents import ID_PATTERN
 from .operators import GUARDED, Acting
@@ -66,7 +67,7 @@ class UnderWay(BaseModel):
     status: Literal["running"] = "running"
 
 
-def practice_router(services: ApiServices) -> APIRouter:
+def practice_router(services: ApiServices, permission: Permission) -> APIRouter:
     """`POST /api/incidents/demo`, the routes under `/api/practice`, and `GET /sandbox/metrics`."""
     router = APIRouter(tags=["practice"])
 
@@ -86,14 +87,15 @@ def practice_router(services: ApiServices) -> APIRouter:
                 422, "scenario", wanted.scenario, "there is no such scenario", f"choose one of {', '.join(names)}"
             )
         try:
-            run = await services.operations.start_scenario(
-                wanted.scenario,
-                wanted.seed,
-                pace=wanted.pace,
-                external_alerting=wanted.external_alerting,
-                approver=wanted.approver,
-                faults=wanted.faults,
-            )
+            async with permission.place_for_a_run(request.user):
+                run = await services.operations.start_scenario(
+                    wanted.scenario,
+                    wanted.seed,
+                    pace=wanted.pace,
+                    external_alerting=wanted.external_alerting,
+                    approver=wanted.approver,
+                    faults=wanted.faults,
+                )
         except ValueError as error:
             raise Refused(422, "body", wanted.scenario, str(error), f"scenarios are {', '.join(names)}") from error
         incident = await services.operations.incident_of(run.id)

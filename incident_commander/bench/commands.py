@@ -298,6 +298,27 @@ def viewers(
 
 
 @app.command()
+def chaos(
+    only: Annotated[list[str] | None, typer.Option(help="Inject only this fault; may be repeated.")] = None,
+    short: Annotated[bool, typer.Option("--short", help="Short faults, without pages and without an action.")] = False,
+    previous: Annotated[
+        Path | None, typer.Option(exists=True, file_okay=False, help="A checkout of the version to upgrade from.")
+    ] = None,
+    as_json: Json = False,
+) -> None:
+    """Inject faults into temporary installations. Exits with 1 if anything is lost, done twice or not tried."""
+    from .chaos.faults import FAULTS
+    from .chaos.trial import Report, report_table, trial
+
+    if unknown := set(only or ()) - FAULTS.keys():
+        raise typer.BadParameter(f"{', '.join(unknown)} is not one of {', '.join(FAULTS)}", param_hint="--only")
+    results = tuple(trial(name, short=short, previous=previous) for name in only or FAULTS)
+    report = Report(passed=all(each.passed for each in results), faults=results)
+    typer.echo(report.model_dump_json(indent=2) if as_json else report_table(report))
+    raise typer.Exit(0 if report.passed else 1)
+
+
+@app.command()
 def speed(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure memory, ingest, page, plan, scenario and event loop against their limits; `start` has the other two."""
     from .served import served

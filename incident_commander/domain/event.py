@@ -76,6 +76,7 @@ EventKind = Literal[
     "outcome.remembered",
     "memory.corrected",
     "memory.forgotten",
+    "incidents.archived",
 ]
 ALERT_EVENTS: tuple[EventKind, ...] = (
     "alert.grouped", "alert.resent", "alert.acknowledged", "alert.resolved", "alert.expired",

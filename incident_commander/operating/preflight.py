@@ -7,6 +7,8 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from ..access import require_safe_bind, token_source
+from ..access.identity import group_roles
+from ..access.senders import Senders
 from ..actions.policy_file import load_policy
 from ..domain.settings import BadSettings, Settings
 from ..domain.texts.env_file import env_values, unread_lines
@@ -111,6 +113,15 @@ def _telemetry(settings: Settings) -> None:
         sources_of(settings, NoTelemetry())
 
 
+def _people(settings: Settings) -> None:
+    group_roles(settings)
+    Senders(settings.alert_secrets)
+    if settings.oidc_issuer:
+        from ..access.oidc import Provider
+
+        Provider(settings)
+
+
 def _operator_token(settings: Settings) -> None:
     require_safe_bind(settings.host, token_source(settings.operator_token, settings.keys_dir))
 
@@ -138,6 +149,7 @@ CHECKS: dict[str, Callable[[Settings], object]] = {
     "telemetry": _telemetry,
     "queues": lambda settings: [Queue.at(url) for url in settings.sqs_queue_urls],
     "models": lambda settings: load_models().with_ids(settings.model_ids),
+    "access": _people,
     "operator token": _operator_token,
 }
 """By the name of their row in `doctor`."""

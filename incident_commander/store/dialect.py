@@ -3,6 +3,8 @@
 SQLite is the default. Outside `upkeep`, no other file has SQL that works on only one of them.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol
@@ -98,6 +100,20 @@ def migration_engine(url: str) -> Engine:
     return engine
 
 
+@contextmanager
+def snapshot(url: str) -> Iterator[Connection]:
+    """A blocking connection that reads one consistent state, however long it takes. Writers do not wait for it."""
+    parsed = blocking_url(url)
+    if parsed.get_backend_name() == "sqlite":
+        engine = create_engine(parsed, poolclass=NullPool)
+        event.listen(engine, "begin", _begin_sqlite)
+    else:
+        engine = create_engine(parsed, poolclass=NullPool, connect_args={"connect_timeout": CONNECT_TIMEOUT_SECONDS})
+        event.listen(engine, "begin", _begin_postgresql)
+    with engine.begin() as connection:
+        yield connection
+
+
 def check_database(url: str) -> None:
     """Check that the database can be connected to, without creating anything. A missing SQLite file is valid.
 
@@ -135,6 +151,14 @@ def allow_changes(connection: Connection, table: str) -> None:
     """Remove the triggers of `forbid_changes`, for a downgrade."""
     for statement in _ALLOW[connection.dialect.name]:
         connection.execute(text(statement.format(table=table)))
+
+
+def allow_deletes(connection: Connection, table: str, allowed: bool) -> None:
+    """Suspend or restore the triggers of `forbid_changes`. Do both in one transaction, so that no other sees it."""
+    if connection.dialect.name == "sqlite":
+        (allow_changes if allowed else forbid_changes)(connection, table)
+    else:  # dropping a trigger would wait for all readers
+        connection.exec_driver_sql(f"ALTER TABLE {table} {'DISABLE' if allowed else 'ENABLE'} TRIGGER USER")
 
 
 def integrity_problem(connection: Connection, table: str) -> str | None:

@@ -6,6 +6,7 @@ from reflex_base.event import EventCallback
 from starlette.applications import Starlette
 
 from ..access.overview import ACCOUNT_PATH
+from ..domain.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
 from .account.page import account
 from .account.state import AccountState
@@ -13,6 +14,7 @@ from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
 from .gate import EventGate, review_viewers
+from .hosting.app import HostedApp
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
@@ -28,9 +30,9 @@ from .transparency.real_incidents import RealIncidentsState
 from .transparency.what_if_state import WhatIfState
 
 
-def app_of(api: Starlette) -> rx.App:
+def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
     """The app with all pages, and `api` on the same port."""
-    app = rx.App(
+    app = HostedApp(
         api_transformer=api,
         stylesheets=[
             "/tokens.css",
@@ -49,9 +51,8 @@ def app_of(api: Starlette) -> rx.App:
         toaster=None,
     )
     if app.sio is not None:
-        app.sio.eio.cors_allowed_origins = (
-            None  # only accept pages of the same origin, whatever the server's host name is
-        )
+        app.sio.eio.cors_allowed_origins = None  # its own origin only, until the app is wrapped in BehindProxy
+    app.settings = settings or Settings()
     app.add_middleware(EventGate())
     app.register_lifespan_task(review_viewers)
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]

@@ -12,9 +12,8 @@ from reflex.state import BaseState, StateUpdate
 from reflex_base.event import Event
 from reflex_base.registry import RegistrationContext
 from sqlalchemy.exc import SQLAlchemyError
-from starlette.requests import HTTPConnection
 
-from ..access import Operator, TokenUnusable, TooManyAttempts, Unauthenticated
+from ..access import Unauthenticated
 from ..access.identity import client_of
 from ..access.rights import Forbidden
 from ..access.rules import rules
@@ -47,7 +46,7 @@ class EventGate(rx.Middleware):
             if rule is None:
                 raise Forbidden("there is no such control")
             request = viewers.handshake(state.router.session.session_id)
-            who = await _caller(request)
+            who = await access().identity.or_nobody(request)
             request.scope.setdefault(_SEEN, who)
             CALLER.set(who)
             await access().require(who, rule, fields, client_of(request))
@@ -79,20 +78,8 @@ async def review_viewers() -> None:
         try:
             for sid in viewers.sockets():
                 request = viewers.handshake(sid)
-                if _SEEN in request.scope and request.scope[_SEEN] != await _caller(request):
+                if _SEEN in request.scope and request.scope[_SEEN] != await access().identity.or_nobody(request):
                     await viewers.reconnect(sid)
                 await asyncio.sleep(0)  # SQLite is read in the event loop
         except Exception:
             log.exception("the viewers' sessions could not be reviewed, trying again")
-
-
-async def _caller(request: HTTPConnection) -> Operator:
-    """Who has opened a socket. Whoever cannot be identified now has the rights of a visitor."""
-    identity = access().identity
-    try:
-        return await identity.of(request)
-    except (Unauthenticated, TooManyAttempts, Forbidden, ValueError):
-        return identity.nobody
-    except (TokenUnusable, SQLAlchemyError, DatabaseClosed) as error:
-        log.warning("a session could not be checked: %r", error)
-        return identity.nobody

@@ -58,10 +58,11 @@ def test_a_crowd_of_strangers_keeps_strangers_out_but_nobody_who_has_been_in() -
     attempts.succeeded("192.0.2.1")
     for number in range(OVERALL_BURST):
         wrong(attempts, f"198.51.100.{number}", 1)
-    assert not is_admitted(attempts, "192.0.2.2")
+    assert not is_admitted(attempts, "198.51.100.1")
     assert is_admitted(attempts, "192.0.2.1")
+    assert is_admitted(attempts, "192.0.2.2"), "strangers do not lock out an operator at a new address"
     watch.seconds += OVERALL_SECONDS
-    assert is_admitted(attempts, "192.0.2.2")
+    assert is_admitted(attempts, "198.51.100.1")
 
 
 def test_a_client_that_was_right_has_no_more_wrong_tries_than_others() -> None:

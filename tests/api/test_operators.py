@@ -28,8 +28,10 @@ OPEN = {
     ("POST", "/v2/enqueue"),
     ("POST", "/v2/change/enqueue"),
     ("POST", "/api/incidents/demo"),
+    *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer")),
+    ("DELETE", "/api/session"),
 }
-"""What changes something and needs no token: alerts and changes come from machines, and a practice run is anybody's."""
+"""What changes something and needs no token: alerts and changes from machines, practice runs, signing in and out."""
 STRANGERS: tuple[dict[str, str], ...] = ({}, {"Authorization": "Bearer wrong"}, {"Authorization": "Basic YWRhOmFkYQ=="})
 SIGNED = {("POST", "/api/slack/actions"), ("POST", "/api/pagerduty/webhook")}
 """What is believed by a signature instead; see test_slack.py."""

@@ -1,5 +1,6 @@
 """Migrates a database to another schema revision with alembic, without needing an alembic.ini."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 from alembic.config import Config
@@ -9,7 +10,7 @@ from sqlalchemy import Connection
 from sqlalchemy.exc import DatabaseError
 
 from .. import tables
-from ..dialect import migration_engine, unusable
+from ..dialect import DatabaseUnusable, migration_engine, unusable
 from ..url import make_folder
 
 _HERE = Path(__file__).parent
@@ -25,7 +26,16 @@ def migrate(url: str, revision: str = "head") -> None:
         DatabaseUnusable: it cannot be reached, or the file is not a database.
         alembic.util.CommandError: there is no such revision.
     """
-    _move(url, revision, down=False)
+    with _environment(revision, down=False) as environment:
+        run_migrations(environment, url)
+
+
+def migrate_within(connection: Connection, revision: str) -> None:
+    """Create the schema of a backup in the caller's transaction. Raises DatabaseUnusable if it is a newer version's."""
+    with _environment(revision, down=False) as environment:
+        _require_known(environment.script, [revision])
+        _configure(environment, connection)
+        environment.run_migrations()
 
 
 def downgrade(url: str, revision: str = "base") -> None:
@@ -36,7 +46,8 @@ def downgrade(url: str, revision: str = "base") -> None:
         DatabaseUnusable: it cannot be reached, or the file is not a database.
         alembic.util.CommandError: there is no such revision.
     """
-    _move(url, revision, down=True)
+    with _environment(revision, down=True) as environment:
+        run_migrations(environment, url)
 
 
 def run_migrations(environment: EnvironmentContext, url: str) -> None:
@@ -51,21 +62,27 @@ def run_migrations(environment: EnvironmentContext, url: str) -> None:
     try:
         with connection, connection.begin():
             _configure(environment, connection)
+            _require_known(environment.script, environment.get_context().get_current_heads())
             environment.run_migrations()
     finally:
         engine.dispose()
 
 
-def _move(url: str, revision: str, *, down: bool) -> None:
+def _environment(revision: str, *, down: bool) -> EnvironmentContext:
     config = Config()
     config.set_main_option("script_location", str(_HERE).replace("%", "%%"))
     config.set_main_option("path_separator", "newline")
     script = ScriptDirectory.from_config(config)
     steps = script._downgrade_revs if down else script._upgrade_revs
-    with EnvironmentContext(
-        config, script, fn=lambda current, _: steps(revision, current), destination_rev=revision
-    ) as environment:
-        run_migrations(environment, url)
+    return EnvironmentContext(config, script, fn=lambda current, _: steps(revision, current), destination_rev=revision)
+
+
+def _require_known(script: ScriptDirectory, revisions: Sequence[str]) -> None:
+    if unknown := set(revisions) - {each.revision for each in script.walk_revisions()}:
+        raise DatabaseUnusable(
+            f"the data is from a newer version (schema {', '.join(unknown)}); "
+            "run that version, or restore a backup from before the upgrade"
+        )
 
 
 def _configure(environment: EnvironmentContext, connection: Connection) -> None:

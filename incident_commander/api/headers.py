@@ -1,0 +1,30 @@
+"""Adds the headers that tell browsers not to frame a response, guess its type, or run foreign scripts in it."""
+
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from ..access.content_policy import content_policy
+
+_ALL = {b"x-content-type-options": b"nosniff", b"x-frame-options": b"DENY", b"referrer-policy": b"same-origin"}
+_DATA = _ALL | {b"content-security-policy": content_policy().encode(), b"cache-control": b"no-store"}
+_REFERENCE = _ALL | {b"content-security-policy": content_policy("'unsafe-inline'").encode()}
+"""Swagger UI starts by an inline script. Its page has no text from outside."""
+
+
+class SecurityHeaders:
+    """Middleware that adds each of the headers unless the response has it; the pages bring their own policy."""
+
+    def __init__(self, app: ASGIApp) -> None:
+        self._app = app
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass the request on."""
+        headers = _REFERENCE if scope.get("path", "").startswith(("/docs", "/static-offline-docs/")) else _DATA
+
+        async def with_headers(message: Message) -> None:
+            if message["type"] == "http.response.start":
+                own = list(message.get("headers", ()))
+                named = {name for name, _ in own}
+                message["headers"] = own + [header for header in headers.items() if header[0] not in named]
+            await send(message)
+
+        await self._app(scope, receive, with_headers if scope["type"] == "http" else send)

@@ -1,0 +1,83 @@
+"""A temporary installation with its workers. It reads none of the user's settings."""
+
+import contextlib
+import json
+import os
+import secrets
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+import httpx
+
+from ..process_group import ProcessGroup, free_port
+from .servers import START_SECONDS, Server, postgresql, receiver
+
+
+@dataclass(frozen=True, slots=True)
+class Worker:
+    """A started worker."""
+
+    url: str
+    group: ProcessGroup
+
+
+class Installation:
+    """Everything that it starts stops when `stack` is closed.
+
+    Args:
+        short: Serve no pages, and end faults early.
+        previous: A checkout of the version to upgrade from.
+    """
+
+    def __init__(self, stack: contextlib.ExitStack, folder: Path, short: bool, previous: Path | None = None) -> None:
+        self.stack, self.folder, self.short, self.previous = stack, folder, short, previous
+        self.workers: list[Worker] = []
+        self.notifications: list[bytes] = []
+        self.database_file = folder / "data" / "incident-commander.db"
+        self.database_url = f"sqlite:///{self.database_file}"
+        token = secrets.token_hex(16)
+        headers = {"Authorization": f"Bearer {token}", "Incident-Commander-Operator": "chaos", "Connection": "close"}
+        self.client = stack.enter_context(httpx.Client(headers=headers, timeout=30, trust_env=False))
+        self.settings = {
+            "IC_DATA_DIR": str(folder / "data"),
+            "IC_OPERATOR_TOKEN": token,
+            "IC_PUBLIC_URL": "http://127.0.0.1",
+            "IC_NOTIFY_URLS": json.dumps([f"json://127.0.0.1:{stack.enter_context(receiver(self.notifications))}"]),
+        }
+
+    def use_postgresql(self) -> Server:
+        """Start PostgreSQL. From now on every worker starts with an empty data folder."""
+        server = self.stack.enter_context(postgresql())
+        self.database_url = server.url
+        self.settings |= {"IC_DATABASE_URL": server.url, "IC_SECRET_KEY": secrets.token_hex(32)}
+        del self.settings["IC_DATA_DIR"]
+        return server
+
+    def start(self, *, pages: bool = False, altered: str = "", variables: Mapping[str, str] | None = None) -> Worker:
+        """Start a worker and wait until it serves. `altered` is the argument of altered_worker.py."""
+        port = str(free_port())
+        arguments = ["-m", "incident_commander", "up" if pages and not self.short else "worker", "--port"]
+        if altered:
+            arguments = ["-P", str(Path(__file__).with_name("altered_worker.py")), altered]
+        foreign = ("IC_", "OTEL_", "REFLEX_")
+        environment = {name: value for name, value in os.environ.items() if not name.upper().startswith(foreign)}
+        environment |= {"IC_DATA_DIR": str(self.folder / port), **self.settings, **(variables or {})}
+        group = ProcessGroup(
+            [sys.executable, *arguments, port], log=self.folder / f"{port}.log", cwd=self.folder, env=environment
+        )
+        self.stack.callback(group.kill)
+        worker = Worker(f"http://127.0.0.1:{port}", group)
+        probe = worker.url + ("/health" if altered else "/health/ready")
+        group.wait_until(lambda: self.client.get(probe).is_success, START_SECONDS, "a worker that serves")
+        self.workers.append(worker)
+        return worker
+
+    def get(self, path: str) -> httpx.Response:
+        """Ask the newest worker."""
+        return self.client.get(self.workers[-1].url + path)
+
+    def post(self, path: str, body: object) -> httpx.Response:
+        """Post to the newest worker; raises unless it is accepted."""
+        return self.client.post(self.workers[-1].url + path, json=body).raise_for_status()

@@ -1,0 +1,91 @@
+"""Moves old incidents from the database to archive files. The ledger records each file, and so stays verifiable."""
+
+import asyncio
+import gzip
+import hashlib
+import secrets
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from ..domain.base import IncidentId
+from ..domain.event import INSTALLATION, NewEvent
+from ..domain.settings import Settings
+from ..store import Database, LedgerBroken
+from ..store.chain import Archived
+from ..store.upkeep.archive import export
+from ..store.upkeep.private_files import written_whole
+
+EVERY_SECONDS = 6 * 3600.0
+INCIDENTS_PER_FILE = 25
+"""They are removed in one transaction, for which alerts wait."""
+
+
+async def archive(settings: Settings, database: Database, before: datetime) -> tuple[Archived, ...]:
+    """Archive the ended incidents that have no event since `before`; returns the new files.
+
+    Raises:
+        LedgerBroken: the ledger is not valid. Removing events could hide that.
+        OSError: a file could not be written; its incidents stay in the database.
+    """
+    folder = settings.resolved_archive_dir()
+    done: list[Archived] = []
+    while True:
+        async with database.read() as unit:
+            incidents = await unit.archive.due(before, INCIDENTS_PER_FILE)
+            if not incidents:
+                return tuple(done)
+            if not done and not (report := await unit.ledger.verify()).valid:
+                raise LedgerBroken(f"nothing is archived, because the ledger is not valid: {report.reason}")
+        written = await asyncio.to_thread(_write, settings.resolved_database_url(), incidents, folder)
+        if await _remove(database, written, before):
+            done.append(written)
+        else:
+            (folder / written.file).unlink()
+
+
+def cutoff(days: int) -> datetime:
+    """The time so many days ago."""
+    return datetime.now(UTC) - timedelta(days=days)
+
+
+def archive_problems(recorded: Sequence[Archived], folder: Path) -> Iterator[str]:
+    """Describe each recorded file that is missing from a folder, or was changed."""
+    for each in recorded:
+        try:
+            if _sha256(folder / each.file) != each.sha256:
+                yield f"{folder / each.file} was changed after it was written"
+        except OSError as error:
+            yield f"{folder / each.file} cannot be read: {error.strerror}"
+
+
+def _write(url: str, incidents: tuple[IncidentId, ...], folder: Path) -> Archived:
+    path = folder / f"incidents-{datetime.now(UTC):%Y%m%dT%H%M%S}-{secrets.token_hex(4)}.ndjson.gz"
+    with written_whole(path) as file, gzip.GzipFile("", "wb", fileobj=file) as packed:
+        gaps = export(url, incidents, packed)
+    return Archived(file=path.name, sha256=_sha256(path), incidents=incidents, gaps=gaps)
+
+
+async def _remove(database: Database, written: Archived, before: datetime) -> bool:
+    """Record a file and remove its incidents, unless one has changed meanwhile or another process was first."""
+    async with database.write() as unit:
+        if await unit.archive.due(before, len(written.incidents)) != written.incidents:
+            return False
+        await unit.ledger.append(
+            NewEvent(
+                key=f"archive/{written.file}",
+                incident_id=INSTALLATION,
+                kind="incidents.archived",
+                actor="retention",
+                clock="wall",
+                occurred_at=datetime.now(UTC),
+                payload=written.model_dump(mode="json"),
+            )
+        )
+        await unit.archive.remove(written.incidents)
+    return True
+
+
+def _sha256(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

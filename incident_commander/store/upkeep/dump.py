@@ -1,0 +1,76 @@
+"""Writes all tables that a database has to a stream, and loads them into an empty database of either kind."""
+
+import json
+from collections.abc import Iterable
+from itertools import groupby, islice
+from operator import itemgetter
+from typing import IO
+
+from sqlalchemy import Connection, MetaData, Table, func, inspect, select, text
+
+from ...domain.base import Value
+from ..dialect import migration_engine, snapshot
+from ..migrations import migrate_within
+from ..url import make_folder, sqlite_file
+from .rows import from_values, to_line
+
+_ROWS_AT_ONCE = 500
+
+
+class Dumped(Value):
+    """The revision of a dump's schema, and the number of rows of each table."""
+
+    revision: str
+    rows: dict[str, int]
+
+
+def dump(url: str, out: IO[bytes]) -> Dumped:
+    """Write one line for each row, all from one snapshot. Writers do not wait for it."""
+    with snapshot(url) as connection:
+        revision = connection.execute(text("SELECT version_num FROM alembic_version")).scalar_one()
+        rows: dict[str, int] = {}
+        for name, table in _tables(connection).items():
+            rows[name] = 0
+            for row in connection.execute(select(table).execution_options(yield_per=_ROWS_AT_ONCE)).mappings():
+                out.write(to_line(table, row))
+                rows[name] += 1
+    return Dumped(revision=revision, rows=rows)
+
+
+def load(url: str, revision: str, lines: Iterable[bytes]) -> Dumped:
+    """Create the schema and insert a dump in one transaction. Tables of other programs are not in the result."""
+    make_folder(url)
+    with migration_engine(url).begin() as connection:
+        migrate_within(connection, revision)
+        tables = _tables(connection)
+        rows = dict.fromkeys(tables, 0)
+        for name, group in groupby(map(json.loads, lines), itemgetter("table")):
+            values = (from_values(tables[each["table"]], each["row"]) for each in group)
+            while name in tables and (batch := list(islice(values, _ROWS_AT_ONCE))):
+                connection.execute(tables[name].insert(), batch)
+                rows[name] += len(batch)
+        if connection.dialect.name == "postgresql":
+            for table in tables.values():
+                _continue_numbering(connection, table)
+    return Dumped(revision=revision, rows=rows)
+
+
+def is_unused(url: str) -> bool:
+    """Whether neither the product nor its workflow engine has tables in a database."""
+    if (file := sqlite_file(url)) and not file.exists():
+        return True
+    with snapshot(url) as connection:
+        found = inspect(connection)
+        return not (found.has_table("ledger_events") or found.has_table("workflow_status") or found.has_schema("dbos"))
+
+
+def _tables(connection: Connection) -> dict[str, Table]:
+    """All tables, each after those that it refers to."""
+    metadata = MetaData()
+    metadata.reflect(connection)
+    return {str(table.name): table for table in metadata.sorted_tables if table.name != "alembic_version"}
+
+
+def _continue_numbering(connection: Connection, table: Table) -> None:
+    if (column := table.autoincrement_column) is not None:
+        connection.execute(select(func.setval(func.pg_get_serial_sequence(table.name, column.name), func.max(column))))

@@ -1,0 +1,29 @@
+"""Converts the rows of any table to and from JSON, in the same form for SQLite and PostgreSQL."""
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+
+from pydantic_core import to_json
+from sqlalchemy import DateTime, LargeBinary, RowMapping, Table
+
+
+def to_line(table: Table, row: RowMapping) -> bytes:
+    """A row and the name of its table as one line of JSON."""
+    values = {str(name): _in_utc(value) if isinstance(value, datetime) else value for name, value in row.items()}
+    return to_json({"table": str(table.name), "row": values}, bytes_mode="hex") + b"\n"
+
+
+def from_values(table: Table, values: Mapping[str, object]) -> dict[str, object]:
+    """The `row` of a line, with the types that a reflected table needs."""
+    row = dict(values)
+    for column in table.columns:
+        if isinstance(text := row.get(column.name), str):
+            if isinstance(column.type, DateTime):
+                row[column.name] = datetime.fromisoformat(text)
+            elif isinstance(column.type, LargeBinary):
+                row[column.name] = bytes.fromhex(text)
+    return row
+
+
+def _in_utc(moment: datetime) -> datetime:
+    return moment.astimezone(UTC) if moment.tzinfo else moment.replace(tzinfo=UTC)
