@@ -52,6 +52,7 @@ from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from .notify import AppriseNotifier, Slack
 from .notify.pagerduty import alert_keys
 from .notify.trackers import tracker_of
+from .operating import retention
 from .operating.data_folder import prepare_data_folder
 from .operating.jobs import Job, every, in_background
 from .operating.keys import database_of, given_voter_keys
@@ -375,6 +376,8 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     ]
     if commander.asking is not None:
         jobs.append(commander.asking.run)
+    if (days := commander.settings.retention_days) is not None:
+        jobs.append(every(retention.EVERY_SECONDS, partial(_retire, commander, days)))
     make_folder(lifecycle.engine.url)
     await commander.company.lead(True)
     follow_up.open()
@@ -389,6 +392,11 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     finally:
         follow_up.close()
         await commander.company.lead(False)
+
+
+async def _retire(commander: Commander, days: int) -> None:
+    await retention.archive(commander.settings, commander.database, retention.cutoff(days))
+    await commander.lifecycle.engine.forget(retention.cutoff(days))
 
 
 def _with_executor(

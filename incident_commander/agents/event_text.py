@@ -119,6 +119,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
         case "access.changed":
             return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
+        case "incidents.archived":
+            return EventText("Old incidents were archived", _string(payload, "file"))
         case "postmortem.edited":
             return EventText(f"{event.actor} edited the postmortem")
 

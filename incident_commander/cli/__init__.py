@@ -20,6 +20,8 @@ COMMANDS = (
     "knowledge",
     "setup",
     "migrate",
+    "backup",
+    "restore",
     "settings",
     "doctor",
     "diagnose",
@@ -111,6 +113,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .up import migrate_command
 
             app.command(command)(migrate_command)
+        case "backup" | "restore":
+            from .backup import backup, restore
+
+            app.command(command)(backup if command == "backup" else restore)
         case "settings":
             from .settings import settings
 

@@ -1,8 +1,10 @@
-"""`incident-commander ledger`: verifies the ledger."""
+"""`incident-commander ledger`: verifies the ledger, and archives its old incidents."""
 
 import typer
 
-from ..store import Database, LedgerReport
+from ..domain.settings import read_settings
+from ..operating import retention
+from ..store import Database, LedgerBroken, LedgerReport
 from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
@@ -14,9 +16,12 @@ def _ledger() -> None:
 
 
 @app.command()
-def verify(json: bool = typer.Option(False, "--json", help="Print one JSON object.")) -> None:
+def verify(
+    json: bool = typer.Option(False, "--json", help="Print one JSON object."),
+    archive: bool = typer.Option(False, "--archive", help="Also check that every archive file is there and unchanged."),
+) -> None:
     """Check every event's hash and seal, and the chain. Exits with 1 and names the first bad event if one is wrong."""
-    report = on_database("the ledger cannot be checked", _verify)
+    report = on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
     if json:
         typer.echo(report.model_dump_json())
     elif report.valid:
@@ -27,6 +32,29 @@ def verify(json: bool = typer.Option(False, "--json", help="Print one JSON objec
     raise typer.Exit(0 if report.valid else 1)
 
 
-async def _verify(database: Database) -> LedgerReport:
+@app.command()
+def archive(
+    days: int = typer.Option(None, min=0, max=36_500, help="Days since their last event. [default: IC_RETENTION_DAYS]"),
+) -> None:
+    """Move old ended incidents to archive files now, as the leader does when IC_RETENTION_DAYS is set."""
+    settings = read_settings()
+    age = settings.retention_days if days is None else days
+    if age is None:
+        raise typer.BadParameter("give it, or set IC_RETENTION_DAYS", param_hint="--days")
+    before = retention.cutoff(age)
+    try:
+        files = on_database("nothing was archived", lambda database: retention.archive(settings, database, before))
+    except (LedgerBroken, OSError) as error:
+        typer.echo(f"archiving stopped: {error}", err=True)
+        raise typer.Exit(1) from error
+    incidents = sum(len(each.incidents) for each in files)
+    typer.echo(f"archived {incidents} incident(s) in {len(files)} file(s) in {settings.resolved_archive_dir()}")
+
+
+async def _verify(database: Database, with_archive: bool) -> LedgerReport:
     async with database.read() as unit:
-        return await unit.ledger.verify()
+        report = await unit.ledger.verify()
+        recorded = await unit.ledger.archives() if with_archive and report.valid else ()
+    if recorded and (problems := list(retention.archive_problems(recorded, read_settings().resolved_archive_dir()))):
+        return LedgerReport(valid=False, events=report.events, reason="; ".join(problems))
+    return report

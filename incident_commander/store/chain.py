@@ -4,12 +4,13 @@ import hashlib
 import json
 from collections.abc import Mapping
 from datetime import datetime
+from typing import NamedTuple
 
 from pydantic import ValidationError
 from pydantic_core import to_json, to_jsonable_python
 from rfc8785 import CanonicalizationError
 
-from ..domain.base import Digest, canonical_json
+from ..domain.base import Digest, IncidentId, Value, canonical_json
 from ..domain.event import Event, NewEvent
 
 GENESIS = Digest("0" * 64)
@@ -17,6 +18,23 @@ GENESIS = Digest("0" * 64)
 
 StoredFields = dict[str, int | str]
 """An event as table columns."""
+
+
+class Gap(NamedTuple):
+    """Consecutive events that were archived. The event after them follows `last_hash`."""
+
+    first: int
+    last: int
+    last_hash: Digest
+
+
+class Archived(Value):
+    """The payload of `incidents.archived`: an archive file, and the gaps that it left in the ledger."""
+
+    file: str
+    sha256: str
+    incidents: tuple[IncidentId, ...]
+    gaps: tuple[Gap, ...]
 
 
 def chained(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> tuple[Event, StoredFields]:

@@ -26,7 +26,7 @@ from .accounts import StoredAccounts
 from .alerts import Alerts
 from .certificates import Certificates
 from .changes import Changes
-from .dialect import WRITES, DatabaseUnusable, async_engine, migration_engine, unusable
+from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
 from .executions import Executions
 from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
@@ -41,6 +41,7 @@ from .practice import PracticeRuns
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
+from .upkeep.archive import Archive
 from .upkeep.outage import is_outage
 from .url import sqlite_file
 from .usage import UsageLog
@@ -81,6 +82,7 @@ class Unit:
         self.passages = Passages(session)
         self.usage = UsageLog(session)
         self.outcomes = Outcomes(session)
+        self.archive = Archive(session)
         self.outbox = Outbox(session)
         self.ties = Ties(session, self.incidents)
         self.senders = Senders(session)
@@ -260,7 +262,7 @@ def has_events(url: str) -> bool:
     """Whether a database has a ledger with events. Creates nothing; raises SQLAlchemyError if it has no schema."""
     if (file := sqlite_file(url)) and not file.exists():
         return False
-    with migration_engine(url).connect() as connection:
+    with snapshot(url) as connection:
         return bool(connection.scalar(_NEWEST))
 
 

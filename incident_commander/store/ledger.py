@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import get_args
 
 import structlog
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, ValidationError
 from sqlalchemy import RowMapping, Select, bindparam, func, insert, select, union_all, update
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -23,7 +23,9 @@ from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
 from ..domain.manual import Order
 from .chain import (
     GENESIS,
+    Archived,
     BrokenEvent,
+    Gap,
     StoredFields,
     appended,
     chained_fields,
@@ -76,7 +78,7 @@ class LedgerReport(BaseModel):
     """The result of verifying the ledger.
 
     Attributes:
-        events: How many events there are.
+        events: How many events there are, including archived ones.
         first_bad: Sequence number of the first wrong or missing event; None if there is none, or only the head is
             wrong.
         reason: What is wrong; empty if nothing is.
@@ -186,12 +188,24 @@ class Ledger:
         query = select(func.max(EventRow.sequence)).where(col(EventRow.kind).in_(kinds))
         return (await self._session.execute(query)).scalar_one() or 0
 
+    async def archives(self) -> tuple[Archived, ...]:
+        """The archive files that the ledger records. Invalid records are logged and left out; `verify` reports them."""
+        found = []
+        for event in await self.of_kinds(("incidents.archived",)):
+            try:
+                found.append(Archived.model_validate(event.payload))
+            except ValidationError:
+                _log.error(f"sequence=<{event.sequence}> | the record of an archive cannot be read")
+        return tuple(found)
+
     async def verify(self) -> LedgerReport:
         """Check all events and the head, hashing in a thread. Invalid rows are reported, not raised."""
         await self.flush()
         previous = GENESIS
         verified = 0
         try:
+            # The events that declare gaps are checked below, like all others.
+            gaps = {gap.first: gap for archived in await self.archives() for gap in archived.gaps}
             while True:
                 query = (
                     select(*_COLUMNS)
@@ -203,10 +217,10 @@ class Ledger:
                 rows = [dict(row) for row in (await self._session.execute(query)).mappings()]
                 if not rows:
                     break
-                bad, previous = await asyncio.to_thread(_check, rows, verified + 1, previous, self._key)
+                bad, previous = await asyncio.to_thread(_check, rows, verified + 1, previous, self._key, gaps)
                 if bad is not None:
                     return LedgerReport(valid=False, events=await self._count(), first_bad=bad[0], reason=bad[1])
-                verified += len(rows)
+                verified = rows[-1]["sequence"]
             report = await self._check_head(verified, previous)
             if report.valid and not verified and await self._has_incidents():
                 reason = "all events and the signed head are missing, but there are incidents"
@@ -386,11 +400,13 @@ def _fields(row: Mapping[str, object] | RowMapping) -> dict[str, object]:
 
 
 def _check(
-    rows: Sequence[Mapping[str, object]], expected: int, previous: Digest, key: LedgerKey
+    rows: Sequence[Mapping[str, object]], expected: int, previous: Digest, key: LedgerKey, gaps: Mapping[int, Gap]
 ) -> tuple[tuple[int, str] | None, Digest]:
     """The first wrong event among consecutive rows, with the reason, and the hash of the last correct one."""
     for row in rows:
         sequence = row["sequence"]
+        while (gap := gaps.get(expected)) and gap.last >= expected:
+            expected, previous = gap.last + 1, gap.last_hash
         if isinstance(sequence, int) and sequence > expected:
             return (expected, f"event {expected} is missing; the next one stored is {sequence}"), previous
         if sequence != expected:

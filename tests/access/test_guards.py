@@ -5,11 +5,11 @@ import hmac
 import json
 
 import pytest
-from incident_commander.operating.preflight import require_startable
 
 from incident_commander.access.senders import SIGNATURE_HEADERS
 from incident_commander.api.wrong_paths import ENDPOINTS
 from incident_commander.domain.settings import BadSettings, Settings
+from incident_commander.operating.preflight import require_startable
 from incident_commander.response.people import permission
 
 from ..api.served import CHECKOUT, webhook

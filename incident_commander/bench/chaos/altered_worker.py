@@ -1,0 +1,30 @@
+"""A worker for the faults that `incident-commander worker` cannot have: `python -P altered_worker.py HOW PORT`.
+
+It runs with the package in PYTHONPATH, and uses only what all earlier versions have.
+"""
+
+import asyncio
+import sys
+import threading
+import time
+from unittest.mock import patch
+
+import uvicorn
+
+
+async def _serve(port: int) -> None:
+    from incident_commander.composition import build, log_to_stderr, running
+    from incident_commander.domain.settings import Settings
+
+    log_to_stderr()
+    async with running(build(Settings())) as commander:
+        await uvicorn.Server(uvicorn.Config(commander.api, "127.0.0.1", port, log_level="warning", ws="none")).serve()
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "other-steps":
+        patch("incident_commander.response.lifecycle.WORKFLOW_VERSION", "earlier").start()
+    elif sys.argv[1] == "fake-time":
+        # libfaketime 0.9.10 shifts the deadline of `sleep`, although that is on the monotonic clock.
+        patch.object(time, "sleep", threading.Event().wait).start()
+    asyncio.run(_serve(int(sys.argv[2])))

@@ -1,0 +1,115 @@
+"""Temporary servers on free ports of 127.0.0.1: PostgreSQL, redis, and a receiver of notifications."""
+
+import contextlib
+import os
+import secrets
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+from collections.abc import Iterator, Sequence
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from ..process_group import ProcessGroup, free_port, wait_until
+
+START_SECONDS = 300.0
+
+
+class NotInstalled(Exception):
+    """A fault needs a program that is missing; the message names its package."""
+
+
+class Server:
+    """A program that can be killed and started again with the same data. `probe` exits with 0 when it is ready."""
+
+    def __init__(self, url: str, command: Sequence[str], probe: Sequence[str], folder: Path) -> None:
+        self.url = url
+        self._command, self._probe, self._folder = command, probe, folder
+
+    def start(self) -> None:
+        """Start it and wait until it is ready."""
+        self._group = ProcessGroup(self._command, log=self._folder / "server.log", cwd=self._folder)
+        self._group.wait_until(
+            lambda: subprocess.run(self._probe, capture_output=True).returncode == 0, START_SECONDS, "its start"
+        )
+
+    def kill(self) -> None:
+        """kill -9 it and its children, which PostgreSQL puts into sessions of their own."""
+        os.kill(self._group.pid, signal.SIGSTOP)  # so that it starts no more
+        children = [pid for pid, parent in _processes() if parent == self._group.pid]
+        for pid in children:
+            os.kill(pid, signal.SIGKILL)
+        self._group.kill()
+        wait_until(lambda: not dict(_processes()).keys() & children, START_SECONDS, "the end of its children")
+
+    def stop(self) -> None:
+        """Stop it in good order."""
+        self._group.stop()
+
+
+@contextlib.contextmanager
+def postgresql() -> Iterator[Server]:
+    """A PostgreSQL server. Raises NotInstalled."""
+    found = shutil.which("postgres") or max(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=None)
+    if found is None:
+        raise NotInstalled("install postgresql")
+    programs, port, password = Path(found).resolve().parent, str(free_port()), secrets.token_hex(16)
+    with tempfile.TemporaryDirectory(prefix="incident-commander-postgres-") as name:
+        folder, user = Path(name), []
+        (folder / "password").write_text(password)
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root
+            user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+            for path in (folder, folder / "password"):
+                shutil.chown(path, "postgres")
+        options = ["--no-sync", "-Ddata", "-Uchaos", "-Ascram-sha-256", "--pwfile=password", "-EUTF8", "--no-locale"]
+        subprocess.run([*user, f"{programs}/initdb", *options], cwd=folder, check=True, capture_output=True)
+        command = [*user, f"{programs}/postgres", "-Ddata", "-h127.0.0.1", "-p", port, "-k", ""]
+        probe = [f"{programs}/pg_isready", "-h127.0.0.1", "-p", port]
+        yield from _running(Server(f"postgresql://chaos:{password}@127.0.0.1:{port}/postgres", command, probe, folder))
+
+
+@contextlib.contextmanager
+def redis(folder: Path) -> Iterator[Server]:
+    """A redis server that stores nothing. Raises NotInstalled."""
+    if shutil.which("redis-server") is None:
+        raise NotInstalled("install redis-server")
+    port = str(free_port())
+    command = ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", ""]
+    yield from _running(Server(f"redis://127.0.0.1:{port}", command, ["redis-cli", "-p", port, "ping"], folder))
+
+
+@contextlib.contextmanager
+def receiver(received: list[bytes]) -> Iterator[int]:
+    """An HTTP server that adds the body of each POST to a list; yields its port."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            received.append(self.rfile.read(int(self.headers["Content-Length"])))
+            self.send_response_only(200)
+            self.end_headers()
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            yield server.server_port
+        finally:
+            server.shutdown()
+
+
+def _running(server: Server) -> Iterator[Server]:
+    try:
+        server.start()
+        yield server
+    finally:
+        server.stop()
+
+
+def _processes() -> Iterator[tuple[int, int]]:
+    """The id of each running process, with that of its parent."""
+    for entry in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+            state, parent, *_ = (entry / "stat").read_text().rpartition(") ")[2].split()
+            if state != "Z":
+                yield int(entry.name), int(parent)

@@ -1,0 +1,126 @@
+"""Runs one fault under load, and compares what was accepted with the database and with what people received."""
+
+import contextlib
+import tempfile
+import time
+from collections import Counter
+from pathlib import Path
+
+import httpx
+from sqlalchemy import text
+
+from ...domain.base import Value
+from ...store.dialect import snapshot
+from ..figures import or_dash, table
+from ..process_group import EndedTooSoon, NeverHappened, wait_until
+from .faults import ABRUPT, FAULTS
+from .installation import Installation
+from .servers import NotInstalled
+from .workload import Workload
+
+PATIENCE_SECONDS = 120.0
+
+
+class Result(Value):
+    """The outcome of one fault. The figures are None if the trial did not come to its end; `problem` says why.
+
+    Attributes:
+        lost: Alerts that were accepted and not stored, or refused for good; responses that gave up.
+        done_twice: Alerts stored twice, and actions delivered twice.
+        recovery_seconds: Until a new alert was accepted, and all accepted alerts were investigated and notified.
+    """
+
+    fault: str
+    passed: bool = False
+    accepted: int | None = None
+    lost: int | None = None
+    done_twice: int | None = None
+    notifications_repeated: int | None = None
+    ledger_valid: bool | None = None
+    recovery_seconds: float | None = None
+    problem: str = ""
+
+
+class Report(Value):
+    """The outcomes of all faults."""
+
+    passed: bool
+    faults: tuple[Result, ...]
+
+
+def trial(fault: str, *, short: bool, previous: Path | None = None) -> Result:
+    """Inject one of FAULTS into a new installation."""
+    with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="incident-commander-chaos-")))
+        site = Installation(stack, folder, short, previous)
+        try:
+            return _run(fault, site)
+        except (NotInstalled, NeverHappened, EndedTooSoon, httpx.HTTPError) as error:
+            return Result(fault=fault, problem="\n".join([str(error), *(w.group.log_tail() for w in site.workers)]))
+
+
+def report_table(report: Report) -> str:
+    """The outcomes as a table, followed by the problems."""
+    rows = [
+        (
+            each.fault,
+            *(or_dash(n, "d") for n in (each.accepted, each.lost, each.done_twice, each.notifications_repeated)),
+            {True: "valid", False: "NOT valid", None: "-"}[each.ledger_valid],
+            or_dash(each.recovery_seconds, ".1f"),
+            "passed" if each.passed else "FAILED",
+        )
+        for each in report.faults
+    ]
+    head = ("fault", "accepted", "lost", "done twice", "notifications repeated", "ledger", "recovery (s)", "")
+    return "\n".join([table(head, rows), *(f"{each.fault}: {each.problem}" for each in report.faults if each.problem)])
+
+
+def _run(fault: str, site: Installation) -> Result:
+    inject, work = FAULTS[fault](site), Workload(site)
+    with work.alerting():
+        if not site.short:
+            work.begin_action()
+        since = inject()
+    wait_until(work.alert, PATIENCE_SECONDS, "an accepted alert")
+    for incident in set(work.accepted.values()):
+        _await_response(site, incident)
+    seconds = time.monotonic() - since
+    wait_until(lambda: site.get("/health/ready").is_success, PATIENCE_SECONDS, "readiness")
+    lost, twice = _count(site, work)
+    repeated = len(site.notifications) - len(set(site.notifications))
+    valid = site.get("/api/ledger/verify").raise_for_status().json()["valid"]
+    return Result(
+        fault=fault,
+        passed=valid and not lost and not twice and repeated <= (1 if fault in ABRUPT else 0),
+        accepted=len(work.accepted),
+        lost=lost,
+        done_twice=twice,
+        notifications_repeated=repeated,
+        ledger_valid=valid,
+        recovery_seconds=round(seconds, 1),
+    )
+
+
+def _await_response(site: Installation, incident: str) -> None:
+    def investigated() -> bool:
+        events = site.get(f"/api/incidents/{incident}/timeline").raise_for_status().json()["events"]
+        return any(each["kind"] == "stage.finished" and each["payload"]["stage"] == "communicate" for each in events)
+
+    wait_until(lambda: incident.encode() in b"".join(site.notifications), PATIENCE_SECONDS, f"news of {incident}")
+    wait_until(investigated, PATIENCE_SECONDS, f"the investigation of {incident}")
+
+
+def _count(site: Installation, work: Workload) -> tuple[int, int]:
+    """How much was lost, and how much was done twice."""
+    lost = work.dropped
+    if work.run:
+        report = f"/api/practice/{work.run}"
+        wait_until(lambda: site.get(report).status_code == 200, PATIENCE_SECONDS, "the end of the practice incident")
+        lost += site.get(report).json()["status"] != "resolved"
+    with snapshot(site.database_url) as database:
+        stored = Counter(database.scalars(text("SELECT name FROM alerts")))
+        deliveries = sum(database.scalars(text("SELECT deliveries FROM practice_journal")))
+        changes = database.scalars(text("SELECT payload FROM ledger_events WHERE kind = 'incident.status_changed'"))
+        lost += sum("the response failed" in each for each in changes)
+    lost += sum(not stored[name] for name in work.accepted)
+    return lost, max(0, deliveries - 1) + sum(stored[name] > 1 for name in work.accepted)

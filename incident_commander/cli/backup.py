@@ -1,0 +1,45 @@
+"""`incident-commander backup` and `restore`."""
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from sqlalchemy.exc import SQLAlchemyError
+
+from ..domain.settings import read_settings
+from ..operating.backup import BackupRefused, back_up, restore_from
+from ..store import Database
+from ..store.upkeep.outage import brief
+from .installed import on_database
+from .ledger import verify
+
+
+def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]) -> None:
+    """Write the database, the key files and the archive to one file. Workers may keep running."""
+    settings = read_settings()
+    on_database("no backup was made", Database.require_own_key)
+    with _reported("no backup was made"):
+        made = back_up(settings, file)
+    typer.echo(f"wrote {sum(made.rows.values())} rows of {len(made.rows)} tables to {file}")
+    typer.echo("Restoring it needs the same IC_SECRET_KEY." if settings.secret_key else "It contains the private keys.")
+
+
+def restore(file: Annotated[Path, typer.Argument(help="A file that `backup` wrote.")]) -> None:
+    """Restore a backup to an empty SQLite or PostgreSQL database, and verify its ledger."""
+    with _reported("the backup was not restored"):
+        made, loaded = restore_from(read_settings(), file)
+    typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC")
+    if foreign := sorted(made.rows.keys() - loaded.rows.keys()):
+        typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
+    verify(json=False, archive=False)
+
+
+@contextlib.contextmanager
+def _reported(what: str) -> Iterator[None]:
+    try:
+        yield
+    except (BackupRefused, OSError, SQLAlchemyError) as error:
+        typer.echo(f"{what}: {brief(error)}", err=True)
+        raise typer.Exit(2) from error

@@ -1,0 +1,104 @@
+"""Writes an installation's database, key files and archive to one zip file, and restores them."""
+
+import shutil
+import zlib
+from datetime import UTC, datetime
+from pathlib import Path, PurePosixPath
+from typing import Literal
+from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
+
+from pydantic import ValidationError
+
+from ..domain.base import UtcDatetime
+from ..domain.settings import Settings
+from ..store import migrate, shown_url
+from ..store.ledger_key import LedgerKey
+from ..store.upkeep.dump import Dumped, dump, is_unused, load
+from ..store.upkeep.private_files import written_whole
+from .data_folder import prepare_data_folder
+from .keys import LEDGER_FILE, given_ledger_key
+
+_MANIFEST, _ROWS = "manifest.json", "database.ndjson"
+
+
+class BackupRefused(Exception):
+    """A backup cannot be made or restored, and nothing was changed; the message says what to do."""
+
+
+class Manifest(Dumped):
+    """What a backup contains. `ledger_key` is the public key."""
+
+    format: Literal[1] = 1
+    made_at: UtcDatetime
+    ledger_key: str
+
+
+def back_up(settings: Settings, path: Path) -> Manifest:
+    """Write a backup, also while workers run. Raises BackupRefused."""
+    if path.exists():
+        raise BackupRefused(f"{path} exists already; name a new file")
+    key = given_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    made_at = datetime.now(UTC)
+    with written_whole(path) as file, ZipFile(file, "w", ZIP_DEFLATED, strict_timestamps=False) as backup:
+        with backup.open(_ROWS, "w", force_zip64=True) as rows:
+            dumped = dump(settings.resolved_database_url(), rows)
+        # After the database: every archive file that it names exists by now.
+        for name, folder in _folders(settings).items():
+            for each in filter(Path.is_file, folder.glob("incidents-*.gz" if name == "archive" else "[!.]*")):
+                backup.write(each, f"{name}/{each.name}")
+        manifest = Manifest(revision=dumped.revision, rows=dumped.rows, made_at=made_at, ledger_key=key.fingerprint)
+        backup.writestr(_MANIFEST, manifest.model_dump_json(indent=1))
+    return manifest
+
+
+def restore_from(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
+    """Restore a backup to an unused database and migrate it; returns what it has and what was loaded.
+
+    Raises:
+        BackupRefused: the file is damaged, the database is in use, or the keys here are others.
+    """
+    url, manifest = settings.resolved_database_url(), _checked(path)
+    for each in (url, settings.resolved_workflow_database_url()):
+        if not is_unused(each):
+            raise BackupRefused(f"{shown_url(each)} is not empty; name a new IC_DATA_DIR or IC_DATABASE_URL")
+    with ZipFile(path) as backup:
+        given = given_ledger_key(settings)
+        if not (given.fingerprint == manifest.ledger_key if given else f"keys/{LEDGER_FILE}" in backup.namelist()):
+            raise BackupRefused("set IC_SECRET_KEY as it was when the backup was made, or unset it if there was none")
+        files = _missing_files(settings, backup)
+        prepare_data_folder(settings)
+        for name, target in files.items():
+            with backup.open(name) as source, written_whole(target) as file:
+                shutil.copyfileobj(source, file)
+        with backup.open(_ROWS) as rows:
+            loaded = load(url, manifest.revision, rows)
+    migrate(url)
+    return manifest, loaded
+
+
+def _checked(path: Path) -> Manifest:
+    try:
+        with ZipFile(path) as backup:
+            if damaged := backup.testzip():
+                raise BackupRefused(f"{damaged} in {path} is damaged; use another backup")
+            backup.getinfo(_ROWS)
+            return Manifest.model_validate_json(backup.read(_MANIFEST))
+    except (BadZipFile, zlib.error, EOFError, KeyError, ValidationError) as error:
+        raise BackupRefused(f"{path} is damaged, or was not written by `incident-commander backup`") from error
+
+
+def _missing_files(settings: Settings, backup: ZipFile) -> dict[str, Path]:
+    """Where the files of a backup belong that are not there yet. None is ever replaced."""
+    folders, missing = _folders(settings), {}
+    for name in backup.namelist():
+        if folder := folders.get(str(PurePosixPath(name).parent)):
+            target = folder / PurePosixPath(name).name
+            if not target.exists():
+                missing[name] = target
+            elif target.read_bytes() != backup.read(name):
+                raise BackupRefused(f"{target} differs from the backup's; move it away, or name a new IC_DATA_DIR")
+    return missing
+
+
+def _folders(settings: Settings) -> dict[str, Path]:
+    return {"keys": settings.keys_dir, "archive": settings.archive_dir or settings.data_dir / "archive"}

@@ -1,0 +1,83 @@
+"""Finds the rows of old incidents, exports them, and removes them from the database."""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from io import BufferedIOBase
+
+from sqlalchemy import ColumnElement, Table, delete, exists, or_, select
+
+from ...domain.base import Digest, IncidentId
+from ...domain.event import EventKind
+from ..chain import Gap
+from ..dialect import allow_deletes, snapshot
+from ..repository import Repository
+from ..tables import EventRow
+from .rows import to_line
+
+_TABLES = EventRow.metadata.tables
+_EVENTS, _INCIDENTS, _RUNS = _TABLES["ledger_events"], _TABLES["incidents"], _TABLES["practice_runs"]
+_LASTING: tuple[EventKind, ...] = (
+    "outcome.remembered", "memory.corrected", "memory.forgotten", "trust.changed", "agent.quarantined",
+    "agent.released", "fault.injected", "kill_switch.thrown",
+)  # fmt: skip
+"""Later decisions depend on these events, so they stay in the database."""
+_DEPENDENT = ("alerts", "incident_ties", "certificates", "notified")
+
+
+class Archive(Repository):
+    """The archiving of incidents within one transaction."""
+
+    async def due(self, before: datetime, limit: int) -> tuple[IncidentId, ...]:
+        """The oldest ended incidents that have no event since a time, no firing alert and no unsent message."""
+        incident, alerts = _INCIDENTS.c, _TABLES["alerts"].c
+        query = select(incident.id).where(
+            incident.ended_at.is_not(None),
+            incident.recorded_at < before,
+            ~exists().where(_EVENTS.c.incident_id == incident.id, _EVENTS.c.recorded_at >= before.isoformat()),
+            ~exists().where(
+                alerts.incident_id == incident.id, alerts.status == "firing", incident.practice_run.is_(None)
+            ),
+            ~exists().where(_TABLES["outbox"].c.incident_id == incident.id),
+            ~exists().where(_RUNS.c.id == incident.practice_run, _RUNS.c.ended.is_(False)),
+        )
+        return tuple(await self._session.scalars(query.order_by(incident.recorded_at, incident.id).limit(limit)))
+
+    async def remove(self, incidents: Sequence[IncidentId]) -> None:
+        """Delete what `export` writes. The caller must record the gaps in the same transaction."""
+        await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, True))
+        await self._session.execute(delete(_EVENTS).where(_events_of(incidents), _EVENTS.c.kind.not_in(_LASTING)))
+        await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, False))
+        for table, condition in _other_rows(incidents):
+            await self._session.execute(delete(table).where(condition))
+
+
+def export(url: str, incidents: Sequence[IncidentId], out: BufferedIOBase) -> tuple[Gap, ...]:
+    """Write one line for each row of these incidents; returns the gaps that their removal leaves in the ledger."""
+    gaps: list[Gap] = []
+    with snapshot(url) as connection:
+        for table, condition in _other_rows(incidents):
+            out.writelines(to_line(table, row) for row in connection.execute(select(table).where(condition)).mappings())
+        events = select(_EVENTS).where(_events_of(incidents)).order_by(_EVENTS.c.sequence)
+        for row in connection.execute(events.execution_options(yield_per=500)).mappings():
+            out.write(to_line(_EVENTS, row))
+            if row["kind"] not in _LASTING:
+                first = gaps.pop().first if gaps and gaps[-1].last + 1 == row["sequence"] else row["sequence"]
+                gaps.append(Gap(first, row["sequence"], Digest(row["hash"])))
+    return tuple(gaps)
+
+
+def _events_of(incidents: Sequence[IncidentId]) -> ColumnElement[bool]:
+    return _EVENTS.c.incident_id.in_(incidents)
+
+
+def _other_rows(incidents: Sequence[IncidentId]) -> Iterator[tuple[Table, ColumnElement[bool]]]:
+    """The rows outside the ledger, in an order in which they can be deleted. A run goes with its last incident."""
+    for name in _DEPENDENT:
+        yield _TABLES[name], _TABLES[name].c.incident_id.in_(incidents)
+    values, journal = _TABLES["named_values"], _TABLES["practice_journal"]
+    yield values, or_(*((values.c.name + "/").contains(f"/{each}/", autoescape=True) for each in incidents))
+    these, runs = _INCIDENTS.c.id.in_(incidents), select(_INCIDENTS.c.practice_run)
+    finished = runs.where(these).except_(runs.where(~these))
+    yield journal, journal.c.run.in_(finished)
+    yield _RUNS, _RUNS.c.id.in_(finished)
+    yield _INCIDENTS, these
