@@ -20,6 +20,7 @@ from incident_commander.ingest.sources.sns_trust import (
 from .sns_sender import CERTIFICATE_URL, TOPIC, SnsSender, certificate, confirmation, envelope, signed, stamp
 
 FOREIGN_HOSTS = [
+    "https://sns.s3-us-west-2.amazonaws.com/",
     "http://sns.eu-west-1.amazonaws.com/",
     "https://sns.eu-west-1.amazonaws.com.evil.example/",
     "https://evil.example/sns.eu-west-1.amazonaws.com/",

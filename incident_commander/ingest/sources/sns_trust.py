@@ -29,7 +29,8 @@ KEPT_SECONDS = 24 * 3600.0
 KEPT_CERTIFICATES = 64
 """SNS has one for each region, and replaces it from time to time."""
 
-_HOST = r"https://sns\.[a-z0-9-]+\.amazonaws\.(com|com\.cn|eu)"
+_HOST = r"https://sns\.[a-z]{2,4}(-[a-z]+)+-\d+\.amazonaws\.(com|com\.cn|eu)"
+"""Only a region may follow `sns`: with `s3` there, the host would be somebody's bucket."""
 _CERTIFICATE_URL = re.compile(_HOST + r"/[A-Za-z0-9._/-]*\.pem")
 _SUBSCRIBE_URL = re.compile(_HOST + r"/\?[!-~]+")
 _HASHES: dict[str, hashes.HashAlgorithm] = {"1": hashes.SHA1(), "2": hashes.SHA256()}
