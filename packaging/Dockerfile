@@ -1,0 +1,44 @@
+# From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.1.0 .
+FROM python:3.11-slim-bookworm AS build
+# Any of "aws-ai bench".
+ARG EXTRAS=""
+ENV PIP_NO_CACHE_DIR=1 IC_CACHE_DIR=/opt/incident-commander/cache
+WORKDIR /src
+COPY requirements.txt ./
+COPY packaging/requirements requirements/
+RUN python -m venv /opt/incident-commander \
+    && /opt/incident-commander/bin/pip install --no-deps --require-hashes -r requirements.txt \
+    && for extra in $EXTRAS; do \
+        /opt/incident-commander/bin/pip install --no-deps --require-hashes -r "requirements/$extra.txt" || exit 1; \
+    done \
+    && python -m venv builder \
+    && builder/bin/pip install --no-deps --require-hashes -r requirements/build.txt
+COPY pyproject.toml README.md LICENSE rxconfig.py ./
+COPY reflex.lock reflex.lock/
+COPY assets assets/
+COPY incident_commander incident_commander/
+RUN builder/bin/hatchling build --target wheel \
+    && /opt/incident-commander/bin/pip install --no-deps --no-index dist/*.whl \
+    && /opt/incident-commander/bin/incident-commander build-pages \
+    && rm -r "$IC_CACHE_DIR/tools"
+
+FROM python:3.11-slim-bookworm
+COPY --from=build /opt/incident-commander /opt/incident-commander
+RUN install -d -o 10001 -g 10001 -m 700 /data
+ENV PATH=/opt/incident-commander/bin:$PATH \
+    HOME=/tmp \
+    USER=incident-commander \
+    PYTHONUNBUFFERED=1 \
+    IC_CACHE_DIR=/opt/incident-commander/cache \
+    IC_DATA_DIR=/data \
+    IC_HOST=0.0.0.0 \
+    IC_PORT=8000
+USER 10001:10001
+WORKDIR /data
+# Only /data and /tmp are written to: run it with --read-only --tmpfs /tmp.
+VOLUME /data
+EXPOSE 8000
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
+    CMD ["python", "-c", "import http.client, os, sys; c = http.client.HTTPConnection('127.0.0.1', int(os.environ['IC_PORT'])); c.request('GET', '/health/ready'); sys.exit(c.getresponse().status != 200)"]
+ENTRYPOINT ["incident-commander"]
+CMD ["up"]
