@@ -2,18 +2,19 @@
 import { createElement as h, useEffect, useRef, useState } from "react";
 
 const WRITE_EVERY_MS = 1000; // while playing; browsers limit how often the address may change
+const PAGE = `${import.meta.env.BASE_URL}demo`;
 const COPIED_MS = 3000;
 
 export function Sharing({ ready, query, seconds, playing, presenting, onPresent }) {
   const [copied, setCopied] = useState(false);
   const written = useRef(0);
-  const path = `/demo?${query}${seconds ? `&at=${Math.ceil(seconds)}` : ""}${presenting ? "&present=1" : ""}`;
+  const path = `${PAGE}?${query}${seconds ? `&at=${Math.ceil(seconds)}` : ""}${presenting ? "&present=1" : ""}`;
 
   useEffect(() => {
     if (!ready || !query) return undefined;
     const write = () => {
       written.current = performance.now();
-      if (/^\/demo\/?$/.test(location.pathname)) history.replaceState(history.state, "", path);
+      if (location.pathname.replace(/\/$/, "") === PAGE) history.replaceState(history.state, "", path);
     };
     const timer = setTimeout(write, playing ? written.current + WRITE_EVERY_MS - performance.now() : 100);
     return () => clearTimeout(timer);

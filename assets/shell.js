@@ -104,7 +104,7 @@ export function Shell({ loaded, count, news, done, operator }) {
 
 function notify({ text, href, sequence }) {
   try {
-    new Notification(text, { tag: String(sequence) }).onclick = () => window.open(href);
+    new Notification(text, { tag: String(sequence) }).onclick = () => window.open(import.meta.env.BASE_URL + href.slice(1));
   } catch (error) {
     console.warn("This browser shows no notifications of pages.", error);
   }

@@ -10,6 +10,7 @@ from .composition import AlreadyRunning, build, log_to_stderr, running
 from .domain.settings import Settings
 from .process import allow_many_connections
 from .ui.app import app_of, sockets_of
+from .ui.hosting.app import with_reflex_addresses
 from .ui.recordings import Recordings
 from .ui.serving import serving
 from .views.operations import Operations
@@ -24,7 +25,7 @@ THREAD_SWITCH_SECONDS = 0.001
 
 log_to_stderr()
 allow_many_connections()
-settings = Settings()
+settings = with_reflex_addresses(Settings())
 commander = build(settings)
 app = app_of(commander.api, settings)
 

@@ -26,7 +26,7 @@ class Product:
 
 @contextlib.contextmanager
 def served(prepare: Callable[[Path], None] | None = None) -> Iterator[Product]:
-    """Start the product on a free port with temporary data and frontend folders; it stops at the end of the block.
+    """Start the product on a free port with a temporary data folder; it stops at the end of the block.
 
     Args:
         prepare: Fills the data folder first.
@@ -40,7 +40,7 @@ def served(prepare: Callable[[Path], None] | None = None) -> Iterator[Product]:
             prepare(folder / "data")
         port = free_port()
         command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
-        env = {**os.environ, "IC_DATA_DIR": str(folder / "data"), "REFLEX_WEB_WORKDIR": str(folder / "web")}
+        env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
         with ProcessGroup(command, log=folder / "log", env=env) as group:
             url = f"http://127.0.0.1:{port}"
             group.wait_until(lambda: ops_is_served(url), SERVED_SECONDS, "a served /ops")

@@ -17,6 +17,7 @@ COMMANDS = (
     "knowledge",
     "setup",
     "migrate",
+    "build-pages",
     "settings",
     "doctor",
     "diagnose",
@@ -96,6 +97,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .up import migrate_command
 
             app.command(command)(migrate_command)
+        case "build-pages":
+            from .up import build_pages
+
+            app.command(command)(build_pages)
         case "settings":
             from .settings import settings
 
@@ -142,12 +147,14 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..reasoning.models import ModelsError
     from ..store import DatabaseUnusable, UnsupportedDatabase
     from ..telemetry.source import SourceMisconfigured
+    from ..ui.hosting.cache import BuildFailed
     from .permissions import NoAccount
 
     return {
         BadSettings: "the settings cannot be used: ",
         UnsupportedDatabase: "IC_DATABASE_URL or IC_WORKFLOW_DATABASE_URL cannot be used: ",
         BadQueue: "",
+        BuildFailed: "",
         BadSlack: "",
         BadChannel: "",
         RoutingError: "",

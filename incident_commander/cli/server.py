@@ -1,47 +1,66 @@
-"""The server process of `up`: like `reflex run --env prod`, but it builds the pages only if their sources changed."""
+"""The server process of `up`: like `reflex run --env prod`, but in any folder and with pages that are built once."""
 
 import gc
-import hashlib
 import os
-from collections.abc import Mapping
-from importlib.metadata import version
-from pathlib import Path
+import sys
 
-_SOURCES = ("rxconfig.py", "reflex.lock/*", "assets/**/*", "incident_commander/**/*")
-_BUILD_VARIABLES = ("REFLEX_", "VITE_", "IC_HOST", "IC_PORT")
-"""The environment variables that a build depends on, by prefix. The pages contain the server's address."""
+from starlette.types import ASGIApp
+
+from ..domain.settings import read_settings
+from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint
+from ..ui.hosting.cache import BuildFailed, cache_folder
+
+__all__ = ["fingerprint", "serve"]
 
 
 def serve(host: str, port: int) -> None:
-    """Serve the app of the current folder until a signal stops it."""
-    # Worker processes import the main module again, and do not need Reflex.
-    from reflex.constants import Dirs, Env, LogLevel
+    """Build the pages if needed, and serve with the settings of the current folder until a signal stops it."""
+    # Analysis processes import the main module again, and need neither Granian nor Reflex.
+    from granian.constants import Interfaces
+    from granian.log import LogLevels
+    from granian.server import Server
+
+    os.environ.update(
+        REFLEX_WEB_WORKDIR=str(built_pages(cache_folder(read_settings()))),
+        REFLEX_FRONTEND_PATH=BASE_PLACEHOLDER,
+        REFLEX_BACKEND_HOST=host,
+        REFLEX_BACKEND_PORT=str(port),
+        REFLEX_ENV_MODE="prod",
+    )
+    Server(
+        "incident_commander",
+        address=host,
+        port=port,
+        interface=Interfaces.ASGI,
+        log_level=LogLevels(os.environ.get("GRANIAN_LOG_LEVEL", "warning")),
+        workers=int(os.environ.get("GRANIAN_WORKERS", "1")),
+    ).serve(target_loader=_application, wrap_loader=False)
+
+
+def _application() -> ASGIApp:
+    from reflex.config import get_config
+    from reflex.constants import LogLevel
     from reflex.environment import environment
-    from reflex.reflex import cli
-    from reflex.utils import console, exec, prerequisites
+    from reflex.utils import console
+
+    from ..ui.hosting.config import in_project
 
     console.set_log_level(LogLevel.WARNING)
-    environment.REFLEX_ENV_MODE.set(Env.PROD)
-    # Each build deletes this folder first, so an interrupted build or one by another command leaves no fingerprint.
-    stamp = prerequisites.get_web_dir() / Dirs.BUILD_DIR / "fingerprint"
-    sources = fingerprint(Path.cwd(), os.environ)
-    if not stamp.exists() or stamp.read_text() != sources:
-        cli.main(["export", "--frontend-only", "--no-zip", "--loglevel", "warning"], standalone_mode=False)
-        stamp.write_text(sources)
     environment.REFLEX_SKIP_COMPILE.set(True)
-    exec.run_backend_prod(host, port, LogLevel.WARNING, mount_frontend_compiled_app=True)
+    environment.REFLEX_MOUNT_FRONTEND_COMPILED_APP.set(True)
+    with in_project():
+        get_config()
+    from ..incident_commander import app
 
-
-def fingerprint(checkout: Path, variables: Mapping[str, str]) -> str:
-    """A hash of everything that the built pages depend on."""
-    settings = sorted(item for item in variables.items() if item[0].startswith(_BUILD_VARIABLES))
-    digest = hashlib.sha256(repr((version("reflex"), settings)).encode())
-    for path in sorted(path for pattern in _SOURCES for path in checkout.glob(pattern)):
-        if path.is_file() and path.parent.name != "__pycache__":
-            digest.update(bytes(path.relative_to(checkout)) + hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()
+    with in_project():
+        return app()
 
 
 if __name__ == "__main__":
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
-    serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]))
+    try:
+        serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]))
+    except BuildFailed as error:
+        sys.exit(str(error))
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,6 +1,9 @@
 """`incident-commander up`: serves the pages, the API and the practice company on one port, in the foreground."""
 
 import os
+import re
+import shlex
+import shutil
 import signal
 import socket
 import subprocess
@@ -16,13 +19,15 @@ import typer
 from ..access import KeptToken, require_safe_bind, token_source
 from ..access.bind import is_loopback
 from ..actions.policy_file import load_policy
-from ..domain.settings import Settings, read_settings
+from ..domain.settings import PROJECT, Settings, read_settings
 from ..ingest.queue_messages import Queue
 from ..reasoning.models import load_models
 from ..store import DatabaseUnusable, check_database, migrate
+from ..ui.hosting.build import built_pages
+from ..ui.hosting.cache import cache_folder
 
-ROOT = Path(__file__).resolve().parents[2]
-"""The checkout, which has rxconfig.py."""
+ROOT = PROJECT
+"""The folder that has rxconfig.py."""
 HEARD_SECONDS = 3.0
 """How long to wait before the server is terminated, in case the same signal has reached it already."""
 STOP_SECONDS = 13.0
@@ -34,11 +39,9 @@ def up(
     host: str = typer.Option(None, help="The address to bind. [default: IC_HOST or 127.0.0.1]"),
 ) -> None:
     """Build the pages if needed, migrate, and serve until Ctrl-C."""
+    _find_settings()
     settings = read_settings()
     host, port = host or settings.host, port or settings.port
-    if not (ROOT / "rxconfig.py").exists():
-        typer.echo(f"there is no rxconfig.py in {ROOT}; run this from a checkout's own environment", err=True)
-        raise typer.Exit(2)
     _read_reviewed_files(settings)
     token = token_source(settings.operator_token, settings.keys_dir)
     require_safe_bind(host, token)
@@ -46,11 +49,11 @@ def up(
     if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
         typer.echo(first_shown(made))
     _warn_of_databases(settings)
-    environment = _reflex_environment(host, port, settings)
+    environment = os.environ | {"IC_HOST": host, "IC_PORT": str(port), "IC_DATA_DIR": str(settings.data_dir.resolve())}
     _require_free(host, port)
-    server = subprocess.Popen([sys.executable, "-m", f"{__package__}.server"], cwd=ROOT, env=environment)
+    server = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.server"], env=environment)
     _forward_signals(server)
-    threading.Thread(target=_announce, args=(server, host, port), daemon=True).start()
+    threading.Thread(target=_announce, args=(server, host, port, settings.public_url), daemon=True).start()
     raise typer.Exit(server.wait())
 
 
@@ -92,7 +95,7 @@ def first_shown(token: str) -> str:
         f"\nOperator token:  {token}\n"
         "Keep it: it is shown only once, and only its hash is stored. You need it for approvals, the kill switch,\n"
         "trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
-        "`.venv/bin/incident-commander operator-token --new`.\n"
+        f"`{_program()} operator-token --new`.\n"
     )
 
 
@@ -115,28 +118,27 @@ def migrate_command() -> None:
     migrate(settings.resolved_database_url())
 
 
-def _reflex_environment(host: str, port: int, settings: Settings) -> dict[str, str]:
-    """The environment for Reflex: this interpreter's tools first in PATH, npm instead of bun, and no telemetry."""
-    tools = str(Path(sys.executable).parent)
-    environment = {
-        **os.environ,
-        "PATH": os.pathsep.join([tools, os.environ.get("PATH", "")]),
-        "REFLEX_USE_NPM": "1",
-        "REFLEX_TELEMETRY_ENABLED": "false",
-        "REFLEX_CHECK_LATEST_VERSION": "false",
-        # The lock file is in the checkout. With registry URLs in it, it would change with each machine's registry.
-        "NPM_CONFIG_OMIT_LOCKFILE_REGISTRY_RESOLVED": "true",
-        "IC_HOST": host,
-        "IC_PORT": str(port),
-        "IC_DATA_DIR": str(settings.data_dir.resolve()),
-    }
-    if "NPM_CONFIG_REGISTRY" not in os.environ:
-        asked = subprocess.run(
-            [str(Path(tools) / "npm"), "config", "get", "registry"], env=environment, capture_output=True, text=True
-        )
-        if asked.returncode == 0 and asked.stdout.startswith("http"):
-            environment["NPM_CONFIG_REGISTRY"] = asked.stdout.strip()
-    return environment
+def build_pages() -> None:
+    """Build the pages ahead of the first start, as for a container image, and print their folder."""
+    typer.echo(built_pages(cache_folder(read_settings())))
+
+
+def _find_settings() -> None:
+    """Go to the checkout if only it has a .env with settings. The data folder stays that of the current folder."""
+    here = Path(".env")
+    has_own = here.is_file() and re.search(rb"\bIC_", here.read_bytes(), re.IGNORECASE)
+    if not has_own and (ROOT / ".env").is_file() and not ROOT.samefile("."):
+        typer.echo(f"no settings in {Path.cwd()}; using {ROOT / '.env'}", err=True)
+        os.environ["IC_DATA_DIR"] = str(read_settings().data_dir.resolve())
+        os.chdir(ROOT)
+
+
+def _program() -> str:
+    """How to call this program from the current folder."""
+    program = Path(sys.executable).with_name("incident-commander")
+    if shutil.which(program.name):
+        return program.name
+    return shlex.quote(str(program.relative_to(Path.cwd()) if program.is_relative_to(Path.cwd()) else program))
 
 
 def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
@@ -156,7 +158,7 @@ def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
     signal.signal(signal.SIGINT, stop)
 
 
-def _announce(server: "subprocess.Popen[bytes]", host: str, port: int) -> None:
+def _announce(server: "subprocess.Popen[bytes]", host: str, port: int, public_url: str) -> None:
     """Print the address and what to try, when the server is ready."""
     shown = host if is_loopback(host) else "127.0.0.1" if host in ("0.0.0.0", "::") else host
     address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
@@ -168,14 +170,15 @@ def _announce(server: "subprocess.Popen[bytes]", host: str, port: int) -> None:
             time.sleep(0.2)
     else:
         return
+    bound, address = address, public_url.rstrip("/") or address
     typer.echo(
-        f"\nIncident Commander serves at {address}\n"
+        f"\nIncident Commander serves at {bound}\n"
         f"  {address}/demo          what it saves: the same incident with and without it\n"
         f"  {address}/ops           your incidents, live\n"
         f"  {address}/ops/practice  start an incident in a simulated company\n"
         f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
         f"  {address}/docs          the API\n"
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
-        f"  or run one now:  .venv/bin/incident-commander scenario run memory_leak --seed 3 --server {address}\n"
+        f"  or run one now:  {_program()} scenario run memory_leak --seed 3 --server {address}\n"
         "Ctrl-C stops it.\n"
     )

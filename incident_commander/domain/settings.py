@@ -13,7 +13,10 @@ from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 from .memory import MemoryMode
 from .texts.urls import Network, Origin, PublicUrl, origin_of
 
-RECORDINGS = Path(__file__).resolve().parents[2] / "assets" / "scenarios"
+PACKAGE = Path(__file__).resolve().parents[1]
+PROJECT = PACKAGE / "project-files" if (PACKAGE / "project-files").is_dir() else PACKAGE.parent
+"""The folder with rxconfig.py, assets/ and reflex.lock/: inside an installed package, else the checkout."""
+RECORDINGS = PROJECT / "assets" / "scenarios"
 """The folder of the recordings that are part of the product."""
 
 
@@ -27,6 +30,9 @@ class Settings(BaseSettings):
     model_config = SettingsConfigDict(env_prefix="IC_", env_file=".env", extra="ignore", populate_by_name=True)
 
     data_dir: Path = Field(default=Path(".data"), description="folder of databases and keys")
+    cache_dir: Path | None = Field(
+        default=None, description="folder of built pages and their build tools; none: ~/.cache/incident-commander"
+    )
     database_url: str = Field(
         default="", repr=False, description="postgresql://user:password@host/database; empty: SQLite in data_dir"
     )

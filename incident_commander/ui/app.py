@@ -11,6 +11,7 @@ from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
 from .hosting.app import HostedApp
+from .hosting.links import asset_url
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
@@ -42,7 +43,10 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
             "/transparency.css",
         ],
         html_lang="en",
-        head_components=[rx.el.script(THEME_SCRIPT), rx.el.link(rel="icon", href="/favicon.svg", type="image/svg+xml")],
+        head_components=[
+            rx.el.script(THEME_SCRIPT),
+            rx.el.link(rel="icon", href=asset_url("/favicon.svg"), type="image/svg+xml"),
+        ],
         app_wraps={(55, "ErrorBoundary"): lambda stateful: default_error_boundary()},
         toaster=None,
     )

@@ -55,7 +55,7 @@ def test_the_first_start_shows_the_token_and_no_later_one_does(tmp_path: Path) -
     env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
     env |= {
         "IC_DATA_DIR": str(tmp_path / "data"),
-        "REFLEX_WEB_WORKDIR": str(tmp_path / "web"),
+        "IC_CACHE_DIR": str(tmp_path / "cache"),
         "PYTHONPATH": str(REPOSITORY),
     }
     log = tmp_path / "log"

@@ -25,6 +25,15 @@ def test_a_changed_file(tmp_path, file, builds):
     assert (fingerprint(tmp_path, {}) != before) == builds
 
 
-@pytest.mark.parametrize(("name", "builds"), [("IC_PORT", True), ("REFLEX_API_URL", True), ("IC_DATA_DIR", False)])
+@pytest.mark.parametrize(
+    ("name", "builds"),
+    [
+        ("IC_PORT", False),
+        ("IC_PUBLIC_URL", False),
+        ("REFLEX_REDIS_URL", False),
+        ("REFLEX_API_URL", True),
+        ("IC_DATA_DIR", False),
+    ],
+)
 def test_a_changed_setting(tmp_path, name, builds):
     assert (fingerprint(tmp_path, {name: "1"}) != fingerprint(tmp_path, {name: "2"})) == builds

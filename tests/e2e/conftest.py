@@ -1,6 +1,5 @@
 """A served installation of its own, and browsers that look at it."""
 
-import fcntl
 import os
 import subprocess
 import sys
@@ -33,9 +32,9 @@ FAR_AWAY = """
 
 
 class Server:
-    """A production server on a port of its own, with its own data and its own built pages."""
+    """A production server on a port of its own, with its own data."""
 
-    def __init__(self, folder: Path, web: Path) -> None:
+    def __init__(self, folder: Path) -> None:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self._log = folder / "server.log"
@@ -43,7 +42,6 @@ class Server:
         self._env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))} | {
             "IC_DATA_DIR": str(folder / "data"),
             "IC_OPERATOR_TOKEN": TOKEN,
-            "REFLEX_WEB_WORKDIR": str(web),
         }
         self._command: list[str | Path] = [tools / "incident-commander", "up", "--port", str(self.port)]
         self._running: ProcessGroup | None = None
@@ -81,22 +79,15 @@ class Server:
 
 
 @pytest.fixture(scope="package")
-def server(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Server]:
-    """One server for these tests. Its pages' packages are kept between sessions, for one session at a time."""
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    """One server for these tests."""
     require_program("chromium")
-    folder = tmp_path_factory.mktemp("served")
-    kept = Path(request.config.cache.mkdir("web")) if request.config.cache else folder
-    with (kept / "lock").open("a") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            kept = folder
-        server = Server(folder, kept / "build")
-        try:
-            server.start()
-            yield server
-        finally:
-            server.stop()
+    server = Server(tmp_path_factory.mktemp("served"))
+    try:
+        server.start()
+        yield server
+    finally:
+        server.stop()
 
 
 @pytest.fixture(scope="package")
@@ -134,6 +125,7 @@ class Viewer:
             viewport={"width": width, "height": height},
             color_scheme="dark" if dark else "light",
             reduced_motion="reduce",
+            ignore_https_errors=True,  # the tests' proxies sign their own certificates
         )
         context.set_default_timeout(PATIENCE_MS)
         if late_ms:

@@ -33,7 +33,7 @@ class SecureDoors:
 def secure_doors(folder: Path) -> Iterator[SecureDoors]:
     """The doors over a store of their own, behind a certificate of their own; no response."""
     folder.mkdir(parents=True)
-    certificate, key = _write_certificate(folder)
+    certificate, key = write_certificate(folder)
     port = free_port()
     command: list[str | Path] = [
         Path(sys.executable).with_name("granian"),
@@ -50,7 +50,7 @@ def secure_doors(folder: Path) -> Iterator[SecureDoors]:
         yield doors
 
 
-def _write_certificate(folder: Path) -> tuple[Path, Path]:
+def write_certificate(folder: Path) -> tuple[Path, Path]:
     """A certificate of 127.0.0.1 for a day, and its key."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "127.0.0.1")])

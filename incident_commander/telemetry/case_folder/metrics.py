@@ -1,11 +1,12 @@
 """Reads the metrics of a case from metrics.csv (`timestamp,service,metric,value`), of any size and in any order.
 
 The file is read in blocks of lines. A large block is parsed as columns if all its rows are valid, else row by row, to
-report which line is wrong and why; both give the same rows.
+report which line is wrong and why; both give the same rows. Columns need Arrow, of the extra `bench`.
 """
 
 import csv
 from collections.abc import Iterator
+from importlib.util import find_spec
 from pathlib import Path
 
 import numpy as np
@@ -62,7 +63,7 @@ def _read(path: Path, skipped: Skipped) -> Iterator[Rows]:
 
 
 def _rows(block: Block, layout: Layout, skipped: Skipped) -> Rows:
-    if len(block.content) >= SMALL_BYTES:
+    if len(block.content) >= SMALL_BYTES and find_spec("pyarrow"):
         from .metric_columns import read_columns
 
         if (rows := read_columns(block, layout)) is not None:

@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ..hosting.links import asset_url
 from ..operator import TOAST, OperatorState
 from ..ops import controls
 from ..ops.people_state import PeopleState
@@ -30,7 +31,7 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         rx.el.a("Skip to content", href="#content", class_name="skip"),
         rx.el.header(
             rx.el.a(
-                rx.el.img(src="/favicon.svg", alt="", width="22", height="22"),
+                rx.el.img(src=asset_url("/favicon.svg"), alt="", width="22", height="22"),
                 rx.el.span("Incident Commander"),
                 href="/",
                 class_name="brand",

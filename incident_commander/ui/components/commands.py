@@ -37,7 +37,7 @@ def alertmanager(origin: rx.Var[str] | str) -> rx.Component:
     return command(before, origin, after, label="Lines for alertmanager.yml")
 
 
-def prometheus(address: rx.Var[str] | str) -> rx.Component:
-    """What to put into prometheus.yml; `address` is a host with its port."""
+def prometheus(address: rx.Var[str] | str, options: rx.Var[str] | str = "") -> rx.Component:
+    """What to put into prometheus.yml; `address` is a host with its port, and `options` are further lines."""
     before, after = PROMETHEUS.split("ADDRESS")
-    return command(before, address, after, label="Lines for prometheus.yml")
+    return command(before, address, after, options, label="Lines for prometheus.yml")

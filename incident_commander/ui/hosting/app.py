@@ -1,11 +1,18 @@
 """The Reflex app with the hosting settings applied."""
 
+from pathlib import Path
+
 import reflex as rx
 from reflex.config import get_config
+from reflex.utils.exec import is_prod_mode
+from starlette.routing import Mount
+from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp
 
 from ...domain.settings import Settings
+from .config import in_project
 from .proxy import BehindProxy
+from .static import StaticPages
 
 
 class HostedApp(rx.App):
@@ -13,9 +20,34 @@ class HostedApp(rx.App):
 
     settings: Settings
 
+    def __post_init__(self) -> None:
+        with in_project():
+            super().__post_init__()  # type: ignore[no-untyped-call]
+
     def __call__(self) -> ASGIApp:
         """Build the ASGI application."""
-        get_config().cors_allowed_origins = self.settings.origins()
+        config = get_config()
+        config.cors_allowed_origins = self.settings.origins()
+        config.deploy_url = self.settings.resolved_public_url()
         if self.sio is not None:
             self.sio.eio.cors_allowed_origins = []  # turns its check off: BehindProxy makes it
-        return BehindProxy(super().__call__(), self.settings)
+        application = super().__call__()
+        # The pages are compiled now. Routes and event handlers see paths without the sub-path.
+        config.frontend_path = ""
+        match routes := self._api.routes if self._api else []:
+            case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
+                routes[-1] = Mount("", StaticPages(folder, self.settings.base_path, self.router), name="frontend")
+        return BehindProxy(application, self.settings)
+
+
+def with_reflex_addresses(settings: Settings) -> Settings:
+    """The settings with the host and ports that `reflex run` was given or has chosen."""
+    with in_project():
+        config = get_config()
+    origins = list(settings.allowed_origins)
+    if config.frontend_port and not is_prod_mode():
+        origins += [f"http://{host}:{config.frontend_port}" for host in ("localhost", "127.0.0.1")]
+    host = config.backend_host if config.app_name else settings.host
+    return settings.model_copy(
+        update={"host": host, "port": config.backend_port or settings.port, "allowed_origins": origins}
+    )

@@ -4,6 +4,7 @@ import reflex as rx
 
 from ..components.chrome import page
 from ..components.commands import alertmanager, first_alert, prometheus
+from ..hosting.links import server_link
 from .state import LandingState
 
 STEPS = (
@@ -27,7 +28,7 @@ def applied() -> rx.Component:
             ),
             rx.el.p(
                 rx.el.a("Open operations", href="/ops", class_name="primary"),
-                rx.el.a("API reference", href="/docs", class_name="secondary"),
+                server_link("API reference", "/docs", class_name="secondary"),
                 class_name="ways",
             ),
             rx.el.p(
@@ -69,7 +70,7 @@ def applied() -> rx.Component:
                 rx.el.article(
                     rx.el.h3("From Prometheus itself"),
                     rx.el.p("Without an Alertmanager, add this server as one in prometheus.yml."),
-                    prometheus(LandingState.address),
+                    prometheus(LandingState.address, LandingState.target_options),
                 ),
                 class_name="first-steps",
             ),

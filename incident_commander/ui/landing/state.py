@@ -1,8 +1,11 @@
 """The state of the landing page: the health of this installation."""
 
+from urllib.parse import urlsplit
+
 import reflex as rx
 
 from ...domain.health import HealthRow
+from ..hosting.links import server_url
 from ..services import NotRunning, running
 
 
@@ -11,13 +14,17 @@ class LandingState(rx.State):
 
     origin: str = "http://127.0.0.1:8000"
     address: str = "127.0.0.1:8000"
+    target_options: str = ""
     health: str = ""
     health_state: str = ""
 
     @rx.event()
     async def enter(self) -> None:
         """Read the address of this page and the health of the dependencies."""
-        self.origin, self.address = self.router.url.origin, self.router.url.netloc
+        self.origin = server_url(self.router)
+        scheme, self.address, path, *_ = urlsplit(self.origin)
+        self.target_options = "\n      scheme: https" if scheme == "https" else ""
+        self.target_options += f"\n      path_prefix: {path}" if path else ""
         try:
             rows = await running().operations.health()
         except NotRunning as error:

@@ -10,6 +10,7 @@ from ..components.badges import chip, provenance
 from ..components.dialogs import opener
 from ..components.panels import empty, panel, rows
 from ..components.timeline import event
+from ..hosting.links import server_link
 from ..live import by_row
 from .people import IS_OPEN, IS_REAL, command
 from .state import LiveState
@@ -186,7 +187,7 @@ def timeline() -> rx.Component:
             LiveState.about.kind != "recording",
             rx.el.p(
                 "The newest events, in UTC. ",
-                rx.el.a("All as JSON", href=f"/api/incidents/{LiveState.head.id}/timeline", reload_document=True),
+                server_link("All as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
                 class_name="muted",
             ),
         ),

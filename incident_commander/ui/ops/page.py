@@ -11,6 +11,7 @@ from ..components.commands import first_alert
 from ..components.dialogs import opener
 from ..components.operator import SIGNED_IN
 from ..components.panels import columns, empty, panel, placeholder, question, tabs
+from ..hosting.links import server_link
 from ..operator import OperatorState
 from . import board, controls, decision, incident, people, review
 from .ai import ai, ai_of_incident
@@ -100,7 +101,7 @@ def system() -> rx.Component:
             class_name="rows",
         ),
         name="sources",
-        aside=rx.el.a("All routes", href="/docs", reload_document=True, class_name="quiet-button"),
+        aside=server_link("All routes", "/docs", class_name="quiet-button"),
     )
     operators = panel(
         "Operators",

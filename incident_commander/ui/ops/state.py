@@ -10,6 +10,7 @@ from reflex_base.event import EventSpec
 from ...domain.practice import ApproverKind
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
+from ..hosting.links import server_url
 from ..services import NotRunning, running
 
 log = logging.getLogger(__name__)
@@ -81,7 +82,7 @@ class OpsState(rx.State):
         address = Address.of(url.path, url.query_parameters)
         if address.page == "list" and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
-        self.busy, self.origin = "", url.origin
+        self.busy, self.origin = "", server_url(self.router)
         try:
             services = running()
         except NotRunning as error:

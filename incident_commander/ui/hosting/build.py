@@ -1,0 +1,100 @@
+"""Builds the pages once for each version. A build contains no address and no setting, and never changes."""
+
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Mapping
+from importlib.metadata import version
+from pathlib import Path
+
+from ...domain.settings import PACKAGE, PROJECT
+from .cache import BuildFailed, locked
+from .node import node_environment
+
+BASE_PLACEHOLDER = "/__base_path__"
+"""The sub-path that the pages are built for. The server replaces it with the real one."""
+KEPT_BUILDS = 10
+
+_SOURCES = ("rxconfig.py", "reflex.lock/*", "assets/**/*", "incident_commander/**/*")
+_BUILD_VARIABLES = ("REFLEX_API_URL", "REFLEX_TRANSPORT", "VITE_")
+"""The environment variables that a build depends on, by prefix."""
+
+
+def built_pages(cache: Path) -> Path:
+    """The folder of this version's pages. If another process is building them, wait for it.
+
+    Raises:
+        BuildFailed: they are not in `cache` and could not be built.
+    """
+    pages = cache / "pages" / fingerprint(PACKAGE.parent, os.environ)[:16]
+    if not pages.exists():
+        print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
+        with locked(cache / "tools/build.lock") as lock:
+            if not pages.exists():
+                _publish(_build(cache, lock), pages)
+    if os.access(pages, os.W_OK):
+        os.utime(pages)
+    return pages
+
+
+def fingerprint(checkout: Path, variables: Mapping[str, str]) -> str:
+    """A hash of everything that the built pages depend on; `checkout` is the folder that contains the package."""
+    settings = sorted(item for item in variables.items() if item[0].startswith(_BUILD_VARIABLES))
+    digest = hashlib.sha256(repr((version("reflex"), version("reflex-base"), settings)).encode())
+    for path in sorted(path for pattern in _SOURCES for path in checkout.glob(pattern)):
+        if path.is_file() and path.parent.name != "__pycache__":
+            digest.update(bytes(path.relative_to(checkout)) + hashlib.sha256(path.read_bytes()).digest())
+    return digest.hexdigest()
+
+
+def _build(cache: Path, lock: int) -> Path:
+    """Run `reflex export` on a copy of the project, since it writes next to rxconfig.py; return its output folder."""
+    project = cache / "tools/project"
+    stamp = project / "reusable"
+    inputs = (PROJECT / "reflex.lock/package-lock.json", Path(__file__).with_name("config.py"))
+    tools = hashlib.sha256(b"".join(path.read_bytes() for path in inputs)).hexdigest()
+    # The JavaScript packages of the last build are used again, unless it was interrupted.
+    reusable = stamp.exists() and stamp.read_text() == tools
+    stamp.unlink(missing_ok=True)
+    for old in (project / "assets", project / ".web/public") if reusable else (project,):
+        if old.exists():
+            shutil.rmtree(old)
+    for source in (path for pattern in _SOURCES[:-1] for path in PROJECT.glob(pattern) if path.is_file()):
+        copy = project / source.relative_to(PROJECT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source, copy)
+    environment = {
+        name: value
+        for name, value in os.environ.items()
+        if name.startswith(_BUILD_VARIABLES) or not name.startswith(("IC_", "REFLEX_"))
+    }
+    environment |= node_environment(cache) | {
+        "IC_CACHE_DIR": str(cache),
+        "PYTHONPATH": str(PACKAGE.parent),
+        "REFLEX_DIR": str(cache / "tools/reflex"),
+        "REFLEX_FRONTEND_PATH": BASE_PLACEHOLDER,
+    }
+    command = [sys.executable, "-m", "reflex", "export", "--frontend-only", "--no-zip", "--loglevel", "warning"]
+    done = subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, pass_fds=[lock])
+    if done.returncode:
+        raise BuildFailed(
+            f"{done.stdout}{done.stderr}the pages could not be built; the build needs an npm registry "
+            f"(NPM_CONFIG_REGISTRY) and free space in {cache} (IC_CACHE_DIR)"
+        )
+    stamp.write_text(tools)
+    return project / ".web"
+
+
+def _publish(web: Path, pages: Path) -> None:
+    """Make a build appear in one step, and delete the least recently used. Running servers have theirs in memory."""
+    partial = pages.with_name("partial")
+    if partial.exists():
+        shutil.rmtree(partial)
+    for part in ("backend", "build/client"):
+        shutil.copytree(web / part, partial / part, ignore=shutil.ignore_patterns("*.gz"))
+    partial.rename(pages)
+    others = sorted(set(pages.parent.iterdir()) - {pages}, key=os.path.getmtime, reverse=True)
+    for old in others[KEPT_BUILDS - 1 :]:
+        shutil.rmtree(old)

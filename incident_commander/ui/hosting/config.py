@@ -1,0 +1,101 @@
+"""Configures Reflex for `incident-commander up` and for `reflex run`, `export` and `deploy`."""
+
+import contextlib
+import functools
+import os
+from typing import Any, Unpack
+
+import click
+import reflex as rx
+from reflex.config import get_config
+from reflex.utils.exec import is_prod_mode
+from reflex_base.plugins.base import CommonContext, Plugin, PreCompileContext
+
+from ...domain.settings import PROJECT, read_settings
+from .cache import cache_folder
+from .node import node_environment
+
+_NAMESPACE = "/_event"
+_BUILDING_COMMANDS = ("init", "compile", "run", "export", "deploy")
+_CLIENT_CHANGES = {
+    # Reflex's client knows only the port that it was built for, and assumes 443 on https.
+    "const endpoint = new URL(url_str);": """const endpoint = new URL(url_str);
+  if (env.SAME_ORIGIN && typeof window !== "undefined") {
+    return new URL(import.meta.env.BASE_URL + endpoint.pathname.slice(1), window.location.origin);
+  }""",
+    # Socket.IO would take the sub-path for a part of the namespace.
+    "io(endpoint.href, {": f'io(endpoint.origin + "{_NAMESPACE}", {{',
+    # The router shows nothing outside its sub-path. The server cannot redirect: a proxy may have removed the sub-path.
+    "const EVENTURL = env.EVENT;": """const EVENTURL = env.EVENT;
+if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.env.BASE_URL)) {
+  const page = `${location.pathname}/` === import.meta.env.BASE_URL ? "" : location.pathname.slice(1);
+  location.replace(import.meta.env.BASE_URL + page + location.search + location.hash);
+}""",
+}
+_settings = functools.cache(read_settings)
+
+
+def in_project() -> contextlib.AbstractContextManager[None]:
+    """Go to the folder with rxconfig.py, which Reflex expects to be the current one. The settings stay as they are."""
+    _settings()
+    return contextlib.chdir(PROJECT)
+
+
+def reflex_config() -> rx.Config:
+    """Reflex's configuration. For a `reflex` command that builds pages, this also puts Node.js on the PATH."""
+    os.environ.setdefault("REFLEX_CHECK_LATEST_VERSION", "false")
+    os.environ.setdefault("GRANIAN_WORKERS", "1")  # with Redis, Reflex would start two for each core
+    settings = _settings()
+    command = click.get_current_context(silent=True)
+    options = command.params if command else {}
+    if command and command.info_name in _BUILDING_COMMANDS and not options.get("backend_only"):
+        os.environ.update(node_environment(cache_folder(settings)))
+    # Reflex refuses a configured port that contradicts its options, and finds a free one if there is none.
+    has_port = "port" in settings.model_fields_set or options.get("env") == "prod"
+    overruled = options.get("frontend_only") or (options.get("env") == "prod" and options.get("frontend_port"))
+    port: dict[str, Any] = {"backend_port": settings.port} if has_port and not overruled else {}
+    return _Config(
+        app_name="incident_commander",
+        backend_host=settings.host,
+        **port,
+        frontend_path=settings.base_path,
+        cors_allowed_origins=settings.origins(),
+        telemetry_enabled=False,
+        show_built_with_reflex=False,
+        state_manager_mode=rx.constants.StateManagerMode.MEMORY,
+        default_color_mode="system",
+        plugins=[AnyAddress()],
+        disable_plugins=[rx.plugins.SitemapPlugin],
+    )
+
+
+def separate_backend() -> str:
+    """The backend's URL for the pages being built; empty if they find it at their own address."""
+    return "" if is_prod_mode() and not os.environ.get("REFLEX_API_URL") else get_config().api_url.rstrip("/")
+
+
+class AnyAddress(Plugin):
+    """Makes built pages work at every host, port and sub-path."""
+
+    def update_env_json(self, **context: Unpack[CommonContext]) -> dict[str, bool]:
+        """Tell the client whether the backend has the origin of the pages."""
+        return {"SAME_ORIGIN": not separate_backend()}
+
+    def pre_compile(self, **context: Unpack[PreCompileContext]) -> None:
+        """Adapt Reflex's client."""
+        context["add_modify_task"]("utils/state.js", adapt_client)
+
+
+def adapt_client(source: str) -> str:
+    """The source of Reflex's client with our changes, which it may have already."""
+    for old, new in _CLIENT_CHANGES.items():
+        if new not in source:
+            if source.count(old) != 1:
+                raise RuntimeError(f"Reflex's client does not contain {old!r} once; install the pinned Reflex version")
+            source = source.replace(old, new)
+    return source
+
+
+class _Config(rx.Config):
+    def get_event_namespace(self) -> str:
+        return _NAMESPACE

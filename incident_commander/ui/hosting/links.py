@@ -1,0 +1,30 @@
+"""Addresses that the pages' router does not make: of files and of the API. Links between pages need nothing."""
+
+import os
+from urllib.parse import urlsplit
+
+import reflex as rx
+from reflex.config import get_config
+from reflex.environment import environment
+from reflex.istate.data import RouterData
+
+from .config import separate_backend
+
+
+def asset_url(path: str) -> str:
+    """The address of a file in assets/, such as `/favicon.svg`."""
+    return get_config().prepend_frontend_path(path)
+
+
+def server_link(text: str, path: str, class_name: str | None = None) -> rx.Component:
+    """A link to a route of the API, such as `/docs`."""
+    return rx.el.a(text, href=separate_backend() + path, reload_document=True, class_name=class_name)
+
+
+def server_url(router: RouterData) -> str:
+    """The URL at which a viewer reaches the API, without a slash at the end."""
+    if configured := os.environ.get("REFLEX_API_URL"):
+        return configured.rstrip("/")
+    if environment.REFLEX_MOUNT_FRONTEND_COMPILED_APP.get() or router.headers.host in ("", router.url.netloc):
+        return router.url.origin + urlsplit(get_config().deploy_url or "").path
+    return f"{router.url.scheme}://{router.headers.host}"

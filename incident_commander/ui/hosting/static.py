@@ -1,0 +1,67 @@
+"""Serves the built pages from memory, with the sub-path filled in."""
+
+import gzip
+import hashlib
+import mimetypes
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from starlette.datastructures import Headers
+from starlette.exceptions import HTTPException
+from starlette.responses import Response
+from starlette.types import Receive, Scope, Send
+from starlette.websockets import WebSocketClose
+
+from .build import BASE_PLACEHOLDER
+
+
+@dataclass(frozen=True, slots=True)
+class _File:
+    compressed: bytes
+    media_type: str | None
+    etag: str
+
+
+class StaticPages:
+    """The files of a build. It never redirects, so no answer depends on the address at which a proxy is reached.
+
+    Args:
+        route_of: Finds the route of a path. A page such as an incident's has no file of its own.
+    """
+
+    def __init__(self, folder: Path, base_path: str, route_of: Callable[[str], str | None]) -> None:
+        self._route_of = route_of
+        self._files = {
+            f"/{path.relative_to(folder).as_posix()}": _read(path, base_path)
+            for path in folder.rglob("*")
+            if path.is_file() and path.suffix != ".gz"
+        }
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Answer with a file."""
+        answer = self._response(scope) if scope["type"] == "http" else WebSocketClose()
+        await answer(scope, receive, send)
+
+    def _response(self, scope: Scope) -> Response:
+        if scope["method"] not in ("GET", "HEAD"):
+            raise HTTPException(405)
+        path, asked = scope["path"].rstrip("/"), Headers(scope=scope)
+        own = self._files.get(path) or self._files.get(f"{path}/index.html")
+        exists = own is not None or self._route_of(path) not in (None, "404", "index")
+        file = own or self._files["/404.html"]
+        # The names in /assets contain a hash of the content.
+        caching = "max-age=31536000, immutable" if own and path.startswith("/assets/") else "no-cache"
+        headers = {"ETag": file.etag, "Cache-Control": caching, "Vary": "Accept-Encoding"}
+        if exists and file.etag in asked.get("if-none-match", ""):
+            return Response(status_code=304, headers=headers)
+        status = 200 if exists else 404
+        if "gzip" in asked.get("accept-encoding", ""):
+            return Response(file.compressed, status, headers | {"Content-Encoding": "gzip"}, file.media_type)
+        return Response(gzip.decompress(file.compressed), status, headers, file.media_type)
+
+
+def _read(path: Path, base_path: str) -> _File:
+    content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), base_path.encode())
+    media_type = "text/javascript" if path.suffix == ".js" else mimetypes.guess_type(path)[0]
+    return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"')
