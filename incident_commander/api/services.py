@@ -1,5 +1,6 @@
 """The services that the API's routes use."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ..access import Authenticator
@@ -9,6 +10,7 @@ from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
 from ..response.people.pagerduty import PagerDutyWebhooks
+from ..response.people.permission import Permission
 from ..store import Database
 from ..views.operations import Operations
 from .lost_alerts import LostAlerts
@@ -34,11 +36,13 @@ class ApiServices:
 
     Attributes:
         access: Authenticates operators for guarded routes.
+        permission: None for the default settings with `access`.
         slack: None if no Slack app is configured.
         manual: For the routes to investigate and close incidents; None: leave them out.
         pagerduty_integrations: The integrations that may use the PagerDuty endpoints; empty for all.
         pagerduty_webhooks: None if no signing secret is set.
         lost_alerts: Notifies people if a request is too large.
+        leads: Whether this worker is the leader.
     """
 
     intake: Intake
@@ -49,5 +53,7 @@ class ApiServices:
     slack: SlackApp | None = None
     manual: ManualControl | None = None
     lost_alerts: LostAlerts = field(default_factory=LostAlerts)
+    leads: Callable[[], bool] = lambda: False
     sns: SnsTrust = field(default_factory=lambda: SnsTrust(SnsOverHttps()))
     pagerduty_webhooks: PagerDutyWebhooks | None = None
+    permission: Permission | None = None

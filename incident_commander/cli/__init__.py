@@ -10,8 +10,11 @@ import typer
 
 COMMANDS = (
     "up",
+    "worker",
+    "secret-key",
     "operator-token",
     "kill-switch",
+    "people",
     "trust",
     "memory",
     "knowledge",
@@ -69,6 +72,14 @@ def _add(app: typer.Typer, command: str) -> None:
             from .up import up
 
             app.command(command)(up)
+        case "worker":
+            from .worker import worker
+
+            app.command(command)(worker)
+        case "secret-key":
+            from .secret_key import secret_key
+
+            app.command(command)(secret_key)
         case "operator-token":
             from .operator_token import operator_token
 
@@ -77,6 +88,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .kill_switch import kill_switch
 
             app.command(command)(kill_switch)
+        case "people":
+            from . import people
+
+            app.add_typer(people.app, name=command, help="Accounts, invitations and roles.")
         case "trust":
             from . import trust
 
@@ -145,7 +160,7 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..notify import BadChannel, BadSlack
     from ..notify.routing_file import RoutingError
     from ..reasoning.models import ModelsError
-    from ..store import DatabaseUnusable, UnsupportedDatabase
+    from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
     from ..telemetry.source import SourceMisconfigured
     from ..ui.hosting.cache import BuildFailed
     from .permissions import NoAccount
@@ -160,6 +175,7 @@ def _mistakes() -> dict[type[Exception], str]:
         RoutingError: "",
         SourceMisconfigured: "",
         DatabaseUnusable: "",
+        LedgerKeyUnusable: "",
         PolicyError: "",
         ResourcesError: "",
         ModelsError: "",

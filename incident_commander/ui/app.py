@@ -5,11 +5,15 @@ from reflex.app import default_error_boundary
 from reflex_base.event import EventCallback
 from starlette.applications import Starlette
 
+from ..access.overview import ACCOUNT_PATH
 from ..domain.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
+from .account.page import account
+from .account.state import AccountState
 from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
 from .demo.page import demo
+from .gate import EventGate, review_viewers
 from .hosting.app import HostedApp
 from .hosting.links import asset_url
 from .landing.page import applied
@@ -53,6 +57,8 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
     if app.sio is not None:
         app.sio.eio.cors_allowed_origins = None  # its own origin only, until the app is wrapped in BehindProxy
     app.settings = settings or Settings()
+    app.add_middleware(EventGate())
+    app.register_lifespan_task(review_viewers)
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
         applied,
@@ -78,6 +84,7 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=[*bar]
         )
+    app.add_page(account, route=ACCOUNT_PATH, title="Account · Incident Commander", on_load=[*bar, AccountState.enter])
     app.add_page(
         transparency,
         route=transparency_address.PATH,

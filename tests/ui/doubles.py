@@ -37,7 +37,7 @@ class ToldOperations(MockedOperations):
         """It stands in for `Pages` as well."""
         return self
 
-    async def bar(self) -> OpsView:
+    async def bar(self, within=None) -> OpsView:
         return OpsView(needs_you=1)
 
     async def page(self, address) -> OpsView:

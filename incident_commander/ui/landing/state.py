@@ -6,6 +6,7 @@ import reflex as rx
 
 from ...domain.health import HealthRow
 from ..hosting.links import server_url
+from ..operator import CALLER
 from ..services import NotRunning, running
 
 
@@ -25,6 +26,9 @@ class LandingState(rx.State):
         scheme, self.address, path, *_ = urlsplit(self.origin)
         self.target_options = "\n      scheme: https" if scheme == "https" else ""
         self.target_options += f"\n      path_prefix: {path}" if path else ""
+        if not CALLER.get().rights.has("read"):
+            self.health_state, self.health = "off", "Its health is shown to those who may read all incidents."
+            return
         try:
             rows = await running().operations.health()
         except NotRunning as error:

@@ -11,7 +11,8 @@ from ...domain.practice import ApproverKind
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
 from ..hosting.links import server_url
-from ..services import NotRunning, running
+from ..operator import CALLER, allowed_address
+from ..services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
 
@@ -79,14 +80,14 @@ class OpsState(rx.State):
     async def enter(self) -> EventSpec | None:
         """Subscribe to the updates of the page, on load, after a reconnect and when the address changes."""
         url = self.router.url
-        address = Address.of(url.path, url.query_parameters)
-        if address.page == "list" and (incident := url.query_parameters.get("incident")):
+        address = allowed_address(url.path, url.query_parameters) or Address("other", within=())
+        if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
         self.busy, self.origin = "", server_url(self.router)
         try:
             services = running()
         except NotRunning as error:
-            self.waiting = str(error)
+            self.waiting = str(error) if address.within is None else "The server's log says why."
             return OpsState.enter_when_running
         self.waiting = ""
         self.scenarios = list(services.operations.scenario_names())
@@ -128,7 +129,8 @@ class OpsState(rx.State):
             self.busy, self.notice, self.started, self.problem = "Starting", "", "", ""
         notice = started = problem = ""
         try:
-            run = await running().operations.start_scenario(scenario, seed, approver=approver)
+            async with access().place_for_a_run(CALLER.get()):
+                run = await running().operations.start_scenario(scenario, seed, approver=approver)
             notice, started = f"Practice run started: {run.scenario}, case {run.seed}, as", run.id
         except Exception as error:  # show any error to the viewer, and enable the control again
             log.exception("scenario=<%s>, seed=<%s> | practice run did not start", scenario, seed)

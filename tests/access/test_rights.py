@@ -1,0 +1,189 @@
+"""Every route and every event handler, called by name as each role and as nobody."""
+
+import re
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+import reflex as rx
+from reflex_base.event import Event
+from reflex_base.registry import RegistrationContext
+from starlette.requests import HTTPConnection
+from starlette.routing import Route
+
+from incident_commander.access.rules import rules
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.api.gate import rule_of
+from incident_commander.domain.plan import Plan
+from incident_commander.response.people.events import append
+from incident_commander.ui import app, services, viewers
+from incident_commander.ui.gate import EventGate, handler_name
+from incident_commander.ui.ops import commands
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.reading import Pages
+
+from ..api.test_operators import address
+from .team import team_in
+
+assert app, "importing the pages defines every handler"
+
+VIEWER = {"nothing", "account", "browse", "read", "practise"}
+MAY = {
+    "": {"nothing"},
+    "viewer": VIEWER,
+    "responder": VIEWER | {"respond"},
+    "approver": VIEWER | {"respond", "approve"},
+    "admin": VIEWER | {"respond", "approve", "administer"},
+}
+COMMANDS = re.findall(r'"([\w-]+)"', "".join(re.findall(r"case (.*):", Path(commands.__file__).read_text())))
+
+
+def routes(api):
+    documented = {(method.upper(), path) for path, methods in api.openapi()["paths"].items() for method in methods}
+    plain = {(method, each.path) for each in api.routes if isinstance(each, Route) for method in each.methods}
+    return sorted(documented | plain, key=lambda route: (route == ("DELETE", "/api/session"), route))
+
+
+def handlers():
+    """Each handler's event and form, by its name in the table. `setvar` has no row, so that nobody may call it."""
+    registered = RegistrationContext.get().event_handlers
+    found = {handler_name(event): (event, {"turn": "on"}) for event in registered if "tests___" not in event}
+    command, _ = found.pop("PeopleState.command")
+    return found | {f"PeopleState.command {do}": (command, {"do": do}) for do in COMMANDS}
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path, anonymous="none", teams={"Shop": ["Checkout", "cart"]}) as team:
+        services.provide_access(team.commander.permission)
+        yield team
+        services.provide_access(None)
+
+
+@pytest.fixture
+def passes(monkeypatch):
+    """Whether the gate lets an event through that comes over a client's websocket."""
+
+    async def passes(client, name, **fields):
+        headers = [(key.lower(), value) for key, value in client.build_request("GET", "/").headers.raw]
+        monkeypatch.setattr(viewers, "handshake", lambda _: HTTPConnection({"type": "websocket", "headers": headers}))
+        event, form = handlers()[name]
+        sent = Event(name=event, payload={"form": form | fields})
+        return await EventGate().preprocess(None, rx.State(_reflex_internal_init=True), sent) is None
+
+    return passes
+
+
+async def test_the_table_has_a_row_for_every_route_and_handler_and_no_other(team):
+    served = routes(team.commander.api)
+    assert [route for route in served if rule_of(*route) is None] == []
+    named = {name for name in handlers() if not name.endswith(".setvar")}
+    assert named - rules().keys() == set()
+    of_reflex = {"GET /ping", "GET /_health"}
+    assert rules().keys() - named - set(map(" ".join, served)) == {"POST /api/alerts/{source}", *of_reflex}
+
+
+@pytest.mark.parametrize("role", MAY)
+async def test_every_route_and_handler_as_each_role(team, passes, role):
+    client = await team.member(role) if role else team.visitor()
+    for name in handlers():
+        assert await passes(client, name) == (name in rules() and rules()[name].needs in MAY[role]), name
+    for method, path in routes(team.commander.api):
+        status = (await client.request(method, address(path), json={"on": True})).status_code
+        needs = rule_of(method, path).needs
+        if needs == "signature":
+            assert status >= 400, path
+        elif needs in MAY[role] or needs == "sender":
+            assert status not in (401, 403, 500), (method, path)
+        else:
+            assert status == (403 if role else 401), (method, path)
+
+
+async def test_a_route_without_a_row_is_refused_even_to_an_admin(team):
+    team.commander.api.get("/api/new")(lambda: "secret")
+    assert (await team.operator.get("/api/new")).status_code == 403
+
+
+async def test_a_role_for_a_team_holds_only_for_its_services(team, passes):
+    own, cart, other = [await team.incident(service) for service in ("checkout", "cart", "billing")]
+    client = await team.member("Responder: @shop")
+    for incident, allowed in ((own, True), (other, False), ("unknown", False)):
+        at = f"/api/incidents/{incident}"
+        for answer in (await client.get(at), await client.post(f"{at}/notes", json={"text": "looking"})):
+            assert answer.status_code == (200 if allowed else 403)
+        assert await passes(client, "PeopleState.command note", incident=incident) == allowed
+        assert (
+            await passes(client, "PeopleState.command merge", incident=cart, other=f"/ops/incidents/{incident}")
+            == allowed
+        )
+    assert (await client.post(f"/api/incidents/{own}/merge", json={"incident_id": other})).status_code == 403
+    assert (await client.post(f"/api/incidents/{own}/alerts/0a/move", json={"to": other})).status_code == 403
+    listed = (await client.get("/api/incidents")).json()
+    assert ({each["id"] for each in listed["incidents"]}, listed["total"]) == ({own, cart}, 2)
+    assert (await client.get("/api/memory")).status_code == 403
+
+    pages, within = Pages(team.commander.operations, None), ("cart", "checkout")
+    for shown in (await pages.bar(within), await pages.page(Address("list", within=within))):
+        assert "cart" in shown.model_dump_json()
+        assert "billing" not in shown.model_dump_json()
+    assert "billing" not in (await pages.page(Address("incident", other, "now", within=within))).model_dump_json()
+
+
+async def test_an_approver_of_a_service_allows_only_actions_on_it(team, passes):
+    incident, client = await team.incident("checkout"), await team.member("approver:checkout")
+    own, other = (
+        Plan(
+            action=load_catalogue().action("restart", target, {}),
+            addresses=None,
+            undo=None,
+            reversible=True,
+            checks=(),
+            rationale="",
+        )
+        for target in ("checkout", "billing")
+    )
+    async with team.commander.database.write() as unit:
+        await append(
+            unit,
+            incident,
+            "plans.proposed",
+            "resolution",
+            {"plans": [each.model_dump(mode="json") for each in (own, other)]},
+        )
+    for fields, allowed in (
+        ({"plan": own.digest}, True),
+        ({"target": "checkout"}, True),
+        ({"plan": other.digest}, False),
+        ({"plan": other.digest, "target": "checkout"}, False),
+        ({"plan": own.digest, "target": "billing"}, False),
+        ({"plan": own.digest, "scope": "class", "class": "on"}, False),
+        ({}, False),
+    ):
+        assert await passes(client, "ControlState.approve", incident=incident, **fields) == allowed, fields
+        for route in ("approval", "orders"):
+            answer = await client.post(f"/api/incidents/{incident}/{route}", json=fields)
+            assert (answer.status_code != 403) == allowed, fields
+
+
+async def test_a_responder_of_a_service_silences_only_it_and_stops_actions_but_cannot_allow_them(team, passes):
+    client, soon = await team.member("responder:checkout"), (datetime.now(UTC) + timedelta(hours=1)).isoformat()
+    for service, status in (("checkout", 200), ("billing", 403), ("", 403)):
+        asked = {"service": service, "alert": "Down", "ends_at": soon, "reason": "work"}
+        assert (await client.post("/api/silences", json=asked)).status_code == status
+        silence = (await team.operator.post("/api/silences", json=asked)).json()["id"]
+        ends = await passes(client, "PeopleState.command end-silence", silence=silence, service="checkout")
+        assert (ends, (await client.delete(f"/api/silences/{silence}")).status_code) == (status == 200, status)
+    assert (await client.put("/api/kill-switch", json={"on": True, "reason": "stop"})).json()["by"] == "Grace"
+    assert (await client.put("/api/kill-switch", json={"on": False, "reason": "go"})).status_code == 403
+    assert not await passes(client, "ControlState.throw_kill_switch", turn="off")
+
+
+async def test_the_public_reads_only_what_was_made_public(tmp_path):
+    async with team_in(tmp_path, anonymous="public") as team:
+        at = f"/api/incidents/{await team.incident('checkout')}"
+        for public, status in ((True, 200), (False, 401)):
+            await team.operator.post(f"{at}/edit", json={"public": public})
+            assert (await team.visitor().get(at)).status_code == status
+            assert (await team.visitor().get("/api/incidents")).status_code == 401
+        assert (await team.visitor().get("/health")).json()["dependencies"] == []
+        assert (await team.operator.get("/health")).json()["dependencies"]
