@@ -11,6 +11,7 @@ from .domain.settings import Settings
 from .operating.logs import configure_logs
 from .process import allow_many_connections
 from .ui.app import app_of, sockets_of
+from .ui.hosting.app import with_reflex_addresses
 from .ui.recordings import Recordings
 from .ui.serving import serving
 from .views.operations import Operations
@@ -24,7 +25,7 @@ THREAD_SWITCH_SECONDS = 0.001
 """After each SQLite call the event loop waits so long for a busy thread to give up the GIL; the default is 5 ms."""
 
 allow_many_connections()
-settings = Settings()
+settings = with_reflex_addresses(Settings())
 configure_logs(settings)
 commander = build(settings)
 app = app_of(commander.api, settings)

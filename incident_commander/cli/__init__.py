@@ -22,6 +22,7 @@ COMMANDS = (
     "migrate",
     "backup",
     "restore",
+    "build-pages",
     "settings",
     "doctor",
     "diagnose",
@@ -117,6 +118,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .backup import backup, restore
 
             app.command(command)(backup if command == "backup" else restore)
+        case "build-pages":
+            from .up import build_pages
+
+            app.command(command)(build_pages)
         case "settings":
             from .settings import settings
 
@@ -163,12 +168,14 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..reasoning.models import ModelsError
     from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
     from ..telemetry.source import SourceMisconfigured
+    from ..ui.hosting.cache import BuildFailed
     from .permissions import NoAccount
 
     return {
         BadSettings: "the settings cannot be used: ",
         UnsupportedDatabase: "IC_DATABASE_URL or IC_WORKFLOW_DATABASE_URL cannot be used: ",
         BadQueue: "",
+        BuildFailed: "",
         BadSlack: "",
         BadChannel: "",
         RoutingError: "",

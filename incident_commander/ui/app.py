@@ -15,6 +15,7 @@ from .demo import state as demo_state
 from .demo.page import demo
 from .gate import EventGate, review_viewers
 from .hosting.app import HostedApp
+from .hosting.links import asset_url
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
@@ -46,7 +47,10 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
             "/transparency.css",
         ],
         html_lang="en",
-        head_components=[rx.el.script(THEME_SCRIPT), rx.el.link(rel="icon", href="/favicon.svg", type="image/svg+xml")],
+        head_components=[
+            rx.el.script(THEME_SCRIPT),
+            rx.el.link(rel="icon", href=asset_url("/favicon.svg"), type="image/svg+xml"),
+        ],
         app_wraps={(55, "ErrorBoundary"): lambda stateful: default_error_boundary()},
         toaster=None,
     )

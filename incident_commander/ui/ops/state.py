@@ -10,6 +10,7 @@ from reflex_base.event import EventSpec
 from ...domain.practice import ApproverKind
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
+from ..hosting.links import server_url
 from ..operator import CALLER, allowed_address
 from ..services import NotRunning, access, running
 
@@ -82,7 +83,7 @@ class OpsState(rx.State):
         address = allowed_address(url.path, url.query_parameters) or Address("other", within=())
         if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
-        self.busy, self.origin = "", url.origin
+        self.busy, self.origin = "", server_url(self.router)
         try:
             services = running()
         except NotRunning as error:
