@@ -89,6 +89,7 @@ from .store.url import make_folder
 from .telemetry.recorded_changes import RecordedChanges
 from .telemetry.sources import Sources
 from .telemetry.unconfigured import blindfolded
+from .ui.hosting.cache import cache_folder
 from .views.operations import Operations
 from .views.recording.recorder import Recorder
 
@@ -181,8 +182,9 @@ def build(
     live, executor = _with_executor(settings, live, catalogue, database)
     own_endpoint = _OwnEndpoint()
     practice_policy = PersonForIrreversible(load_policy(POLICY_FILE), catalogue)
+    hindsight = Hindsight(judges, cache_folder(settings) / "practice")
     company = PracticeCompany(
-        database, practice_policy, own_endpoint.post, lambda: datetime.now(UTC), Hindsight(judges), assumptions
+        database, practice_policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions
     )
     environments = _Environments(live, company, without)
 

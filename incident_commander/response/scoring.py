@@ -1,6 +1,8 @@
 """Scores the predictions of a practice incident after its end, and compares its cost with the baselines."""
 
 from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
 
 from .. import sandbox
 from ..domain.base import Digest, Value
@@ -11,6 +13,7 @@ from ..domain.provenance import Provenance
 from ..domain.record import Comparison
 from ..sandbox import Assumptions, PracticeCompany, Received
 from ..sandbox.courses import Escalation
+from ..sandbox.hindsight_cache import cached_hindsight
 from .workers import Workers
 
 SOURCE = Provenance(
@@ -91,12 +94,13 @@ async def compare_run(
 class Hindsight:
     """Computes the baselines and outcomes of ended practice runs in worker processes."""
 
-    def __init__(self, workers: Workers) -> None:
+    def __init__(self, workers: Workers, cache: Path | None = None) -> None:
         self._workers = workers
+        self._hindsight = partial(cached_hindsight, cache) if cache else sandbox.hindsight_of
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> sandbox.Hindsight:
         """See sandbox.hindsight_of."""
-        return (await self._workers.run(sandbox.hindsight_of, scenario, seed, figures)).value
+        return (await self._workers.run(self._hindsight, scenario, seed, figures)).value
 
     async def outcome(
         self,

@@ -1,0 +1,47 @@
+"""Caches the answer and the baselines of a scenario and seed on disk. They take a third of a practice run's time."""
+
+import hashlib
+import logging
+import os
+import sys
+from functools import cache
+from pathlib import Path
+
+import numpy as np
+from pydantic import ValidationError
+
+from ..domain.settings import PACKAGE
+from .assumptions import Assumptions
+from .hindsight import Hindsight, hindsight_of
+
+log = logging.getLogger(__name__)
+
+MOST_FILES = 200
+
+
+def cached_hindsight(folder: Path, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
+    """What `hindsight_of` returns; from `folder` if this very code has computed it before."""
+    key = hashlib.sha256(repr((_code(), scenario, seed, figures.model_dump_json())).encode()).hexdigest()
+    file = folder / f"{key}.json"
+    try:
+        return Hindsight.model_validate_json(file.read_bytes())
+    except (OSError, ValidationError):  # not there, or not yet written to its end
+        found = hindsight_of(scenario, seed, figures)
+    try:
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        file.touch(0o600)
+        file.write_text(found.model_dump_json(), "utf-8")
+        for old in sorted(folder.glob("*.json"), key=os.path.getmtime)[:-MOST_FILES]:
+            old.unlink(missing_ok=True)
+    except OSError as error:
+        log.info("the baselines of a practice run are not cached: %s", error)
+    return found
+
+
+@cache
+def _code() -> str:
+    """A hash of the package's code and data, and of the versions that compute with them."""
+    digest = hashlib.sha256(f"{sys.version} {np.__version__}".encode())
+    for path in sorted((*PACKAGE.rglob("*.py"), *PACKAGE.rglob("*.toml"))):
+        digest.update(path.read_bytes())
+    return digest.hexdigest()

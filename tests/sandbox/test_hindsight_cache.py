@@ -1,0 +1,21 @@
+"""The cache gives what was computed, only for the same arguments, and is never needed."""
+
+from unittest.mock import Mock
+
+from incident_commander.sandbox import hindsight_cache, hindsight_of
+from incident_commander.sandbox.assumptions import load_assumptions
+
+
+def test_a_case_is_computed_once_unless_its_file_is_damaged_or_cannot_be_written(tmp_path, monkeypatch):
+    figures = load_assumptions()
+    compute = Mock(return_value=hindsight_of("ddos_attack", 1, figures))
+    monkeypatch.setattr(hindsight_cache, "hindsight_of", compute)
+
+    def computations(folder=tmp_path, seed=1):
+        assert hindsight_cache.cached_hindsight(folder, "ddos_attack", seed, figures) == compute.return_value
+        return compute.call_count
+
+    assert [computations(), computations()] == [1, 1]
+    (file,) = tmp_path.iterdir()
+    file.write_text("{")
+    assert [computations(), computations(), computations(seed=2), computations(file / "no-folder")] == [2, 2, 3, 4]
