@@ -13,6 +13,7 @@ from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
 from .gate import RequestGate
+from .headers import SecurityHeaders
 from .health import health_router
 from .incidents import incidents_router
 from .manual import manual_router
@@ -54,6 +55,7 @@ def build_api(services: ApiServices) -> FastAPI:
     )
     map_errors(app)
     app.add_middleware(NearMisses)
+    app.add_middleware(SecurityHeaders)
     app.router.routes[:0] = direct_routes(services, gate)  # `alerts_router` documents them
     for router in (
         alerts_router(services),

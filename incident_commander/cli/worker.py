@@ -14,6 +14,7 @@ from ..operating.jobs import in_background
 from ..operating.logs import configure_logs
 from ..operating.preflight import ignored_settings, port_problem, require_startable
 from ..process import allow_many_connections
+from ..ui.hosting.proxy import BehindProxy
 
 DRAIN_SECONDS = 10
 """How long requests in progress may take after the signal to stop."""
@@ -38,7 +39,7 @@ def worker(
     allow_many_connections()
     commander = build(settings)
     config = uvicorn.Config(
-        commander.api,
+        BehindProxy(commander.api, settings),
         settings.host,
         settings.port,
         log_config=None,

@@ -40,6 +40,7 @@ async def reconnect(sid: str) -> None:
     server = namespace.server
     if transport := server.eio.sockets.get(server.manager.eio_sid_from_sid(sid, namespace.namespace)):
         await transport.close(wait=False)
+        transport.queue.put_nowait(None)  # ends the websocket; browsers ignore the packet that `close` sends
 
 
 async def while_wanted(

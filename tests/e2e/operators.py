@@ -13,6 +13,8 @@ def sign_in(page: Page, name: str = "Ada Lovelace", token: str = TOKEN, *, remem
         if page.viewport_size["width"] < 1024:
             press(page, "Menu")
         page.locator(".who:visible").click()
+    if form.get_by_label("Password").count():
+        press(page, "Use the operator token")
     form.get_by_label("Stay signed in").set_checked(remember)
     form.get_by_label("Name").fill(name)
     form.get_by_label("Operator token").fill(token)

@@ -9,6 +9,7 @@ from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
+from ...access.origins import Origins
 from ...domain.settings import Settings
 
 log = logging.getLogger(__name__)
@@ -28,6 +29,7 @@ class BehindProxy:
         self._app = app
         self._base = settings.base_path
         self._origins = frozenset(settings.origins())
+        self._is_our_host = Origins(settings).is_our_host
         self._trusts = functools.lru_cache(1024)(settings.trusts_proxy)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -70,7 +72,7 @@ class BehindProxy:
         if self._trusts(scope["peer"]):
             hosts += _values(scope, b"x-forwarded-host")
         scheme, _, host = origin.partition("://")
-        if host in hosts and (scheme == "https" or scope["scheme"] not in ("https", "wss")):
+        if host in hosts and self._is_our_host(host) and (scheme == "https" or scope["scheme"] not in ("https", "wss")):
             return True
         log.warning("origin=<%.200r> | websocket refused; set IC_PUBLIC_URL or IC_ALLOWED_ORIGINS to allow it", origin)
         return False

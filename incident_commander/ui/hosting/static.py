@@ -3,9 +3,11 @@
 import gzip
 import hashlib
 import mimetypes
+import os
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from starlette.datastructures import Headers
 from starlette.exceptions import HTTPException
@@ -13,6 +15,7 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
+from ...access.content_policy import content_policy, script_hashes
 from .build import BASE_PLACEHOLDER
 
 
@@ -21,6 +24,7 @@ class _File:
     compressed: bytes
     media_type: str | None
     etag: str
+    policy: str
 
 
 class StaticPages:
@@ -53,6 +57,7 @@ class StaticPages:
         # The names in /assets contain a hash of the content.
         caching = "max-age=31536000, immutable" if own and path.startswith("/assets/") else "no-cache"
         headers = {"ETag": file.etag, "Cache-Control": caching, "Vary": "Accept-Encoding"}
+        headers["Content-Security-Policy"] = file.policy
         if exists and file.etag in asked.get("if-none-match", ""):
             return Response(status_code=304, headers=headers)
         status = 200 if exists else 404
@@ -64,4 +69,6 @@ class StaticPages:
 def _read(path: Path, base_path: str) -> _File:
     content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), base_path.encode())
     media_type = "text/javascript" if path.suffix == ".js" else mimetypes.guess_type(path)[0]
-    return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"')
+    backend = urlsplit(os.environ.get("REFLEX_API_URL", ""))._replace(path="").geturl()
+    policy = content_policy(*script_hashes(content if path.suffix == ".html" else b""), backend=backend)
+    return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"', policy)

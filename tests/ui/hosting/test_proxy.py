@@ -53,12 +53,14 @@ async def test_the_sub_path_is_removed_if_the_proxy_left_it(path, inner):
     assert (await seen(path=path))["path"] == inner
 
 
-@pytest.mark.parametrize("origin", ["https://example.test", "https://pages.test:8443", "http://own.test:81"])
+@pytest.mark.parametrize("origin", ["https://example.test", "https://pages.test:8443", "http://10.0.0.5:81"])
 async def test_own_and_listed_pages_may_open_the_websocket(origin):
-    assert (await seen(kind="websocket", origin=origin, host="own.test:81"))["type"] == "websocket"
+    assert (await seen(kind="websocket", origin=origin, host="10.0.0.5:81"))["type"] == "websocket"
 
 
-@pytest.mark.parametrize("origin", ["http://example.test", "https://pages.test", "http://other.test", "null", ""])
+@pytest.mark.parametrize(
+    "origin", ["http://example.test", "https://pages.test", "http://other.test", "http://own.test", "null", ""]
+)
 async def test_other_pages_may_not_open_the_websocket(origin):
     refusal = await seen("192.0.2.7", "websocket", origin=origin, host="own.test", x_forwarded_host="other.test")
     assert refusal["type"] == "websocket.close"
