@@ -22,7 +22,7 @@ from .actions.policy import DenyAll
 from .actions.policy_file import load_policy
 from .actions.register import StoredRegister
 from .api import ApiServices, LostAlerts, SlackApp, build_api
-from .api.gate import in_process
+from .api.guards.gate import in_process
 from .connections import (
     consumers,
     faculties_of,

@@ -13,7 +13,7 @@ from starlette.routing import Route
 from ..ingest import BadAlert, Parsed, TooManyAlerts
 from ..ingest.sources import ENDPOINTS, Endpoint, Post, prometheus
 from .alert_requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
-from .gate import RequestGate
+from .guards.gate import RequestGate
 from .problems import Fault, Refused, fault_of
 from .services import ApiServices
 

@@ -6,14 +6,15 @@ from fastapi_offline import FastAPIOffline
 from ..access.identity import Identity
 from ..domain.settings import Settings
 from ..response.people.permission import Permission
-from .accounts import accounts_router
 from .action_items import action_items_router
 from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
-from .gate import RequestGate
-from .headers import SecurityHeaders
+from .guards.accounts import accounts_router
+from .guards.gate import RequestGate
+from .guards.headers import SecurityHeaders
+from .guards.sessions import sessions_router
 from .health import health_router
 from .incidents import incidents_router
 from .manual import manual_router
@@ -26,7 +27,6 @@ from .probes import probes_router
 from .problems import map_errors
 from .regrouping import regrouping_router
 from .services import ApiServices
-from .sessions import sessions_router
 from .slack import slack_router
 from .sns import sns_router
 from .usage import usage_router

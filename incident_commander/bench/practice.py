@@ -71,7 +71,7 @@ async def practising(
         memory: What is remembered; by default nothing, so that no run depends on earlier ones.
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder:
-        defaults = Settings.model_validate({"data_dir": Path(folder)})
+        defaults = Settings.model_validate({"data_dir": Path(folder), "cache_dir": Path(folder) / "cache"})
         async with running(build(defaults, sns=sns, without=frozenset(without), memory=memory)) as commander:
             await commander.analysts.warm()
             yield commander

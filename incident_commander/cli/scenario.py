@@ -12,7 +12,7 @@ import typer
 from pydantic import ValidationError
 
 from ..access.identity import NAME_HEADER
-from ..api.gate import in_process
+from ..api.guards.gate import in_process
 from ..composition import Commander, build, log_to_stderr, running
 from ..domain.ballot import Voter
 from ..domain.fault import VoterFault

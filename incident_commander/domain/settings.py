@@ -48,7 +48,8 @@ class Settings(BaseSettings):
 
     data_dir: Path = Field(default=Path(".data"), description="folder of databases and keys")
     cache_dir: Path | None = Field(
-        default=None, description="folder of built pages and their build tools; none: ~/.cache/incident-commander"
+        default=None,
+        description="folder of built pages, build tools and practice baselines; none: ~/.cache/incident-commander",
     )
     database_url: str = Field(
         default="", repr=False, description="postgresql://user:password@host/database; empty: SQLite in data_dir"

@@ -33,14 +33,9 @@ def handshake(sid: str) -> HTTPConnection:
 
 
 async def reconnect(sid: str) -> None:
-    """Close a socket's transport. The browser then connects again, with the cookies that it has now."""
-    namespace = RegistrationContext.get().app.event_namespace
-    if namespace is None:
-        return
-    server = namespace.server
-    if transport := server.eio.sockets.get(server.manager.eio_sid_from_sid(sid, namespace.namespace)):
-        await transport.close(wait=False)
-        transport.queue.put_nowait(None)  # ends the websocket; browsers ignore the packet that `close` sends
+    """Disconnect a socket. The browser then connects again, with the cookies that it has now."""
+    if namespace := RegistrationContext.get().app.event_namespace:
+        await namespace.disconnect(sid)
 
 
 async def while_wanted(

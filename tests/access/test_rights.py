@@ -13,7 +13,7 @@ from starlette.routing import Route
 
 from incident_commander.access.rules import rules
 from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.api.gate import rule_of
+from incident_commander.api.guards.gate import rule_of
 from incident_commander.domain.plan import Plan
 from incident_commander.response.people.events import append
 from incident_commander.ui import app, services, viewers

@@ -37,7 +37,7 @@ def opened(viewer: Viewer, tab: str, *, width: int = 1440, dark: bool = False) -
 
 def test_every_recording_is_listed_and_one_is_shown_with_its_label(viewer: Viewer) -> None:
     page = viewer.open("/transparency")
-    expect(page.locator(".recordings li")).to_have_count(len(FILES))
+    expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
     label = page.locator("#label")
     expect(label).to_contain_text("simulated practice company")
     expect(label).to_contain_text("No language model was asked")
@@ -165,7 +165,7 @@ def test_analytics_tells_the_simulated_clock_from_the_wall_clock(viewer: Viewer)
 def test_a_recording_that_is_not_there_is_said_to_be_missing(viewer: Viewer) -> None:
     page = viewer.open("/transparency?recording=no-such&tab=decisions")
     expect(page.get_by_role("alert")).to_contain_text("there is no recording 'no-such'")
-    expect(page.locator(".recordings li")).to_have_count(len(FILES))
+    expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
     expect(page.locator("#label")).to_have_count(0)
 
 

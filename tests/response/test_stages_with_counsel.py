@@ -62,10 +62,10 @@ class CutOnce:
 class FailsWhenAdvised(Workers):
     """Cannot compute with what models suspect."""
 
-    async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+    async def examine(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         if any(isinstance(each, Case) and each.advice != NO_ADVICE for each in args):
             raise MemoryError("no more of it")
-        return await super().run(function, *args, **kwargs)
+        return await super().examine(function, *args, **kwargs)
 
 
 async def test_a_draft_that_was_given_before_the_process_ended_is_still_what_people_are_told(tmp_path: Path) -> None:

@@ -70,7 +70,8 @@ def decide(
     if change is None:
         return _reminded(known, record, current, now, reminders)
     due = _due(change, known, record, current)
-    if due > now:
+    # A time further ahead than any wait was taken before the clock was set back.
+    if now < due <= now + 2 * max(SETTLES, *PATIENCE.values()):
         return Decision(None, known, due)
     if known is not None and known.phase == "needs_approval" and change == "acting":
         # Whoever approved it knows. The next message says how it ended.

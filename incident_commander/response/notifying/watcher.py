@@ -86,9 +86,12 @@ class Watcher:
         unsubscribe = self._database.subscribe(note_changes)
         try:
             touched |= await self._unsettled()
+            now = datetime.now(UTC)
             while True:
                 changed.clear()
-                now = datetime.now(UTC)
+                before, now = now, datetime.now(UTC)
+                if now < before:  # the clock was set back
+                    touched.update(self._due)
                 due = sorted((at, incident_id) for incident_id, at in self._due.items() if at <= now)
                 looking, touched_now = time.monotonic(), touched - self._practice
                 touched.clear()
@@ -99,7 +102,7 @@ class Watcher:
                 wait = None if next_due is None else max(0.0, (next_due - datetime.now(UTC)).total_seconds())
                 # Not `wait_for`, which may swallow a cancellation in Python 3.11.
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait):
+                    async with asyncio.timeout(wait and min(wait, RETRY_AFTER.total_seconds())):
                         await changed.wait()
         finally:
             unsubscribe()

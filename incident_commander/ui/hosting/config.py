@@ -25,6 +25,8 @@ _CLIENT_CHANGES = {
   }""",
     # Socket.IO would take the sub-path for a part of the namespace.
     "io(endpoint.href, {": f'io(endpoint.origin + "{_NAMESPACE}", {{',
+    # The server disconnects a page whose viewer has signed in or has lost a right, and expects it back.
+    'reason !== "io server disconnect" &&': "/* after a server's disconnect too */",
     # The router shows nothing outside its sub-path. The server cannot redirect: a proxy may have removed the sub-path.
     "const EVENTURL = env.EVENT;": """const EVENTURL = env.EVENT;
 if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.env.BASE_URL)) {

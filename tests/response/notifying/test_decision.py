@@ -164,3 +164,7 @@ def test_what_an_earlier_version_told_is_not_told_again() -> None:
 def test_services_are_told_by_name() -> None:
     outage = escalated()
     assert f"Affected: {CHECKOUT}" in outage.says(4)
+
+
+def test_a_clock_that_was_set_back_holds_no_message_up() -> None:
+    assert escalated().hear(-3600) == [f"CRITICAL, needs you: {TITLE}"]

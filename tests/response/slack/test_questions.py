@@ -84,7 +84,7 @@ def test_a_message_says_all_that_a_person_decides_by() -> None:
     for said in (
         "Scale out checkout (factor 2.0)", "checkout is saturated", "needs_approval", "4 of 5 voters", "payments",
         "latency p99 below 800 ms", "Scale out checkout (factor 0.5)", "it makes the database worse",
-        "2026-02-03 12:00:00 UTC", f"{PAGE}?incident=inc-1",
+        "2026-02-03 12:00:00 UTC", f"{PAGE}/incidents/inc-1",
     ):  # fmt: skip
         assert said in written.replace("&lt;", "<"), said
     assert "simulated" not in written

@@ -3,13 +3,13 @@
 from fastapi import APIRouter, Request
 from pydantic import Field
 
-from ..access.accounts import LONGEST_TOKEN_DAYS
-from ..access.identity import Identity, client_of
-from ..access.overview import OwnCredential, Person, account_url, own_credentials, people, person
-from ..access.rights import Right
-from ..domain.base import Value
-from .body import body_of, read_as
-from .operators import GUARDED, Acting
+from ...access.accounts import LONGEST_TOKEN_DAYS
+from ...access.identity import Identity, client_of
+from ...access.overview import OwnCredential, Person, account_url, own_credentials, people, person
+from ...access.rights import Right
+from ...domain.base import Value
+from ..body import body_of, read_as
+from ..operators import GUARDED, Acting
 
 
 class RolesAsked(Value):

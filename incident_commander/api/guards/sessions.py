@@ -7,17 +7,17 @@ from urllib.parse import urlsplit
 from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
-from ..access import Operator
-from ..access.identity import Identity, client_of, cookie_name
-from ..access.rights import RIGHTS, Right
-from ..domain.base import Value
-from ..store.accounts import Account
-from .body import body_of, read_as
-from .operators import GUARDED
-from .problems import Problem, Refused
+from ...access import Operator
+from ...access.identity import Identity, client_of, cookie_name
+from ...access.rights import RIGHTS, Right
+from ...domain.base import Value
+from ...store.accounts import Account
+from ..body import body_of, read_as
+from ..operators import GUARDED
+from ..problems import Problem, Refused
 
 if TYPE_CHECKING:
-    from ..access.oidc import Provider
+    from ...access.oidc import Provider
 
 SHORT_SESSION = timedelta(hours=12)
 """Without `remember`, a session ends with the browser or after this time."""
@@ -65,7 +65,7 @@ def sessions_router(identity: Identity) -> APIRouter:
     """The routes under `/api/session`."""
     router, provider = APIRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
     if identity.settings.oidc_issuer:
-        from ..access.oidc import Provider  # authlib loads slowly
+        from ...access.oidc import Provider  # authlib loads slowly
 
         provider = Provider(identity.settings)
 

@@ -6,17 +6,17 @@ import httpx
 from fastapi import Request
 from starlette.types import ASGIApp
 
-from ..access import Operator
-from ..access.identity import client_of, cookie_name
-from ..access.origins import Origins
-from ..access.rights import Forbidden
-from ..access.rules import Rule, rules
-from ..access.senders import Senders, UnknownSender
-from ..domain.base import Digest
-from ..ingest.sources import ENDPOINTS
-from ..response.people.permission import Fields, Permission
-from .body import read_bytes, read_json
-from .problems import Refused
+from ...access import Operator
+from ...access.identity import client_of, cookie_name
+from ...access.origins import Origins
+from ...access.rights import Forbidden
+from ...access.rules import Rule, rules
+from ...access.senders import Senders, UnknownSender
+from ...domain.base import Digest
+from ...ingest.sources import ENDPOINTS
+from ...response.people.permission import Fields, Permission
+from ..body import read_bytes, read_json
+from ..problems import Refused
 
 _IN_PROCESS = "incident_commander.in_process"
 """A key in the ASGI scope of requests that this process makes to itself. No request from outside can have it."""

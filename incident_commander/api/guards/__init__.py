@@ -1,0 +1,1 @@
+"""Who may use the API: the check of every request, security headers, sessions and accounts."""

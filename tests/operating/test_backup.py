@@ -1,0 +1,66 @@
+"""Backups are tried by restoring them."""
+
+import asyncio
+from pathlib import Path
+from zipfile import ZipFile
+
+from incident_commander.store.dialect import migration_engine
+
+from ..response.serving import commander, ended, post
+from ..store.databases import Home
+from .commands import Command
+
+ELSEWHERE = {"IC_DATA_DIR": "other", "IC_DATABASE_URL": "", "IC_ARCHIVE_DIR": ""}
+
+
+def rows(path: str) -> list[bytes]:
+    with ZipFile(path) as backup:
+        return sorted(backup.read("database.ndjson").splitlines())
+
+
+def test_a_restored_installation_has_every_row_goes_on_and_keeps_its_files_private(
+    command: Command, restored: str
+) -> None:
+    assert command("backup", "backups/second.zip")[0] == 0
+    assert rows("backups/second.zip") == rows("first.zip") != []
+
+    async def go_on() -> str:
+        async with commander(Home(restored, Path(".data/key"))) as serving:
+            await post(serving, {"alertname": "New", "service": "new"})
+            (incident,) = await post(serving, {"alertname": "mail", "service": "mail"}, status="resolved")
+            return (await ended(serving, incident)).incident.status
+
+    assert asyncio.run(go_on()) == "closed"
+    assert command("ledger", "archive", "--days", "0")[0] == 0
+    assert [path for path in Path().rglob("*") if path.stat().st_mode & 0o077] == []
+    assert command("backup", "third.zip")[0] == 0
+    assert command("restore", "third.zip", **ELSEWHERE)[0] == 0
+    assert command("ledger", "verify", "--archive", **ELSEWHERE)[0] == 0
+
+
+def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command: Command, restored: str) -> None:
+    whole = Path("first.zip").read_bytes()
+    Path("cut.zip").write_bytes(whole[:-200])
+    Path("flipped.zip").write_bytes(whole[:500] + bytes(50) + whole[550:])
+    for arguments, settings, says in (
+        (("backup", "first.zip"), {}, "exists already"),
+        (("restore", "first.zip"), {}, "is not empty"),
+        (("restore", "cut.zip"), ELSEWHERE, "is damaged"),
+        (("restore", "flipped.zip"), ELSEWHERE, "is damaged"),
+        (("restore", "none.zip"), ELSEWHERE, "No such file"),
+        (("restore", "first.zip"), {**ELSEWHERE, "IC_SECRET_KEY": "x" * 32}, "set IC_SECRET_KEY as it was"),
+    ):
+        status, output = command(*arguments, **settings)
+        assert (status, says in output) == (2, True), output
+    assert not Path("other").exists()
+
+
+def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Command, restored: str) -> None:
+    with migration_engine(restored).begin() as connection:
+        connection.exec_driver_sql("CREATE TABLE later AS SELECT 7 AS answer")
+        connection.exec_driver_sql("UPDATE alembic_version SET version_num = '9999'")
+    command("backup", "newer.zip")
+    assert b'{"table":"later","row":{"answer":7}}' in rows("newer.zip")
+    for status, output in (command("migrate"), command("restore", "newer.zip", **ELSEWHERE)):
+        assert (status, "from a newer version (schema 9999)" in output) == (2, True), output
+    assert command("restore", "first.zip", **ELSEWHERE)[0] == 0

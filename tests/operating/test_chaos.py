@@ -1,0 +1,45 @@
+"""`bench chaos`: after each fault nothing accepted is lost, nothing is done twice, and the ledger is valid."""
+
+import json
+
+import pytest
+
+from incident_commander.bench.chaos import faults
+from incident_commander.store.dialect import migration_engine
+
+from .commands import Command
+
+IN_SHORT = ("kill-worker", "kill-postgresql", "disk-full", "clock-jumps", "upgrade")
+"""`upgrade` also kills the only server; test_workers.py locks the database."""
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        *(f"{name} --short" for name in IN_SHORT),
+        *(pytest.param(name, marks=pytest.mark.full) for name in faults.FAULTS),
+    ],
+)
+def test_the_work_survives(command: Command, options: str) -> None:
+    status, output = command("bench", "chaos", "--json", "--only", *options.split())
+    (result,) = json.JSONDecoder().raw_decode(output)[0]["faults"]
+    if result["problem"].startswith("install "):
+        pytest.skip(f"as root: apt-get {result['problem']}")
+    assert (status, result["lost"], result["done_twice"], result["ledger_valid"]) == (0, 0, 0, True), output
+    assert result["accepted"] >= 2
+
+
+@pytest.mark.full
+def test_a_lost_alert_is_reported(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
+    def lose(site):
+        def inject() -> float:
+            with migration_engine(site.database_url).begin() as connection:
+                connection.exec_driver_sql("UPDATE alerts SET name = 'another' WHERE id = 1")
+            return 0.0
+
+        site.start()
+        return inject
+
+    monkeypatch.setitem(faults.FAULTS, "lose", lose)
+    status, output = command("bench", "chaos", "--json", "--short", "--only", "lose")
+    assert (status, json.loads(output)["faults"][0]["lost"]) == (1, 1)

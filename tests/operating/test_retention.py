@@ -1,0 +1,78 @@
+"""Old incidents leave the database, and the ledger still reveals every change."""
+
+import asyncio
+import gzip
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from sqlalchemy.exc import DatabaseError
+
+from incident_commander.store.dialect import snapshot
+
+from ..response.serving import commander, first
+from ..store.databases import Home, tamper
+from .commands import Command
+
+
+def column(url: str, query: str) -> set[object]:
+    with snapshot(url) as connection:
+        return set(connection.exec_driver_sql(query).scalars())
+
+
+def test_ended_incidents_move_to_a_file_that_the_ledger_vouches_for(command: Command, restored: str) -> None:
+    hashes = "SELECT hash FROM ledger_events WHERE kind != 'incidents.archived'"
+    before, memory = column(restored, hashes), command("memory", "list")
+    assert "archived 0 incident(s)" in command("ledger", "archive", IC_RETENTION_DAYS="1")[1]
+    assert "archived 2 incident(s) in 1 file(s)" in command("ledger", "archive", "--days", "0")[1]
+    (file,) = Path("archive").iterdir()
+    lines = map(json.loads, gzip.decompress(file.read_bytes()).splitlines())
+    left = column(restored, hashes)
+    assert left < before == left | {each["row"]["hash"] for each in lines if each["table"] == "ledger_events"}
+    assert column(restored, "SELECT name FROM alerts") == {"mail"}
+    assert command("memory", "list") == memory
+    assert f"valid: {len(before) + 1} events" in command("ledger", "verify", "--archive")[1]
+    with pytest.raises(DatabaseError, match="append-only"):
+        column(restored, "DELETE FROM ledger_events")
+    file.write_bytes(gzip.compress(b"{}"))
+    assert command("ledger", "verify", "--archive") == (1, f"NOT valid: {file} was changed after it was written\n")
+
+
+@pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "DELETE FROM ledger_events WHERE kind = 'diagnosis.made'",
+        "UPDATE ledger_events SET payload = '{}' WHERE kind = 'incidents.archived'",
+        "UPDATE ledger_events SET payload = replace(payload, '.gz', '.xz') WHERE kind = 'incidents.archived'",
+    ],
+)
+def test_a_change_after_archiving_is_found(command: Command, restored: str, statement: str) -> None:
+    assert command("ledger", "archive", "--days", "0")[0] == 0
+    tamper(Home(restored, Path()), [(statement, ())])
+    assert command("ledger", "verify")[0] == 1
+
+
+@pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
+def test_archiving_does_not_hide_an_earlier_change(command: Command, restored: str) -> None:
+    tamper(Home(restored, Path()), [("UPDATE ledger_events SET actor = 'x' WHERE sequence = 1", ())])
+    assert "the ledger is not valid" in command("ledger", "archive", "--days", "0")[1]
+    assert not Path("archive").exists()
+
+
+@pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
+def test_the_leader_archives_by_the_setting(restored: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("incident_commander.operating.retention.cutoff", lambda days: datetime.now(UTC))
+
+    async def serve() -> None:
+        async with commander(Home(restored, Path(".data/key")), retention_days=30) as serving:
+
+            async def archived() -> object:
+                async with serving.database.read() as unit:
+                    return await unit.ledger.archives() or None
+
+            await first(serving, archived)
+
+    asyncio.run(serve())
+    assert len(column(restored, "SELECT id FROM incidents")) < 3
