@@ -70,5 +70,8 @@ def _read(path: Path, base_path: str) -> _File:
     content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), base_path.encode())
     media_type = "text/javascript" if path.suffix == ".js" else mimetypes.guess_type(path)[0]
     backend = urlsplit(os.environ.get("REFLEX_API_URL", ""))._replace(path="").geturl()
-    policy = content_policy(*script_hashes(content if path.suffix == ".html" else b""), backend=backend)
+    # Reflex's client evaluates callbacks, and so does `wait_for_function` in users' Playwright tests.
+    policy = content_policy(
+        "'unsafe-eval'", *script_hashes(content if path.suffix == ".html" else b""), backend=backend
+    )
     return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"', policy)
