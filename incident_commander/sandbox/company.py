@@ -34,6 +34,7 @@ from .simulation_requests import Line
 from .simulation_server import STRETCH_TICKS, keep
 from .state import TICK_SECONDS
 from .topology import load_company
+from .turns import give_way
 from .world import DAY_SECONDS, HISTORY_SECONDS, World
 
 POLICY_FILE = Path(__file__).parent / "policy.toml"
@@ -331,7 +332,7 @@ class PracticeCompany:
                     alarms.evaluate(world.archive, row)
                     written(world.archive, row)
                     sampled(world.archive, row)
-                await asyncio.sleep(0)
+                await give_way()
             line = Line()
             role = run if self._leads else run.model_copy(update={"external_alerting": True})
             task = asyncio.create_task(

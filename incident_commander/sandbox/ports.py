@@ -3,7 +3,6 @@
 Reading never shows the future: a window ends at the clock's time, and the archive contains only the past.
 """
 
-import asyncio
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import TypeVar
@@ -20,6 +19,7 @@ from .clock import Dial, PracticeClock
 from .signals.logs import lines
 from .signals.traces import spans
 from .simulation_requests import Line
+from .turns import give_way
 
 T = TypeVar("T")
 
@@ -181,5 +181,5 @@ async def _gathered(chunks: Iterable[list[T]]) -> tuple[T, ...]:
     for number, chunk in enumerate(chunks):
         found += chunk
         if number % _SCRAPES_AT_ONCE == 0:
-            await asyncio.sleep(0)
+            await give_way()
     return tuple(found)

@@ -20,6 +20,7 @@ from .signals.logs import written
 from .signals.traces import sampled
 from .simulation_requests import Advance, EnvironmentClosed, Execute, Line
 from .state import TICK_SECONDS
+from .turns import give_way
 from .world import World
 
 T = TypeVar("T")
@@ -115,7 +116,7 @@ class _Keeper:
                     if stop_at_alert and not self._post_pending:
                         end = world.seconds
             if world.tick % STRETCH_TICKS == 0:
-                await asyncio.sleep(0)
+                await give_way()
         reached = world.moment(max(end, world.seconds)) if self._posted_at != world.seconds else world.moment(end)
         if self._dial.pace is None:
             self._dial.set(reached)
