@@ -3,9 +3,18 @@
 import asyncio
 from collections.abc import Callable
 from datetime import datetime, timedelta
+from weakref import WeakValueDictionary
 
 from ..domain.incident import ClockKind
 from .simulation_requests import Line
+
+_QUEUES: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()
+
+
+async def give_way() -> None:
+    """Let real alerts pass: however many simulations wait here, one continues in each pass of the event loop."""
+    async with _QUEUES.setdefault(asyncio.get_running_loop(), asyncio.Lock()):
+        await asyncio.sleep(0)
 
 
 class Dial:

@@ -20,7 +20,7 @@ from ..store import Database
 from .alarms import Alarms
 from .archive import Archive
 from .assumptions import Assumptions, load_assumptions
-from .clock import Dial
+from .clock import Dial, give_way
 from .courses import Escalation
 from .hindsight import Hindsight, Outcome, courses, hindsight_of, outcome_of
 from .ports import environment_of
@@ -34,7 +34,6 @@ from .simulation_requests import Line
 from .simulation_server import STRETCH_TICKS, keep
 from .state import TICK_SECONDS
 from .topology import load_company
-from .turns import give_way
 from .world import DAY_SECONDS, HISTORY_SECONDS, World
 
 POLICY_FILE = Path(__file__).parent / "policy.toml"

@@ -15,11 +15,10 @@ from ..domain.telemetry import Change, LogRecord, MetricSeries, Span, Topology, 
 from .answers import cost_of
 from .archive import Archive
 from .assumptions import Assumptions, assumed
-from .clock import Dial, PracticeClock
+from .clock import Dial, PracticeClock, give_way
 from .signals.logs import lines
 from .signals.traces import spans
 from .simulation_requests import Line
-from .turns import give_way
 
 T = TypeVar("T")
 

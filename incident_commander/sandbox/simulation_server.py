@@ -13,14 +13,13 @@ from ..domain.ports import ActionFailed
 from ..domain.practice import JournalEntry, PracticeRun
 from ..domain.provenance import Provenance
 from .alarms import Alarms, Stamp, webhook_body
-from .clock import Dial
+from .clock import Dial, give_way
 from .remedies import Impossible
 from .runs import Runs
 from .signals.logs import written
 from .signals.traces import sampled
 from .simulation_requests import Advance, EnvironmentClosed, Execute, Line
 from .state import TICK_SECONDS
-from .turns import give_way
 from .world import World
 
 T = TypeVar("T")

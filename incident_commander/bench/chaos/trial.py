@@ -82,8 +82,8 @@ def _run(fault: str, site: Installation) -> Result:
             work.begin_action()
         since = inject()
     wait_until(work.alert, PATIENCE_SECONDS, "an accepted alert")
-    for incident in set(work.accepted.values()):
-        _await_response(site, incident)
+    for name, incident in work.accepted.items():
+        _await_response(site, incident, name)
     seconds = time.monotonic() - since
     wait_until(lambda: site.get("/health/ready").is_success, PATIENCE_SECONDS, "readiness")
     lost, twice = _count(site, work)
@@ -101,12 +101,12 @@ def _run(fault: str, site: Installation) -> Result:
     )
 
 
-def _await_response(site: Installation, incident: str) -> None:
+def _await_response(site: Installation, incident: str, name: str) -> None:
     def investigated() -> bool:
         events = site.get(f"/api/incidents/{incident}/timeline").raise_for_status().json()["events"]
         return any(each["kind"] == "stage.finished" and each["payload"]["stage"] == "communicate" for each in events)
 
-    wait_until(lambda: incident.encode() in b"".join(site.notifications), PATIENCE_SECONDS, f"news of {incident}")
+    wait_until(lambda: name.encode() in b"".join(site.notifications), PATIENCE_SECONDS, f"news of {incident}")
     wait_until(investigated, PATIENCE_SECONDS, f"the investigation of {incident}")
 
 

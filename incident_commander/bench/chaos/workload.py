@@ -6,6 +6,7 @@ import secrets
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 
 import httpx
 
@@ -35,7 +36,8 @@ class Workload:
         """Post a new alert to the workers in turn, like a load balancer; returns whether one accepted it."""
         name, workers = f"s{secrets.token_hex(5)}x", self._site.workers
         labels = {"alertname": name, "service": name, "severity": "critical"}
-        body = {"version": "4", "alerts": [{"status": "firing", "labels": labels}]}
+        alert = {"status": "firing", "labels": labels, "startsAt": datetime.now(UTC).isoformat()}
+        body = {"version": "4", "groupKey": name, "status": "firing", "alerts": [alert]}
         for _ in workers:
             url = workers[next(self._turns) % len(workers)].url
             try:
