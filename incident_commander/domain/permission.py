@@ -9,6 +9,12 @@ from .base import JsonObject, Value
 
 Permission = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+:[A-Za-z]+$")]
 
+_PARTITIONS = {
+    "cn": "aws-cn", "us-gov": "aws-us-gov", "eusc-de": "aws-eusc",
+    "us-iso": "aws-iso", "us-isob": "aws-iso-b", "eu-isoe": "aws-iso-e", "us-isof": "aws-iso-f",
+}  # fmt: skip
+"""By a region's name without its direction and number."""
+
 
 def _each_once(values: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(values))
@@ -56,9 +62,7 @@ class Where(Value):
     @property
     def partition(self) -> str:
         """The AWS partition of the region."""
-        if self.region.startswith("cn-"):
-            return "aws-cn"
-        return "aws-us-gov" if self.region.startswith("us-gov-") else "aws"
+        return _PARTITIONS.get(self.region.rsplit("-", 2)[0], "aws")
 
     def fill(self, pattern: str, names: Mapping[str, str] | None = None) -> str:
         """Fill in the placeholders of an ARN pattern."""

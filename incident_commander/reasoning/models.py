@@ -8,6 +8,7 @@ from typing import Literal, Self, get_args
 from pydantic import Field, ValidationError, model_validator
 
 from ..domain.base import Value
+from ..domain.permission import Where
 from ..domain.texts.messages import first_mistake
 from ..domain.usage import AiService
 
@@ -15,8 +16,8 @@ MODELS_FILE = Path(__file__).with_name("models.toml")
 
 ModelTask = Literal["classify", "match", "analyse", "investigate", "draft", "answer"]
 """The tasks that language models do."""
-Profile = Literal["us", "eu", "apac", "global"]
-_PROFILES: Mapping[str, Profile] = {"us": "us", "eu": "eu", "ap": "apac"}
+Profile = Literal["us", "eu", "apac", "us-gov", "global"]
+_PROFILES: Mapping[str, Profile] = {"us": "us", "eu": "eu", "ap": "apac", "us-gov": "us-gov"}
 
 
 class ModelsError(ValueError):
@@ -32,8 +33,8 @@ class Model(Value):
 
     def id_in(self, region: str) -> str:
         """The ID to use in a region: that of an inference profile if there is one."""
-        here = _PROFILES.get(region.partition("-")[0])
-        for profile in (here, "global"):
+        here = _PROFILES.get(region.rsplit("-", 2)[0])
+        for profile in (here, "global") if Where(region=region).partition == "aws" else (here,):
             if profile in self.profiles:
                 return f"{profile}.{self.id}"
         return self.id

@@ -71,6 +71,9 @@ def test_a_latency_is_the_median_of_what_was_measured_once_that_is_enough() -> N
         ("eu-central-1", "nova-pro", "eu.amazon.nova-pro-v1:0"),
         ("ap-southeast-2", "nova-lite", "apac.amazon.nova-lite-v1:0"),
         ("ap-southeast-2", "claude-sonnet", "global.anthropic.claude-sonnet-4-6"),
+        ("us-gov-west-1", "claude-sonnet", "us-gov.anthropic.claude-sonnet-4-6"),
+        ("us-gov-west-1", "nova-micro", "amazon.nova-micro-v1:0"),
+        ("eusc-de-east-1", "claude-sonnet", "anthropic.claude-sonnet-4-6"),
         ("sa-east-1", "nova-micro", "amazon.nova-micro-v1:0"),
     ],
 )

@@ -1,6 +1,7 @@
 """The IAM permissions that actions on an account's resources need."""
 
 import tomllib
+from collections.abc import Iterator
 from pathlib import Path
 
 from ...domain.base import Value
@@ -8,6 +9,7 @@ from ...domain.permission import Permission, Statement, Where, merged
 from ...domain.plan import ActionName
 from ..catalogue import Catalogue
 from .operation import Resource
+from .operations.auto_scaling import ScalableTarget
 from .resources_file import Resources
 from .webhook import Webhook
 
@@ -23,7 +25,23 @@ class _Elsewhere(Value):
     condition: dict[str, dict[str, tuple[str, ...]]] = {}
 
 
+class _Scaling(Value):
+    """The permissions that Application Auto Scaling requires of its caller."""
+
+    alarms: tuple[Permission, ...]
+    targets: dict[str, tuple[Permission, ...]]
+
+    def statements(self, target: ScalableTarget, where: Where) -> Iterator[Statement]:
+        alarms = where.fill("arn:{partition}:cloudwatch:{region}:{account}:alarm:*")
+        yield Statement(sid="AlarmsOfScalableTargets", actions=self.alarms, resources=(alarms,))
+        if actions := self.targets.get(target.namespace):
+            names = {"service": target.namespace, "id": target.resource_id.partition("/index/")[0]}
+            arn = where.fill("arn:{partition}:{service}:{region}:{account}:{id}", names)
+            yield Statement(sid=_purpose("scale_out", f"{target.namespace}_target"), actions=actions, resources=(arn,))
+
+
 class _File(Value):
+    scaling: _Scaling
     on: dict[str, tuple[str, ...]]
     elsewhere: tuple[_Elsewhere, ...]
 
@@ -56,6 +74,8 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
             found.append(Statement(sid="SeeWhatMayBeActedOn", actions=means.reads))
             if action not in resources.live:
                 continue
+            if isinstance(resource, ScalableTarget):
+                found += file.scaling.statements(resource, where)
             changes = (means.call, *means.back, *means.also)
             for each in (elsewhere[change] for change in changes if change in elsewhere):
                 filled = tuple(where.fill(pattern) for pattern in each.resources)

@@ -256,7 +256,7 @@ def _series(
     for (service, metric), ranks in by_metric.items():
         for ratio in readings.ratios:
             # A missing part counts as 0 only if the set defines that metric.
-            if metric == ratio.whole[0] and readings.knows(min(ranks), ratio.part):
+            if metric in ratio.whole and readings.knows(min(ranks), ratio.part):
                 share = _ratio(ratio, {name: column for (of, name), (_, column) in told.items() if of == service})
                 told.setdefault((service, ratio.metric), ("ratio", share))
     for (service, metric), (unit, column) in told.items():
@@ -298,10 +298,11 @@ def _together(columns: Sequence[_Column], how: str) -> _Column:
 
 
 def _ratio(ratio: Ratio, columns: Mapping[str, _Column]) -> _Column:
-    """The ratio of part to whole, NaN if the whole is 0; a part without a sample counts as 0."""
+    """The ratio of part to whole, NaN if both are 0; a part without a sample counts as 0."""
     whole = _together([columns[name] for name in ratio.whole if name in columns], "sum")
     parts = [columns[name] for name in ratio.part if name in columns]
     part = np.nan_to_num(_together(parts, "sum")) if parts else np.zeros(whole.size)
+    whole = np.where(whole == 0, part, whole)
     with np.errstate(invalid="ignore", divide="ignore"):
         return np.where(whole > 0, np.clip(part / whole, 0.0, 1.0), np.nan)
 

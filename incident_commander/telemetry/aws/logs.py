@@ -68,7 +68,9 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("logs", error)) from error
         inventory = await self._inventory.inventory()
-        groups = chosen((each.log_group_name for each in listed.log_groups), inventory)
+        # Logs Insights cannot query the class DELIVERY, and one such group would fail its whole batch.
+        names = (each.log_group_name for each in listed.log_groups if each.log_group_class != "DELIVERY")
+        groups = chosen(names, inventory)
         gaps: list[Gap] = []
         if len(groups) > MOST_GROUPS:
             reason = f"{self._place.name} has {len(groups):,} log groups, and {MOST_GROUPS} are read"
@@ -205,6 +207,7 @@ def _moment(milliseconds: int) -> datetime | None:
 
 class _Group(Camel):
     log_group_name: str
+    log_group_class: str = "STANDARD"
 
 
 class _Groups(Camel):

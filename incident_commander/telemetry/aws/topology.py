@@ -14,7 +14,7 @@ from .names import own_name
 from .place import Place
 from .xray import ServiceGraph
 
-_QUEUE_URL = re.compile(r"https://(?:sqs\.[a-z0-9-]+|queue)\.amazonaws\.com(?:\.cn)?/\d{12}/([\w.-]+)")
+_QUEUE_URL = re.compile(r"https://(?:sqs\.[a-z0-9-]+|queue)\.amazonaws\.(?:com|com\.cn|eu)/\d{12}/([\w.-]+)")
 _ARN = re.compile(r"arn:aws[a-z-]*:(sqs|sns|dynamodb|kinesis|lambda|s3|states):[a-z0-9-]*:\d*:[\w./:-]+")
 _KIND_OF: dict[str, ServiceKind] = {
     "sqs": "queue",

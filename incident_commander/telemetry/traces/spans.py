@@ -42,7 +42,7 @@ _ATTRIBUTES: Mapping[str, str] = {
 }
 """The attributes that are read, with the names that they get. Others may hold customers' data."""
 _CACHES = frozenset(("redis", "valkey", "memcached", "hazelcast", "aws.elasticache"))
-_INSIDE = (".svc", ".local", ".internal", ".amazonaws.com")
+_INSIDE = (".svc", ".local", ".internal", ".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu")
 """The ends of host names whose first part names the service."""
 _CALLEE = ".callee"
 

@@ -70,7 +70,7 @@ async def test_what_was_refused_or_changes_nothing_that_matters_is_no_change(clo
 
 
 async def test_scaling_by_the_resources_long_name_is_of_its_service(cloud: Cloud, aws: Aws) -> None:
-    cloud.events = [event("application-autoscaling", "RegisterScalableTarget", resourceId="service/prod/cart")]
+    cloud.events = [event("autoscaling", "RegisterScalableTarget", resourceId="service/prod/cart")]
     (change,) = await read(aws)
     assert (change.service, change.kind, change.reference) == ("cart", "scaling", "e-RegisterScalableTarget")
 

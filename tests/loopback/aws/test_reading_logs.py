@@ -175,3 +175,13 @@ async def test_alarms_history_that_may_not_be_seen_names_the_permission(cloud: C
         await AlarmHistory(made.place, made.stock, made.lister, lambda: LATER).logs(HOUR)
     assert caught.value.gap.signal == "alerts"
     assert "allow cloudwatch:DescribeAlarmHistory to" in caught.value.gap.remedy
+
+
+async def test_a_group_that_logs_insights_cannot_query_is_left_out(cloud, aws, front):
+    groups = [{"logGroupName": "/aws/lambda/shipped", "logGroupClass": "DELIVERY"}]
+    front.serve("logs", {"DescribeLogGroups": lambda asked: {"logGroups": groups}})
+    assert await read(aws) == ()
+    assert cloud.requests("logs:StartQuery") == 0
+    groups[0]["logGroupClass"] = "INFREQUENT_ACCESS"
+    await read(aws)
+    assert cloud.requests("logs:StartQuery") == 1

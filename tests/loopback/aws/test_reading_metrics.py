@@ -351,3 +351,17 @@ async def test_where_everything_is_refused_it_is_a_gap_after_a_bounded_number_of
     gaps = await gaps_of(aws)
     assert any("The statistic is not valid" in gap.reason for gap in gaps)
     assert cloud.requests("cloudwatch:GetMetricData") < 60
+
+
+@pytest.mark.parametrize(("counted", "ratio"), [(None, 1.0), (0.0, 1.0), (180.0, 0.25)])
+async def test_failures_that_aws_does_not_count_as_requests_are_in_the_error_ratio(cloud, aws, counted, ratio):
+    failures = ("HTTPCode_ELB_5XX_Count", "HTTPCode_ELB_503_Count", "SystemErrors")
+    cloud.metrics = [
+        *(metric("AWS/ApplicationELB", name, LoadBalancer="app/shop/1") for name in ("RequestCount", *failures[:2])),
+        *(
+            metric("AWS/DynamoDB", name, TableName="carts", Operation="GetItem")
+            for name in ("SuccessfulRequestLatency", "SystemErrors")
+        ),
+    ]
+    cloud.samples = lambda of, stat, at: 60.0 if of["MetricName"] in failures else counted
+    assert [each.values[0] for each in await read(aws) if each.metric == "error_ratio"] == [ratio, ratio]

@@ -38,11 +38,12 @@ class AutoScalingGroup(WholeService):
 
 
 class Capacity(Value):
-    """A group's capacity: the desired and maximum size, and how many healthy instances are in service."""
+    """A group's desired, maximum and healthy capacity in units. An instance has one unit, or up to `weight`."""
 
     desired: int
     maximum: int
     in_service: int = 0
+    weight: int = 1
 
 
 class ScaleGroup(Operation[AutoScalingGroup, Capacity, Capacity]):
@@ -59,8 +60,13 @@ class ScaleGroup(Operation[AutoScalingGroup, Capacity, Capacity]):
             raise unknown("autoscaling:DescribeAutoScalingGroups", self.resource)
         group = answer.groups[0]
         serving = [each for each in group.instances if each.lifecycle_state == "InService"]
-        healthy = sum(each.health_status.lower() == "healthy" for each in serving)
-        return Capacity(desired=group.desired_capacity, maximum=group.max_size, in_service=healthy)
+        healthy = [each.weighted_capacity for each in serving if each.health_status.lower() == "healthy"]
+        return Capacity(
+            desired=group.desired_capacity,
+            maximum=group.max_size,
+            in_service=sum(healthy),
+            weight=max(healthy, default=1),
+        )
 
     def aim(self, start: Capacity, action: Action) -> Capacity:
         wanted = math.ceil(start.desired * number(action, "factor") - 1e-9)
@@ -80,9 +86,11 @@ class ScaleGroup(Operation[AutoScalingGroup, Capacity, Capacity]):
         )
 
     def judge(self, start: Capacity, goal: Capacity, now: Capacity) -> Progress:
-        seen = f"{now.in_service} healthy instances, {now.desired} desired, at most {now.maximum}"
+        unit = "instances" if now.weight == 1 else "capacity units"
+        seen = f"{now.in_service} healthy {unit}, {now.desired} desired, at most {now.maximum}"
         if (now.desired, now.maximum) == (goal.desired, goal.maximum):
-            return Progress(state="done" if now.in_service == now.desired else "working", detail=seen)
+            reached = now.desired <= now.in_service < now.desired + now.weight  # the last instance may overshoot
+            return Progress(state="done" if reached else "working", detail=seen)
         untouched = (now.desired, now.maximum) == (start.desired, start.maximum)
         return Progress(state="untouched" if untouched else "drifted", detail=seen)
 
@@ -219,6 +227,7 @@ class RaiseLimits(Operation[ScalableTarget, Span, Span]):
 class _Instance(Pascal):
     lifecycle_state: str
     health_status: str
+    weighted_capacity: int = 1
 
 
 class _Group(Pascal):

@@ -40,6 +40,9 @@ class InstanceState(Value):
     gib: int
     pending_gib: int | None
     restarted: str = ""
+    engine: str = ""
+    storage_type: str = ""
+    iops: int = 0
 
 
 class RestartedAfter(Value):
@@ -82,6 +85,9 @@ class _OfInstance(Operation[RdsInstance, InstanceState, G], Generic[G]):
             other_zone=instance.secondary_availability_zone if instance.multi_az else "",
             gib=instance.allocated_storage,
             pending_gib=instance.pending_modified_values.allocated_storage,
+            engine=instance.engine,
+            storage_type=instance.storage_type,
+            iops=instance.iops,
         )
 
     def _reboot(self, *, failover: bool) -> Call:
@@ -154,10 +160,10 @@ class GrowInstance(_OfInstance[Size]):
     goal_type = Size
 
     def aim(self, start: InstanceState, action: Action) -> Size:
-        if start.pending_gib is not None or start.status != "available":
+        if start.pending_gib is not None or start.status not in ("available", "storage-full"):
             raise Impossible(
                 f"{self.resource.id} is {start.status} with {start.pending_gib or 'no'} GiB pending; storage can grow "
-                "only while it is available, and once in six hours"
+                "only while it is available or full, and once in six hours"
             )
         wanted = math.ceil(start.gib * number(action, "factor") - 1e-9)
         return Size(
@@ -172,6 +178,7 @@ class GrowInstance(_OfInstance[Size]):
                 "DBInstanceIdentifier": self.resource.name,
                 "AllocatedStorage": goal.gib,
                 "ApplyImmediately": True,
+                **_iops(now, goal.gib),
             },
         )
 
@@ -182,6 +189,14 @@ class GrowInstance(_OfInstance[Size]):
         if now.pending_gib == goal.gib or now.status == "modifying":
             return Progress(state="working", detail=f"{seen}, {now.pending_gib} GiB are pending")
         return Progress(state="untouched" if now.gib == start.gib else "drifted", detail=seen)
+
+
+def _iops(state: InstanceState, gib: int) -> dict[str, int]:
+    """The `Iops` that RDS requires with a new size. Small gp3 refuses them, and large gp3 has at least 12,000."""
+    if state.storage_type == "gp3" and "sqlserver" not in state.engine:
+        large = gib >= (200 if "oracle" in state.engine else 400)
+        return {"Iops": max(state.iops, 12_000)} if large else {}
+    return {"Iops": state.iops} if state.storage_type in ("gp3", "io1", "io2") else {}
 
 
 def _refuse_unless_serving(resource: RdsInstance, state: InstanceState) -> None:
@@ -278,6 +293,9 @@ class _Instance(Pascal):
     secondary_availability_zone: str = ""
     multi_az: bool = Field(default=False, alias="MultiAZ")
     allocated_storage: int = 0
+    engine: str = ""
+    storage_type: str = ""
+    iops: int = 0
     pending_modified_values: _Pending = _Pending()
 
 

@@ -1,6 +1,7 @@
 """Operations on ECS services: new deployment, last stable task definition, number of tasks."""
 
 import math
+import re
 from datetime import datetime
 from typing import Generic, Literal, TypeVar
 
@@ -52,6 +53,7 @@ class EcsState(Value):
     Attributes:
         stable: The task definition of the last other deployment that succeeded; empty if none is known or it was not
             read.
+        failed: The deployments that failed lately; None in a state that an earlier version stored.
     """
 
     desired: int
@@ -60,6 +62,7 @@ class EcsState(Value):
     deployment: str
     rollout: str
     stable: str = ""
+    failed: tuple[str, ...] | None = None
 
 
 class Count(Value):
@@ -150,6 +153,8 @@ class ForceNewDeployment(_OfService[Replaced]):
         return self._update(forceNewDeployment=True)
 
     def judge(self, start: EcsState, goal: Replaced, now: EcsState) -> Progress:
+        if failure := _failure(start, now):
+            return failure
         if now.deployment == goal.deployment:
             return Progress(state="untouched", detail=f"{now.deployment} is still the newest deployment")
         return _rolled_out(now)
@@ -181,6 +186,8 @@ class PreviousDefinition(_OfService[Definition]):
         return self._update(taskDefinition=goal.arn)
 
     def judge(self, start: EcsState, goal: Definition, now: EcsState) -> Progress:
+        if failure := _failure(start, now):
+            return failure
         if now.task_definition == goal.arn:
             return _rolled_out(now)
         seen = f"{now.task_definition} is deployed"
@@ -205,6 +212,15 @@ class PreviousDefinition(_OfService[Definition]):
         return next((arn for arn in ran if arn and arn != service.task_definition), "")
 
 
+def _failure(start: EcsState, now: EcsState) -> Progress | None:
+    """The failure of a deployment since `start` that ECS has rolled back: the newest one then looks healthy."""
+    if start.failed is not None:
+        for each in now.failed or ():
+            if each not in (*start.failed, start.deployment, now.deployment):
+                return Progress(state="failed", detail=f"deployment {each} failed, and {now.deployment} replaced it")
+    return None
+
+
 def _rolled_out(now: EcsState) -> Progress:
     seen = f"deployment {now.deployment} of {now.task_definition}: {now.rollout or 'no state'}, "
     seen += f"{now.running} of {now.desired} tasks run"
@@ -221,6 +237,10 @@ class _Deployment(Camel):
     rollout_state: str = ""
 
 
+class _Event(Camel):
+    message: str = ""
+
+
 class _Controller(Camel):
     type: str = "ECS"
 
@@ -231,10 +251,15 @@ class _Service(Camel):
     running_count: int
     task_definition: str
     deployments: tuple[_Deployment, ...] = ()
+    events: tuple[_Event, ...] = ()
     deployment_controller: _Controller = _Controller()
 
     def state(self, stable: str = "") -> EcsState:
         primary = next((each for each in self.deployments if each.status == "PRIMARY"), None)
+        failed = {each.id for each in self.deployments if each.rollout_state == "FAILED"}
+        # Once its tasks have stopped, a failed deployment is named only in the events.
+        for event in self.events:
+            failed.update(re.findall(r"\(deployment (\S+)\) deployment failed", event.message))
         return EcsState(
             desired=self.desired_count,
             running=self.running_count,
@@ -242,6 +267,7 @@ class _Service(Camel):
             deployment="" if primary is None else primary.id,
             rollout="" if primary is None else primary.rollout_state,
             stable=stable,
+            failed=tuple(sorted(failed)),
         )
 
 
