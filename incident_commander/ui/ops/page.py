@@ -187,7 +187,7 @@ def _page(current: str, *content: object) -> rx.Component:
     shown = IfCurrent.create(
         rx.el.div(rx.cond(LiveState.readable, rx.fragment(*content), unreadable), class_name="console", data_ready=""),
         rx.el.div(rx.cond(OpsState.waiting != "", not_running, placeholder(8)), class_name="console"),
-        path=LiveState.path,
+        path=rx.cond(OpsState.waiting == "", LiveState.path, ""),
     )
     return page(shown, current=current, status=connection())
 

@@ -5,6 +5,7 @@ import logging
 from typing import cast
 
 import reflex as rx
+from reflex_base.constants.state import FIELD_MARKER
 from reflex_base.event import EventSpec
 
 from ...domain.practice import ApproverKind
@@ -37,6 +38,13 @@ class _Live(OpsView):
     readable: bool = False
 
 
+def _snapshot(self: rx.State, include_computed: bool = True, initial: bool = False) -> dict[str, dict[str, object]]:
+    """What Reflex sends after a reconnect. The defaults would blank the page, and with it what is being typed."""
+    if initial:
+        return rx.State.dict(self, include_computed, initial)
+    return {self.get_full_name(): {f"loaded{FIELD_MARKER}": False}}
+
+
 LIVE_STATE = cast(
     type[rx.State],
     type(
@@ -50,6 +58,7 @@ LIVE_STATE = cast(
     ),
 )
 """A state with a var for each of these fields, set in the browser by `ui.live`. No event handler uses it."""
+LIVE_STATE.dict = _snapshot  # type: ignore[assignment, method-assign]
 LiveState = cast(_Live, LIVE_STATE)
 
 
