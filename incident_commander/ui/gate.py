@@ -11,6 +11,7 @@ import reflex as rx
 from reflex.state import BaseState, StateUpdate
 from reflex_base.event import Event
 from reflex_base.registry import RegistrationContext
+from reflex_base.utils.form import transform_form_data
 from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import Unauthenticated
@@ -35,7 +36,8 @@ class EventGate(rx.Middleware):
 
     async def preprocess(self, app: rx.App, state: BaseState, event: Event) -> StateUpdate | None:
         """Return None to let the event run, or the update that shows the refusal."""
-        name, sent = handler_name(event.name), event.payload.get("form")
+        # A submitted form arrives as a list of entries. Decode it as Reflex will for the handler.
+        name, sent = handler_name(event.name), transform_form_data(event.payload.get("form"), dict[str, str])
         form = sent if isinstance(sent, dict) else {}
         rule = rules().get(name) or rules().get(f"{name} {form.get('do')}")
 
