@@ -281,9 +281,8 @@ async def test_a_reader_that_ends_in_the_middle_loses_nothing(context: Desk, mon
     monkeypatch.setattr(context.intake, "accept", accept)
     assert context.left() == 1
     async with running(context.consumer()):
-        await until(lambda: context.has_deleted(1))
+        await until(lambda: context.has_deleted(1) and context.left() == 0)
     assert await context.alerts() == {"cut off"}
-    assert context.left() == 0
 
 
 async def test_two_readers_share_a_queue(context: Desk) -> None:
