@@ -122,6 +122,7 @@ async def _once(
         else:
             break
     await context.note(_RECEIVED[step], "executor", receipt)
-    await clock.advance_to(receipt.completed_at)
+    if clock.kind != "wall":  # a real action is complete when it has a receipt
+        await clock.advance_to(receipt.completed_at)
     said = _SAID[step][receipt.ended]
     return Acted(done=receipt.applied, said=said if receipt.applied else f"{said}: {receipt.detail}")

@@ -156,8 +156,9 @@ class StageContext:
 
     async def finish(self, following: Next) -> None:
         """Advance the incident's clock by the stage's assumed duration, then write the remaining events."""
-        charged = self.environment.stage_seconds.get(self.stage, 0.0)
-        await self.environment.clock.advance_to(self.began_at + timedelta(seconds=charged))
+        # A real stage has none. Waiting for its start would take hours after the clock was set back.
+        if charged := self.environment.stage_seconds.get(self.stage):
+            await self.environment.clock.advance_to(self.began_at + timedelta(seconds=charged))
         now = await self.environment.clock.now()
         await self.note(
             "stage.finished",

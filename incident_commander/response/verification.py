@@ -14,6 +14,8 @@ from .stage_context import StageContext
 
 POLL = timedelta(seconds=15)
 """How often the metrics are read, on the incident's clock: the usual scrape interval."""
+CLOCK_TOLERANCE = timedelta(minutes=5)
+"""If the clock is set back further during the checks, they count as not seen: a harmful action must not stay."""
 ALERTS_CLEAR_WITHIN = timedelta(minutes=15)
 """How long alerts may still fire after all checks passed: rules look back, and notifications are batched."""
 
@@ -73,7 +75,11 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
     decided = {checks.index(outcome.check): outcome for outcome in context.findings.check_outcomes}
     while True:
         now = await clock.now()
-        series, gap = await _read(context, Window(start=context.incident.began_at - LOOKBACK, end=now))
+        if now >= receipt.completed_at - CLOCK_TOLERANCE:
+            series, gap = await _read(context, Window(start=context.incident.began_at - LOOKBACK, end=now))
+        else:
+            series, gap = (), "the clock was set back"
+            now = receipt.completed_at + timedelta(days=1)  # past every deadline
         start = time.perf_counter()
         judged = verification.judge_checks(registered, series, receipt.completed_at, now, gap)
         computing += time.perf_counter() - start
@@ -107,7 +113,7 @@ async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[Non
         if not await context.firing():
             return True
         now = await clock.now()
-        if now >= latest:
+        if not latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest:
             return False
         await clock.advance_to(now + POLL)
 

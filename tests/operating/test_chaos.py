@@ -9,11 +9,8 @@ from incident_commander.store.dialect import migration_engine
 
 from .commands import Command
 
-IN_SHORT = ("kill-worker", "kill-postgresql", "disk-full", "upgrade")
-"""`upgrade` also kills the only server; test_workers.py locks the database.
-
-`clock-jumps` belongs here too, but sometimes fails by a known defect: see Faults in docs/operating.md.
-"""
+IN_SHORT = ("kill-worker", "kill-postgresql", "disk-full", "clock-jumps", "upgrade")
+"""`upgrade` also kills the only server; test_workers.py locks the database."""
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,7 @@
 """The desk writes what a stage decided, unless what it was decided by is no longer so."""
 
+import asyncio
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -34,3 +36,14 @@ async def test_an_alert_that_fires_at_the_last_moment_keeps_its_incident_from_be
         record = await load_record(database, standing.id)
         assert record.incident.status == "open"
         assert [event.kind for event in record.events] == ["stage.started"]
+
+
+async def test_a_stage_ends_although_the_clock_was_set_back_meanwhile(tmp_path: Path) -> None:
+    async with opened(tmp_path) as database:
+        standing = incident()
+        async with database.write() as unit:
+            await unit.incidents.add(standing)
+        context = await open_desk(database, Live(), await load_record(database, standing.id), "detect")
+        context.began_at += timedelta(hours=4)
+        await asyncio.wait_for(context.finish("go_on"), 120)
+        assert (await load_record(database, standing.id)).stage_event("stage.finished", "detect")

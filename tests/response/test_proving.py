@@ -152,3 +152,11 @@ async def test_what_came_back_by_itself_before_the_action_is_left_alone(tmp_path
         assert await reason(world) == (
             "nothing was done: latency_p99_ms of orders is back already, which the action was to bring about"
         )
+
+
+async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) -> None:
+    async with scene(tmp_path) as world:
+        await world.run("execute")
+        world.clock.at -= timedelta(hours=4)
+        await world.run("verify")
+        assert "the clock was set back; it was taken back" in await reason(world)

@@ -7,7 +7,6 @@ import asyncio
 import sys
 import threading
 import time
-from unittest.mock import patch
 
 import uvicorn
 
@@ -23,8 +22,10 @@ async def _serve(port: int) -> None:
 
 if __name__ == "__main__":
     if sys.argv[1] == "other-steps":
-        patch("incident_commander.response.lifecycle.WORKFLOW_VERSION", "earlier").start()
+        from incident_commander.response import lifecycle
+
+        lifecycle.WORKFLOW_VERSION = "earlier"
     elif sys.argv[1] == "fake-time":
         # libfaketime 0.9.10 shifts the deadline of `sleep`, although that is on the monotonic clock.
-        patch.object(time, "sleep", threading.Event().wait).start()
+        vars(time)["sleep"] = threading.Event().wait
     asyncio.run(_serve(int(sys.argv[2])))
