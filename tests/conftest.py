@@ -1,6 +1,7 @@
 """What every test may use, and the order they run in."""
 
 import gc
+import multiprocessing
 import os
 from collections.abc import Callable, Iterator
 from functools import cache
@@ -57,6 +58,16 @@ def certificates_read_once() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("httpx._transports.default.create_ssl_context", context)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def workers_import_once() -> Iterator[None]:
+    """Each commander of a test starts worker processes, whose imports would take longer than their work."""
+    modules = ("agents.panel", "response.scoring", "replay.counterfactuals")
+    multiprocessing.set_forkserver_preload(["pytest", *(f"incident_commander.{name}" for name in modules)])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("incident_commander.response.workers.START_METHOD", "forkserver")
         yield
 
 

@@ -46,7 +46,7 @@ def wait_until(condition: Callable[[], T | None], seconds: float, what: str) -> 
     Raises:
         NeverHappened: it did not within `seconds`.
     """
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
     while True:
         try:
             answer = condition()
@@ -55,9 +55,11 @@ def wait_until(condition: Callable[[], T | None], seconds: float, what: str) -> 
             last = "it stayed false"
         except (OSError, httpx.HTTPError) as error:
             last = repr(error)
-        if time.monotonic() >= deadline:
+        waited = time.monotonic() - began
+        if waited >= seconds:
             raise NeverHappened(f"waited {seconds:g} s for {what}: {last}")
-        time.sleep(POLL_SECONDS)
+        # Asking costs the program that answers. A measured wait is too long by a twentieth at most.
+        time.sleep(min(1.0, max(POLL_SECONDS, waited / 20)))
 
 
 class ProcessGroup:

@@ -15,6 +15,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Concatenate, Generic, ParamSpec, TypeVar
 
+START_METHOD = "spawn"
+"""A fork server starts workers sooner, but needs a socket in the temporary folder, which systems clean up."""
 _NICENESS = 10
 """Niceness of low-priority workers. On a busy machine they still get a tenth of a processor, so that they finish."""
 
@@ -124,7 +126,7 @@ class Workers:
         if self._pool is None:
             self._pool = ProcessPoolExecutor(
                 2 * self.processes,  # each is started only when all others are busy
-                mp_context=multiprocessing.get_context("spawn"),
+                mp_context=multiprocessing.get_context(START_METHOD),
                 initializer=_initialise,
                 initargs=(self._patient,),
             )

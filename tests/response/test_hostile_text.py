@@ -144,9 +144,16 @@ def chosen(plans: Mapping[Digest, Action | None], judgement: Judgement) -> Actio
     return None if judgement.choice is None else plans[judgement.choice]
 
 
-@pytest.fixture(scope="module", params=[("memory_leak", 3), ("database_cascade", 3), ("ddos_attack", 1)], ids=str)
+@pytest.fixture(
+    scope="module",
+    params=[
+        ("database_cascade", 3),
+        *(pytest.param(each, marks=pytest.mark.full) for each in [("memory_leak", 3), ("ddos_attack", 1)]),
+    ],
+    ids=str,
+)
 def sight(request: pytest.FixtureRequest) -> VisibleState:
-    """Mended by a restart, mended by a rollback, and a crowd that passes by itself."""
+    """Mended by a rollback, mended by a restart, and a crowd that passes by itself."""
     scenario, seed = request.param
     seen = observe_run(scenario, seed)
     assert seen is not None

@@ -14,6 +14,11 @@ import pytest
 from incident_commander.response.workers import Workers
 
 
+@pytest.fixture(autouse=True)
+def as_in_production(monkeypatch):
+    monkeypatch.setattr("incident_commander.response.workers.START_METHOD", "spawn")
+
+
 def pid_of_worker() -> int:
     """Runs in a worker."""
     return os.getpid()
