@@ -25,6 +25,7 @@ from .api import ApiServices, LostAlerts, SlackApp, build_api
 from .api.guards.gate import in_process
 from .connections import (
     consumers,
+    executor_of,
     faculties_of,
     outlook_of,
     routing_of,
@@ -94,7 +95,8 @@ from .views.operations import Operations
 from .views.recording.recorder import Recorder
 
 if TYPE_CHECKING:
-    from .actions.aws import AwsExecutor
+    from .actions.journal import JournalExecutor
+    from .actions.routing import RoutingExecutor
     from .ingest.sqs import SqsConsumers
     from .reasoning.ai_services import AiServices
     from .reasoning.model_catalogue import EndOfLifeCheck
@@ -130,7 +132,7 @@ class Commander:
     token: TokenSource
     access: Authenticator
     api: FastAPI
-    executor: "AwsExecutor | None"
+    executor: "JournalExecutor | RoutingExecutor | None"
     asking: SlackAsking | None
     sources: Sources
     queues: "SqsConsumers | None"
@@ -403,15 +405,11 @@ async def _retire(commander: Commander, days: int) -> None:
 
 def _with_executor(
     settings: Settings, live: Environment, catalogue: Catalogue, database: Database
-) -> "tuple[Environment, AwsExecutor | None]":
-    """The live environment with an executor for the resources in the resources file; unchanged if there is no file."""
-    if settings.resources_file is None:
+) -> "tuple[Environment, JournalExecutor | RoutingExecutor | None]":
+    """The live environment with the executor of real actions; unchanged if there is none."""
+    executor = executor_of(settings, catalogue, database, live.clock)
+    if executor is None:
         return live, None
-    # Importing the AWS client is slow, so only do it if it is used.
-    from .actions.aws import aws_executor, load_resources
-
-    resources = load_resources(settings.resources_file)
-    executor = aws_executor(resources, catalogue, database, live.clock, settings.runbook_secrets)
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
     return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 

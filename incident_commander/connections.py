@@ -6,8 +6,9 @@ The AWS client is imported only if an AWS service is configured, since that is s
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
+from .actions.catalogue import Catalogue
 from .domain.base import ServiceName
-from .domain.ports import ChangesPort
+from .domain.ports import ChangesPort, Clock
 from .domain.settings import Settings
 from .ingest import Intake
 from .notify import Slack, SlackOverHttps, channels_of
@@ -20,16 +21,19 @@ from .reasoning.models import load_models
 from .store import Database
 from .telemetry.connected import connected_sources
 from .telemetry.repositories import EarlierDeploys
-from .telemetry.sources import Sources, with_aws
+from .telemetry.sources import Sources, with_aws, with_kubernetes
 from .views.usage import UsageReports
 
 if TYPE_CHECKING:
+    from .actions.journal import JournalExecutor
+    from .actions.routing import RoutingExecutor
     from .aws import Aws
     from .ingest.queue_messages import Queue
     from .ingest.sqs import SqsConsumers
     from .reasoning.ai_services import AiServices
     from .reasoning.model_catalogue import EndOfLifeCheck
     from .telemetry.aws import AwsSource
+    from .telemetry.kubernetes import KubernetesSource
 
 
 def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None) -> Sources:
@@ -40,9 +44,38 @@ def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys
         earlier: Reads the earlier deploys among them; None: there is no record of them.
 
     Raises:
-        SourceMisconfigured, ResourcesError: a setting, or a file that it names, is invalid.
+        SourceMisconfigured, ResourcesError, ClustersError: a setting, or a file that it names, is invalid.
     """
-    return with_aws(connected_sources(settings, changes, earlier), _aws_sources(settings))
+    sources = with_aws(connected_sources(settings, changes, earlier), _aws_sources(settings))
+    return with_kubernetes(sources, _clusters(settings))
+
+
+def executor_of(
+    settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
+) -> "JournalExecutor | RoutingExecutor | None":
+    """The executor of real actions; None if nothing may be changed.
+
+    Raises:
+        ResourcesError, ClustersError: a file is invalid.
+    """
+    aws = None
+    if settings.resources_file is not None:
+        from .actions.aws import aws_executor, load_resources
+
+        aws = aws_executor(
+            load_resources(settings.resources_file), catalogue, database, clock, settings.runbook_secrets
+        )
+    if settings.kubernetes_file is None:
+        return aws
+    from .actions.kubernetes.executor import KubernetesExecutor
+    from .actions.routing import RoutingExecutor
+    from .kube.clusters_file import load_clusters
+
+    clusters = load_clusters(settings.kubernetes_file)
+    if not any(each.act_in for each in clusters.values()):
+        return aws
+    kubernetes = KubernetesExecutor(clusters, catalogue, database, clock)
+    return kubernetes if aws is None else RoutingExecutor(aws, kubernetes, database)
 
 
 def routing_of(settings: Settings) -> Routing:
@@ -169,6 +202,16 @@ def outlook_of(settings: Settings) -> "EndOfLifeCheck | None":
     models = load_models().with_ids(settings.model_ids).models.values()
     own = tuple(service.model for service in load_services() if service.model)
     return EndOfLifeCheck(Aws(settings.ai_region or None, Patience(reads=2)), tuple(models), own)
+
+
+def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
+    if settings.kubernetes_file is None:
+        return ()
+    from .kube.client import Kube
+    from .kube.clusters_file import load_clusters
+    from .telemetry.kubernetes import KubernetesSource
+
+    return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
 
 
 def _aws_sources(settings: Settings) -> "tuple[AwsSource, ...]":

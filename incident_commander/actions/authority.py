@@ -73,10 +73,11 @@ def authorised(
     highest: TrustLevel = highest_level(name, catalogue) if catalogue.takes_back(plan) else "approve"
     level = min(standing.level, highest, key=TRUST_LEVELS.index)
     because = standing.reason
+    capped = "it always needs approval" if catalogue[name].approval_only else "nothing takes it back"
     if level != standing.level:
-        because = "nothing takes it back"
+        because = capped
     elif level == highest == "approve":
-        because = f"{because}; nothing takes it back"
+        because = f"{because}; {capped}"
     by_trust = decision_at(level)
     decision = strictest_of((by_policy.decision, by_trust))
     return Authorisation(

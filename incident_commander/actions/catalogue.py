@@ -131,6 +131,8 @@ class ActionSpec(Value):
         takes_seconds: The time until its effect can be expected, on the incident's clock.
         risk: The probability that it makes things worse although it was the right one, in [0, 1]: an estimate.
         on: How it is run on each type of AWS resource that supports it.
+        approval_only: Whether a person must always agree, although it can be undone.
+        patches: The Kubernetes resources that it patches.
     """
 
     word: str
@@ -149,6 +151,8 @@ class ActionSpec(Value):
     takes_seconds: float = Field(gt=0)
     risk: float = Field(ge=0, le=1)
     on: dict[ResourceType, Means] = {}
+    approval_only: bool = False
+    patches: tuple[str, ...] = ()
 
     @model_validator(mode="after")
     def _reachable(self) -> Self:

@@ -14,7 +14,7 @@ from ..domain.operator import WORLDS, Cause, TrustChange, TrustRow, World, world
 from ..domain.plan import TRUST_LEVELS, ActionName, TrustLevel
 from ..store import Unit
 from .catalogue import Catalogue
-from .trust import COUNTS_AT, Agreement, BeyondTrust, TrustRules, TrustState, highest_level
+from .trust import COUNTS_AT, Agreement, BeyondTrust, TrustRules, TrustState, highest_level, why_capped
 
 SHOWN_CHANGES = 1000
 """How many of the newest changes the histories are built from."""
@@ -91,7 +91,9 @@ class Ladder:
             raise ValueError("give a name and a reason for the level: both are recorded")
         highest = highest_level(action, self._catalogue)
         if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
-            raise BeyondTrust(f"{action} cannot be undone, so its level can be at most {highest!r}")
+            raise BeyondTrust(
+                f"{action} {why_capped(action, self._catalogue)}, so its level can be at most {highest!r}"
+            )
         before = await self.standing(unit, action, world)
         after = TrustState(level=level, reason=f"set by {by.strip()}: {reason.strip()}")
         change = _change(action, world, "set", before, after, by.strip(), reason.strip(), None)

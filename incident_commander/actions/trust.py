@@ -90,7 +90,12 @@ class TrustState(Value):
 
 def highest_level(action: ActionName, catalogue: Catalogue) -> TrustLevel:
     """The highest level that a class of actions can have."""
-    return "auto" if catalogue[action].reversible else "approve"
+    return "auto" if catalogue[action].reversible and not catalogue[action].approval_only else "approve"
+
+
+def why_capped(action: ActionName, catalogue: Catalogue) -> str:
+    """Why a class of actions cannot have the level `auto`."""
+    return "always needs approval" if catalogue[action].approval_only else "cannot be undone"
 
 
 def decision_at(level: TrustLevel) -> Decision:
@@ -121,5 +126,6 @@ def load_trust(path: Path, catalogue: Catalogue) -> TrustRules:
     for action, level in rules.start.items():
         highest = highest_level(action, catalogue)
         if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
-            raise TrustError(f"{path}: start.{action}: it cannot be undone, so its level can be at most {highest!r}")
+            why = why_capped(action, catalogue)
+            raise TrustError(f"{path}: start.{action}: it {why}, so its level can be at most {highest!r}")
     return rules

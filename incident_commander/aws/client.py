@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 
 import boto3  # type: ignore[import-untyped]
 from botocore import credentials, xform_name  # type: ignore[import-untyped]
+from botocore.auth import SigV4QueryAuth  # type: ignore[import-untyped]
+from botocore.awsrequest import AWSRequest  # type: ignore[import-untyped]
 from botocore.config import Config  # type: ignore[import-untyped]
 from botocore.exceptions import (  # type: ignore[import-untyped]
     BotoCoreError,
@@ -142,6 +144,25 @@ class Aws:
         """
         caller = await self.read(_Caller, "sts", "GetCallerIdentity", {})
         return Identity(account=caller.account, arn=caller.arn)
+
+    async def identity_url(self, headers: Mapping[str, str]) -> str:
+        """A presigned URL of GetCallerIdentity that is valid only with these headers; it proves the identity to EKS.
+
+        Raises:
+            AwsError: there are no credentials.
+        """
+
+        def sign() -> str:
+            meta = self._client("sts", self._limits.reads).meta
+            url = f"{meta.endpoint_url}/?Action=GetCallerIdentity&Version=2011-06-15"
+            request = AWSRequest("GET", url, dict(headers))
+            own = self._session and self._session.get_credentials()
+            if not isinstance(own, credentials.Credentials):
+                raise NoCredentialsError
+            SigV4QueryAuth(own.get_frozen_credentials(), "sts", meta.region_name, expires=60).add_auth(request)
+            return str(request.url)
+
+        return await self._in_thread("sts", "GetCallerIdentity", sign)
 
     async def place(self, service: str) -> Place:
         """The endpoint and region of a service, found without a network call.

@@ -39,6 +39,11 @@ def doctor(
     aws: bool = typer.Option(False, "--aws", help="Call each AWS AI service that is switched on. Costs a little."),
     iam: bool = typer.Option(False, "--iam", help="Print the minimal IAM policy for what is switched on."),
     services: bool = typer.Option(False, "--services", help="Show what is read of each service, and what is missing."),
+    kubernetes: bool = typer.Option(False, "--kubernetes", help="Print the roles that a Kubernetes cluster needs."),
+    cluster: str = typer.Option("", "--cluster", help="With --kubernetes: the cluster, if there are several."),
+    service_account: str = typer.Option(
+        "", "--service-account", help="With --kubernetes: bind the roles to NAMESPACE:NAME instead of a group."
+    ),
     account: str = typer.Option(
         "", "--account", help="With --iam: the policy for the role of this account in the resources file."
     ),
@@ -50,7 +55,16 @@ def doctor(
         raise typer.BadParameter("--iam prints a policy and --aws asks the services; give one of them")
     if services and (iam or aws):
         raise typer.BadParameter("--services reads telemetry; give it without --iam and --aws")
+    if (cluster or service_account) and not kubernetes:
+        raise typer.BadParameter("--cluster and --service-account belong to --kubernetes; give that too")
+    if kubernetes and (iam or aws or services or json):
+        raise typer.BadParameter("--kubernetes prints roles; give it without --iam, --aws, --services and --json")
     settings = read_settings()
+    if kubernetes:
+        from .clusters import print_roles
+
+        print_roles(settings, cluster, service_account)
+        return
     if services:
         from .coverage import print_coverage
 
@@ -284,7 +298,7 @@ def _database(settings: Settings) -> HealthRow:
 
 def _resources(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
     if path is None:
-        return HealthRow(name="actions", state="off", detail="no actions on real resources; set IC_RESOURCES_FILE")
+        return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
     from ..actions.aws import ResourcesError, load_resources
 
     try:

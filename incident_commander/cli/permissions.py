@@ -6,6 +6,7 @@ from ..aws import Account
 from ..domain.permission import Statement, Where, merged
 from ..domain.settings import Settings
 from ..ingest.queue_messages import Queue
+from ..kube.clusters_file import Cluster, load_clusters
 from ..reasoning.models import load_models
 from ..reasoning.permissions import statements_of
 from ..reasoning.services import load_services
@@ -29,6 +30,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
     """
     resources = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
     by_role = {name: each for name, each in resources.accounts.items() if each.role is not None}
+    clusters = {} if settings.kubernetes_file is None else load_clusters(settings.kubernetes_file)
     if account:
         if account not in by_role:
             known = ", ".join(by_role) or "none"
@@ -43,7 +45,8 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
             *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
             *_voter_keys(settings.voter_keys, where),
             *_secret_key(settings, where),
-            *_roles(by_role),
+            *_roles(by_role | {f"eks {name}": each.account for name, each in clusters.items() if each.account}),
+            *_eks(clusters),
         )
     )
 
@@ -65,6 +68,17 @@ def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[St
     if not arns:
         return ()
     return (Statement(sid="TakeInFromQueues", actions=tuple(f"sqs:{call}" for call in calls), resources=arns),)
+
+
+def _eks(clusters: dict[str, Cluster]) -> tuple[Statement, ...]:
+    arns = tuple(
+        Where(region=each.account.region, account=each.account.id).fill(
+            "arn:{partition}:eks:{region}:{account}:cluster/{name}", {"name": each.eks}
+        )
+        for each in clusters.values()
+        if each.eks and each.account and each.account.role is None
+    )
+    return (Statement(sid="FindClusters", actions=("eks:DescribeCluster",), resources=arns),) if arns else ()
 
 
 def _queue_arn(queue: Queue) -> str:

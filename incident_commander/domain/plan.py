@@ -11,6 +11,7 @@ from .provenance import Provenance
 ActionName = Literal[
     "rollback", "restart", "scale_out", "failover", "raise_pool", "rate_limit",
     "block_sources", "free_storage", "grow_storage", "revoke_credentials", "redrive", "pause", "runbook",
+    "cordon", "raise_memory",
 ]  # fmt: skip
 Argument = int | float | str
 TrustLevel = Literal["observe", "advise", "approve", "auto"]

@@ -131,6 +131,9 @@ class Settings(BaseSettings):
     resources_file: Path | None = Field(
         default=None, description="file with the resources of real services and their live actions; none: no actions"
     )
+    kubernetes_file: Path | None = Field(
+        default=None, description="file with the Kubernetes clusters to read and act on; docs/kubernetes.md"
+    )
     runbook_secrets: dict[str, SecretStr] = Field(
         default={}, description="secrets to sign webhook runbooks with, by their names in the resources file"
     )

@@ -23,6 +23,8 @@ Signal = Literal["metrics", "logs", "traces", "changes", "topology", "impact", "
 language models suspect, and `hint`, what a person suspects."""
 TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The signals that are not telemetry."""
+LAST_WORDS = "last_words_of"
+"""The attribute of the log record that best says why a process ended; its value names the process."""
 FloatArray = npt.NDArray[np.float64]
 T = TypeVar("T")
 

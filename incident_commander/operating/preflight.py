@@ -106,7 +106,7 @@ def _telemetry(settings: Settings) -> None:
         from ..telemetry.aws import load_readings
 
         load_readings(settings.cloudwatch_metrics)
-    if _any_set(settings, *_SOURCES):
+    if _any_set(settings, "kubernetes", *_SOURCES):
         from ..connections import sources_of
         from ..telemetry.unconfigured import NoTelemetry
 

@@ -23,6 +23,7 @@ from .unconfigured import live_environment
 
 if TYPE_CHECKING:
     from .aws import AwsSource
+    from .kubernetes import KubernetesSource
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +81,20 @@ def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
         traces=(*sources.traces, *aws),
         changes=(*(_WhereReported(changes) for changes in sources.changes), *aws),
         topology=(*sources.topology, *aws),
+    )
+
+
+def with_kubernetes(sources: Sources, clusters: Sequence["KubernetesSource"]) -> Sources:
+    """Add Kubernetes clusters to the other sources, whose first source of changes is the reported ones."""
+    if not clusters:
+        return sources
+    reported, *others = sources.changes
+    return replace(
+        sources,
+        every=(*sources.every, *clusters),
+        logs=(*sources.logs, *clusters),
+        changes=(_WhereReported(reported), *others, *clusters),
+        topology=(*sources.topology, *clusters),
     )
 
 

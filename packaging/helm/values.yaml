@@ -30,6 +30,8 @@ ingress:
   annotations: {}
 
 serviceAccount:
+  # Needed for in_cluster of docs/kubernetes.md.
+  mountToken: false
   # Such as eks.amazonaws.com/role-arn.
   annotations: {}
 

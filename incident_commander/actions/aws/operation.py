@@ -7,21 +7,19 @@ previous state as the goal.
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
-from typing import Annotated, ClassVar, Generic, Literal, Protocol, Self, TypeVar
+from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar
 
 from pydantic import StringConstraints, model_validator
 
 from ...aws import Aws, NotFound
 from ...domain.base import JsonObject, ServiceName, Value
 from ...domain.plan import Action, ActionName, Argument
-from ...domain.ports import ActionFailed
 from ..catalogue import Means
+from ..journal import Impossible as Impossible
+from ..journal import Progress as Progress
+from ..journal import Running
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
-
-
-class Impossible(ActionFailed):
-    """The action cannot be run on this resource in its present state; no call was made."""
 
 
 class Call(Value):
@@ -37,47 +35,20 @@ class Call(Value):
         return f"{self.service}:{self.operation}"
 
 
-class Progress(Value):
-    """How far a resource has come towards a goal.
-
-    Attributes:
-        state: `untouched`: no effect is visible. `working`: it was accepted and is not finished. `done`. `failed`: it
-            was accepted and did not work. `drifted`: the resource is neither as before nor at its goal, so somebody
-            else changed it.
-        detail: What was observed, with values.
-    """
-
-    state: Literal["untouched", "working", "done", "failed", "drifted"]
-    detail: str
-
-
-class Task(Protocol):
+class Task(Running, Protocol):
     """An operation as the executor uses it; its states are passed as JSON."""
 
     @property
     def reversible(self) -> bool: ...
 
     @property
-    def repeatable(self) -> bool: ...
-
-    @property
     def permissions(self) -> tuple[str, ...]: ...
-
-    def longest_wait(self) -> float: ...
-
-    def source(self) -> str: ...
-
-    async def observed(self, token: str, goal: JsonObject | None) -> JsonObject: ...
 
     def aimed(self, start: JsonObject, action: Action) -> JsonObject: ...
 
     def aimed_back(self, start: JsonObject) -> JsonObject: ...
 
     def called(self, now: JsonObject, goal: JsonObject, token: str) -> Call: ...
-
-    def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress: ...
-
-    async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str: ...
 
 
 Operations = Mapping[ActionName, Callable[..., Task]]

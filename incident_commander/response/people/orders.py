@@ -61,7 +61,8 @@ class Orders:
         else:
             raise NotPossible("no plan with this digest and an action was proposed for this incident")
         if environment.executor is None or not environment.offers(action):
-            raise NotPossible(f"nothing is set up to run this: {text.action_text(action)}; see IC_RESOURCES_FILE")
+            files = "IC_RESOURCES_FILE and IC_KUBERNETES_FILE"
+            raise NotPossible(f"nothing is set up to run this: {text.action_text(action)}; see {files}")
         plan = proposed or await self._plan(record.incident, action, f"Ordered by {by}: {asked.reason}", environment)
         order = Order(
             incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE

@@ -18,7 +18,7 @@ spec:
         checksum/files: {{ toJson .Values.files | sha256sum | quote }}
     spec:
       serviceAccountName: {{ .Release.Name }}
-      automountServiceAccountToken: false
+      automountServiceAccountToken: {{ .Values.serviceAccount.mountToken }}
       # A Service named "ic" would set IC_PORT.
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.image.pullSecrets }}

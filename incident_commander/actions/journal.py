@@ -1,0 +1,374 @@
+"""Runs real actions: records each first, makes one call, and reports success only after reading the resource back.
+
+An action has four steps: read the resource, compute its goal and write it into the journal, make one call, and read the
+resource again until it has reached the goal. After an interruption at any point, the same key continues by reading:
+what is done is not repeated, and what may have been done without a trace is repeated only if repeating it changes
+nothing more. Until an operator enables a class of actions, each ends after the second step, as a dry run.
+"""
+
+import asyncio
+from abc import ABC, abstractmethod
+from datetime import timedelta
+from typing import Literal, NamedTuple, Protocol
+from uuid import UUID, uuid5
+
+import structlog
+
+from ..aws import AwsError
+from ..domain.base import JsonObject, Value
+from ..domain.execution import Execution
+from ..domain.plan import Action, Ended, Receipt
+from ..domain.ports import ActionFailed, Clock, OutcomeUnknown
+from ..domain.provenance import Provenance
+from ..kube.errors import KubeError
+from ..store import Database
+from .catalogue import Catalogue, OutOfBounds
+from .kill_switch import kill_switch, stopped_by
+
+log = structlog.get_logger(__name__)
+
+UNDO = "/undo"
+"""The suffix that makes an action's key the key of its undo."""
+POLL = timedelta(seconds=5)
+"""How often a resource is read by default."""
+TRACE_WITHIN = timedelta(seconds=45)
+"""How long to look for a trace of a call without a response: AWS's lists are some seconds behind."""
+
+_TOKENS = UUID("8b0c6b2e-4f35-4f5b-9d0c-6f1f3b7f9a51")
+_FAILED = (AwsError, KubeError)
+
+
+class Impossible(ActionFailed):
+    """The action cannot be run on this resource in its present state; no call was made."""
+
+
+class Progress(Value):
+    """How far a resource has come towards a goal.
+
+    Attributes:
+        state: `untouched`: no effect is visible. `working`: it was accepted and is not finished. `done`. `failed`: it
+            was accepted and did not work. `drifted`: the resource is neither as before nor at its goal, so somebody
+            else changed it.
+        detail: What was observed, with values.
+    """
+
+    state: Literal["untouched", "working", "done", "failed", "drifted"]
+    detail: str
+
+
+class Running(Protocol):
+    """An operation whose goal is decided; its states are passed as JSON."""
+
+    @property
+    def repeatable(self) -> bool: ...
+
+    def longest_wait(self) -> float: ...
+
+    def source(self) -> str: ...
+
+    async def observed(self, token: str, goal: JsonObject | None) -> JsonObject: ...
+
+    def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress: ...
+
+    async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str: ...
+
+
+class Prepared(NamedTuple):
+    """An action that is ready to run.
+
+    Attributes:
+        dry_run: What would be done, if its class is not enabled; empty if it is.
+    """
+
+    resource: str
+    task: Running
+    start: JsonObject
+    goal: JsonObject
+    dry_run: str
+
+
+class JournalExecutor(ABC):
+    """The base of the executors of real actions. See the Executor port.
+
+    Args:
+        poll: How often a resource is read until it has reached its goal.
+    """
+
+    def __init__(self, catalogue: Catalogue, database: Database, clock: Clock, poll: timedelta) -> None:
+        self._catalogue = catalogue
+        self._database = database
+        self._clock = clock
+        self._poll = poll
+        self._busy: dict[str, asyncio.Lock] = {}
+
+    @abstractmethod
+    def offers(self, action: Action) -> bool:
+        """Whether something is configured that the action applies to."""
+
+    @abstractmethod
+    def irreversible(self, action: Action) -> bool:
+        """Whether the action cannot be undone here. Raises ActionFailed if it is not offered."""
+
+    @abstractmethod
+    async def close(self) -> None:
+        """Close all connections."""
+
+    @abstractmethod
+    def _lock_name(self, action: Action, known: Execution | None) -> str:
+        """A name that all actions on the same resource share."""
+
+    @abstractmethod
+    async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
+        """Read the resource and compute its goal, without changing anything. Raises ActionFailed."""
+
+    @abstractmethod
+    def _task_of(self, execution: Execution) -> Running:
+        """The operation of an execution that was started. Raises OutcomeUnknown."""
+
+    async def received(self, idempotency_key: str) -> Receipt | None:
+        """See the Executor port. An interrupted action is completed by reading its outcome, without another call.
+
+        Raises:
+            OutcomeUnknown: an action was started under this key, and its outcome cannot be read now.
+        """
+        try:
+            return await self._received(idempotency_key)
+        except _FAILED as error:
+            raise OutcomeUnknown(str(error)) from error
+
+    async def _received(self, idempotency_key: str) -> Receipt | None:
+        known = await self._known(idempotency_key)
+        if known is None or known.receipt is not None:
+            return _repeated(known)
+        async with self._alone(self._lock_name(known.action, known)):
+            known = await self._known(idempotency_key)
+            if known is None or known.receipt is not None:
+                return _repeated(known)
+            task = self._task_of(known)
+            progress, _ = await self._look(known, task)
+            if progress.state == "untouched" and task.repeatable:
+                return None
+            return await self._settle(known, task, None)
+
+    async def execute(self, action: Action, idempotency_key: str) -> Receipt:
+        """See the Executor port.
+
+        Raises:
+            ActionFailed: refused, and it is certain that nothing was done.
+            OutcomeUnknown: it is not known yet whether it was done; call again with the same key to find out.
+        """
+        try:
+            return await self._execute(action, idempotency_key)
+        except _FAILED as error:
+            raise OutcomeUnknown(str(error)) from error
+
+    async def _execute(self, action: Action, idempotency_key: str) -> Receipt:
+        known = await self._known(idempotency_key)
+        if known is not None and known.action != action:
+            raise ActionFailed(
+                f"the key {idempotency_key!r} belongs to {known.action.name} of {known.action.target!r} with "
+                f"{known.action.arguments}; use another key for {action.name} of {action.target!r}"
+            )
+        if known is not None and known.receipt is not None:
+            return known.receipt.model_copy(update={"repeated": True})
+        async with self._alone(self._lock_name(action, known)):
+            known = await self._known(idempotency_key)
+            if known is None:
+                begun, known = await self._begin(action, idempotency_key)
+                if begun.receipt is not None:
+                    return begun.receipt
+                if known is None:
+                    return await self._act(begun, self._task_of(begun), begun.start, first=True)
+            if known.receipt is not None:
+                return known.receipt.model_copy(update={"repeated": True})
+            return await self._go_on(known)
+
+    async def _begin(self, action: Action, key: str) -> tuple[Execution, Execution | None]:
+        """Read the resource, compute its goal, and record both; a dry run ends here.
+
+        Returns:
+            The execution that was started, and the one that another process started under this key meanwhile, which
+                takes precedence.
+        """
+        try:
+            self._catalogue.check(action)
+            undone = await self._undone(action, key)
+        except OutOfBounds as error:
+            raise ActionFailed(f"nothing was done: {error}") from error
+        resource, task, start, goal, dry_run = await self._prepare(action, token_of(key), undone)
+        execution = Execution(
+            key=key,
+            action=action,
+            resource=resource,
+            undoes=None if undone is None else undone.key,
+            begun_at=await self._clock.now(),
+            start=start,
+            goal=goal,
+            outcome="under_way",
+            receipt=None,
+        )
+        if undone is not None:
+            ended = await self._nothing_to_undo(undone, execution, task)
+            if ended is not None:
+                return ended, None
+        elif dry_run:
+            return await self._ended(execution, task, "dry_run", dry_run), None
+        async with self._database.write() as unit:
+            # The gate checks this too, but reading the resource may have taken a while since.
+            stopped = stopped_by(await kill_switch(unit))
+            if stopped:
+                raise ActionFailed(f"nothing was done: {stopped}")
+            return execution, await unit.executions.begin(execution)
+
+    async def _undone(self, action: Action, key: str) -> Execution | None:
+        """The execution that a key ending in UNDO undoes; None for any other key.
+
+        Raises:
+            Impossible: there is nothing to undo, or this action does not undo it.
+        """
+        if not key.endswith(UNDO):
+            return None
+        first = await self._known(key.removesuffix(UNDO))
+        if first is None or first.outcome in ("dry_run", "under_way"):
+            how = "nothing is recorded" if first is None else f"it is a {first.outcome.replace('_', ' ')}"
+            raise Impossible(f"there is nothing to undo: {how} under {key.removesuffix(UNDO)!r}")
+        way_back = self._catalogue.undo(first.action)
+        if way_back != action:
+            raise Impossible(
+                f"{action.name} of {action.target!r} with {action.arguments} does not undo what was done under "
+                f"{first.key!r}; the catalogue says {way_back.arguments if way_back else 'that it cannot be undone'}"
+            )
+        return first
+
+    async def _nothing_to_undo(self, first: Execution, undo: Execution, task: Running) -> Execution | None:
+        """End the undo if the resource is already as before; None if it is as the action left it.
+
+        Raises:
+            Impossible: somebody else changed it since, so restoring the recorded state would undo that too.
+        """
+        if task.judged(undo.start, undo.goal, undo.start).state == "done":
+            return await self._ended(undo, task, "applied", f"{undo.resource} was already as before")
+        left = task.judged(first.start, first.goal, undo.start)
+        if left.state == "drifted":
+            raise Impossible(
+                f"{undo.resource} was changed by somebody else since: {left.detail}; it was not touched, so a person "
+                "must decide what to restore"
+            )
+        return None
+
+    async def _go_on(self, execution: Execution) -> Receipt:
+        """Continue an execution started under this key: read first, and call again only if that is safe."""
+        task = self._task_of(execution)
+        progress, now = await self._look(execution, task)
+        if progress.state == "untouched" and task.repeatable:
+            async with self._database.read() as unit:
+                stopped = stopped_by(await kill_switch(unit))
+            if stopped:
+                raise OutcomeUnknown(f"it has had no visible effect, and is not called again: {stopped}")
+            return await self._act(execution, task, now, first=False)
+        return await self._settle(execution, task, None)
+
+    async def _act(self, execution: Execution, task: Running, now: JsonObject, *, first: bool) -> Receipt:
+        """Make the one call, and read back its outcome."""
+        try:
+            request = await task.sent(now, execution.goal, token_of(execution.key))
+        except _FAILED as error:
+            if error.nothing_done and first:
+                async with self._database.write() as unit:
+                    await unit.executions.forget(execution.key)
+                raise ActionFailed(f"nothing was done: {error}") from error
+            log.warning(
+                "key=<%s>, error=<%s> | the call's outcome is unclear, so the state is read", execution.key, error
+            )
+            return await self._settle(execution, task, error)
+        return await self._settle(execution, task, None, f" (request {request})")
+
+    async def _settle(self, execution: Execution, task: Running, failure: Exception | None, taken: str = "") -> Receipt:
+        """Read the resource until the outcome is known.
+
+        Args:
+            failure: Why it is not known whether the call was accepted; None if only the journal entry is known.
+            taken: Names the request that was accepted; empty if that is not known.
+
+        Raises:
+            OutcomeUnknown, AwsError, KubeError: it left no trace, or cannot be read; the same key tries again.
+        """
+        begun = await self._clock.now()
+        patience = begun + timedelta(seconds=task.longest_wait())
+        trace_by = min(patience, begun + TRACE_WITHIN)
+        while True:
+            now = await self._clock.now()
+            try:
+                progress, _ = await self._look(execution, task)
+            except _FAILED:
+                if now >= patience:
+                    raise
+                progress = Progress(state="working", detail="")
+            if progress.state == "done":
+                return await self._finish(execution, task, "applied", f"{progress.detail}{taken}")
+            if progress.state in ("failed", "drifted"):
+                why = "it failed" if progress.state == "failed" else "somebody else changed it"
+                ended: Ended = "unknown" if progress.state == "drifted" and not taken else "half_done"
+                return await self._finish(execution, task, ended, f"{why}: {progress.detail}{taken}")
+            if progress.state == "untouched" and not taken and now >= trace_by:
+                if not task.repeatable:
+                    said = f"it is not known whether it was done, and it is not repeated: {progress.detail}"
+                    return await self._finish(execution, task, "unknown", f"{said}; {failure or 'it was interrupted'}")
+                raise failure or OutcomeUnknown(
+                    f"{execution.resource}: {progress.detail}; the action under {execution.key!r} has had no visible "
+                    "effect. Execute it again: that is safe here"
+                )
+            if now >= patience:
+                said = f"not finished after {task.longest_wait():g} s: {progress.detail}{taken}"
+                return await self._finish(execution, task, "half_done", said)
+            await self._clock.advance_to(min(now + self._poll, patience))
+
+    async def _look(self, execution: Execution, task: Running) -> tuple[Progress, JsonObject]:
+        try:
+            now = await task.observed(token_of(execution.key), execution.goal)
+        except Impossible as error:
+            raise OutcomeUnknown(f"{execution.resource} was being changed by {execution.key!r}: {error}") from error
+        return task.judged(execution.start, execution.goal, now), now
+
+    async def _finish(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Receipt:
+        """Record the outcome; if another process recorded one before, its receipt is returned."""
+        known = await self._ended(execution, task, ended, f"{execution.resource}: {detail}")
+        if known.receipt is None:
+            raise LookupError(f"the execution {execution.key!r} ended without a receipt")
+        return known.receipt
+
+    async def _ended(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Execution:
+        receipt = Receipt(
+            idempotency_key=execution.key,
+            action=execution.action,
+            received_at=execution.begun_at,
+            completed_at=await self._clock.now(),
+            applied=ended == "applied",
+            repeated=False,
+            detail=f"{'half done, not undone: ' if ended == 'half_done' else ''}{detail}",
+            provenance=Provenance(kind="live", source=task.source()),
+            ended=ended,
+        )
+        whole = execution.model_copy(update={"outcome": ended, "receipt": receipt})
+        async with self._database.write() as unit:
+            await unit.executions.begin(execution)
+            return await unit.executions.finish(whole)
+
+    async def _known(self, key: str) -> Execution | None:
+        async with self._database.read() as unit:
+            return await unit.executions.find(key)
+
+    def _alone(self, resource: str) -> asyncio.Lock:
+        """The lock of a resource: one action at a time, so that none mistakes another's changes for its own."""
+        return self._busy.setdefault(resource, asyncio.Lock())
+
+
+def token_of(key: str) -> str:
+    """The UUID of an idempotency key: always the same for the same key."""
+    return str(uuid5(_TOKENS, key))
+
+
+def _repeated(execution: Execution | None) -> Receipt | None:
+    if execution is None or execution.receipt is None:
+        return None
+    return execution.receipt.model_copy(update={"repeated": True})

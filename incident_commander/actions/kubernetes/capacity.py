@@ -1,0 +1,76 @@
+"""Operations on how many pods run and where: scale a workload or its autoscaler, cordon a node."""
+
+import math
+
+from ...domain.base import JsonObject
+from ...domain.plan import Action
+from ...kube.objects import Autoscaler, Node, Workload
+from ...kube.rights import WORKLOADS
+from ..aws.operation import from_mode, number
+from ..journal import Impossible
+from .operation import Operation, Target
+
+
+class Scale(Operation[Workload]):
+    """Sets the replicas through the `scale` subresource, whose right does not allow changing the template."""
+
+    kind = Workload
+    subresource = "/scale"
+
+    def read(self, found: Workload) -> tuple[JsonObject, str]:
+        return {"replicas": found.spec.replicas}, f"{found.spec.replicas} replicas"
+
+    async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
+        wanted = _scaled(self.target, found, action)
+        return {"replicas": wanted}, f"{wanted} replicas"
+
+
+class ScaleAutoscaler(Operation[Autoscaler]):
+    """Raises an autoscaler's minimum, and its maximum if that is lower: it would revert the workload's replicas."""
+
+    kind = Autoscaler
+
+    def read(self, found: Autoscaler) -> tuple[JsonObject, str]:
+        return _range(found.spec.min_replicas, found.spec.max_replicas)
+
+    async def aim(self, found: Autoscaler, action: Action) -> tuple[JsonObject, str]:
+        target, scaled = self.target, found.spec.scale_target_ref
+        resource = next(resource for resource, kind in WORKLOADS.items() if kind == scaled.kind)
+        wanted = _scaled(target, await target.kube.get(Workload, resource, target.namespace, scaled.name), action)
+        if number(action, "factor") < 1 or wanted <= found.spec.min_replicas:
+            raise Impossible(f"{target.id} decides when to scale in; only its minimum is raised from here")
+        return _range(wanted, max(wanted, found.spec.max_replicas))
+
+
+class Cordon(Operation[Node]):
+    """Keeps new pods off a node. It evicts none."""
+
+    kind = Node
+
+    def read(self, found: Node) -> tuple[JsonObject, str]:
+        return {"unschedulable": found.spec.unschedulable}, "a cordon" if found.spec.unschedulable else "no cordon"
+
+    async def aim(self, found: Node, action: Action) -> tuple[JsonObject, str]:
+        from_mode(action, "cordon")
+        if found.spec.unschedulable:
+            raise Impossible(f"{self.target.id} is already cordoned")
+        nodes = (await self.target.kube.listed(Node, "nodes", "")).items
+        if all(each.path == found.path or each.spec.unschedulable or each.problems for each in nodes):
+            raise Impossible(f"no healthy node but {found.path} takes new pods; add one first")
+        return {"unschedulable": True}, "a cordon"
+
+
+def _scaled(target: Target, workload: Workload, action: Action) -> int:
+    now, most = workload.spec.replicas, target.kube.cluster.max_replicas
+    if now is None:
+        raise Impossible(f"{target.id} runs one pod on each node, so it cannot be scaled")
+    wanted = math.ceil(round(now * number(action, "factor"), 6))
+    if wanted == now:
+        raise Impossible(f"{workload.path} would still have {now} replicas; there is nothing to change")
+    if wanted > most:
+        raise Impossible(f"{workload.path} would go from {now} to {wanted} replicas, but max_replicas is {most}")
+    return wanted
+
+
+def _range(least: int, most: int) -> tuple[JsonObject, str]:
+    return {"minReplicas": least, "maxReplicas": most}, f"{least}-{most} replicas"

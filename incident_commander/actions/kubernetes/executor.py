@@ -1,0 +1,114 @@
+"""Runs actions on Kubernetes, by the steps of the journal."""
+
+from collections.abc import Mapping
+from datetime import timedelta
+
+from ...domain.base import JsonObject
+from ...domain.execution import Execution
+from ...domain.plan import Action, Ended, Receipt
+from ...domain.ports import ActionFailed, Clock, OutcomeUnknown
+from ...kube.client import Kube
+from ...kube.clusters_file import Cluster
+from ...kube.errors import KubeError
+from ...store import Database
+from ..catalogue import Catalogue
+from ..journal import POLL, JournalExecutor, Prepared, Running, token_of
+from ..kill_switch import kill_switch, stopped_by
+from .capacity import Cordon, Scale, ScaleAutoscaler
+from .operation import Target
+from .targets import target_of
+from .templates import RaiseMemory, Restart, RollBack, Rollout
+
+_Operation = Rollout | Scale | ScaleAutoscaler | Cordon
+OPERATIONS: dict[str, type[_Operation]] = {
+    "rollback": RollBack,
+    "restart": Restart,
+    "scale_out": Scale,
+    "cordon": Cordon,
+    "raise_memory": RaiseMemory,
+}
+
+
+class KubernetesExecutor(JournalExecutor):
+    """See the Executor port. Creating it makes no network call."""
+
+    def __init__(
+        self,
+        clusters: Mapping[str, Cluster],
+        catalogue: Catalogue,
+        database: Database,
+        clock: Clock,
+        poll: timedelta = POLL,
+    ) -> None:
+        super().__init__(catalogue, database, clock, poll)
+        self._clusters = {name: Kube(name, cluster) for name, cluster in clusters.items()}
+
+    def offers(self, action: Action) -> bool:
+        """Whether some cluster allows such actions. The workload is looked up when it runs."""
+        return any(each.cluster.act_in and action.name in each.cluster.actions for each in self._clusters.values())
+
+    def irreversible(self, action: Action) -> bool:
+        """See JournalExecutor."""
+        if not self.offers(action):
+            raise ActionFailed(f"no cluster allows {action.name}; see act_in and actions in IC_KUBERNETES_FILE")
+        return not self._catalogue[action.name].reversible
+
+    async def close(self) -> None:
+        """Close all connections."""
+        for kube in self._clusters.values():
+            kube.close()
+
+    def _lock_name(self, action: Action, known: Execution | None) -> str:
+        return action.target
+
+    async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
+        try:
+            if undone is not None:
+                task = self._task_of(undone)
+                start, goal = await task.observed(token, None), undone.start
+            else:
+                task = _operation(action, await target_of(action, self._clusters.values()))
+                start, goal = await task.planned(action)
+            await task.rehearse(goal, token)
+        except KubeError as error:
+            raise ActionFailed(f"nothing was done: {error}") from error
+        dry_run = (
+            f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
+            f"To run it for real, add {action.name!r} to 'live' in IC_KUBERNETES_FILE"
+        )
+        return Prepared(
+            task.target.id, task, start, goal, "" if action.name in task.target.kube.cluster.live else dry_run
+        )
+
+    def _task_of(self, execution: Execution) -> _Operation:
+        kind, _, place = execution.resource.partition(" ")
+        cluster, _, inside = place.partition(" ")
+        if kind != "kubernetes" or cluster not in self._clusters:
+            raise OutcomeUnknown(f"{execution.resource} is no longer configured; add it again, so that it can be read")
+        resource, path = inside.split()
+        namespace, _, name = path.rpartition("/")
+        return _operation(execution.action, Target(self._clusters[cluster], resource, namespace, name))
+
+    async def _finish(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Receipt:
+        """Take back a restart whose pods do not become ready, so that the old pods that are left go on serving."""
+        if isinstance(task, Restart) and ended == "half_done":
+            progress, now = await self._look(execution, task)
+            if progress.state == "working":
+                ended, outcome = await self._take_back(execution, task, now)
+                detail = f"{detail}; {outcome}"
+        return await super()._finish(execution, task, ended, detail)
+
+    async def _take_back(self, execution: Execution, task: Restart, now: JsonObject) -> tuple[Ended, str]:
+        async with self._database.read() as unit:
+            if stopped := stopped_by(await kill_switch(unit)):
+                return "half_done", stopped
+        try:
+            await task.rehearse(execution.start, token_of(execution.key))
+            await task.sent(now, execution.start, token_of(execution.key))
+        except KubeError as error:
+            return "half_done", f"taking it back failed: {error}"
+        return "refused", "the restart was taken back: the workload has its previous template again"
+
+
+def _operation(action: Action, target: Target) -> _Operation:
+    return ScaleAutoscaler(target) if target.resource == "horizontalpodautoscalers" else OPERATIONS[action.name](target)

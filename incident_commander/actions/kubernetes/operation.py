@@ -1,0 +1,184 @@
+"""The base of operations on Kubernetes: each sets one value of one object by a patch, after a server-side dry run."""
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from pydantic import JsonValue
+
+from ...domain.base import JsonObject, Value
+from ...domain.plan import Action
+from ...kube.client import Kube
+from ...kube.errors import KubeError
+from ...kube.objects import Object, Template, Workload
+from ...kube.redaction import Redactor
+from ..journal import Impossible, Progress
+
+T = TypeVar("T", bound=Object)
+
+MARK = "incident-commander/action"
+"""The annotation that shows that a patch arrived, even if somebody has reverted its value since."""
+_ATTEMPTS = 5
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """An object in a cluster; a node's namespace is empty."""
+
+    kube: Kube
+    resource: str
+    namespace: str
+    name: str
+
+    @property
+    def id(self) -> str:
+        """Its name in the journal."""
+        return f"kubernetes {self.kube.name} {self.resource} {f'{self.namespace}/{self.name}'.lstrip('/')}"
+
+    async def get(self, kind: type[T]) -> T:
+        """The object now."""
+        return await self.kube.get(kind, self.resource, self.namespace, self.name)
+
+    async def selected(self, kind: type[T], resource: str, workload: Workload) -> list[T]:
+        """The objects with the labels that a workload selects."""
+        labels = ",".join(f"{key}={value}" for key, value in workload.spec.selector.match_labels.items())
+        return (await self.kube.listed(kind, resource, self.namespace, labelSelector=labels)).items
+
+
+class State(Value):
+    """An object's state or goal, as the journal stores it.
+
+    Attributes:
+        value: What the operation sets.
+        said: The value in words.
+        marked: Whether the object carries this action's mark.
+        progress: How far its controller has come with the value.
+    """
+
+    uid: str
+    value: JsonObject
+    said: str
+    marked: bool = False
+    progress: Progress | None = None
+
+
+class Operation(ABC, Generic[T]):
+    """One action on one object. See the journal's Running."""
+
+    kind: type[T]
+    subresource = ""
+    repeatable = True
+
+    def __init__(self, target: Target) -> None:
+        self.target = target
+
+    @abstractmethod
+    def read(self, found: T) -> tuple[JsonObject, str]:
+        """The value that the operation sets, and the same in words."""
+
+    @abstractmethod
+    async def aim(self, found: T, action: Action) -> tuple[JsonObject, str]:
+        """The value to set, and the same in words. Raises Impossible."""
+
+    async def fields(self, found: T, value: JsonObject) -> JsonObject:
+        """The fields that set a value, by their paths below `spec`. Raises Impossible."""
+        return value
+
+    async def progress(self, found: T) -> Progress:
+        """How far the controller has come with the object's present value."""
+        if not isinstance(found, Workload):
+            return Progress(state="done", detail="")
+        if found.status.observed_generation < found.metadata.generation:
+            return Progress(state="working", detail="its controller has not seen it yet")
+        return Progress(state="done", detail=f"{found.readiness} so far")
+
+    async def planned(self, action: Action) -> tuple[JsonObject, JsonObject]:
+        """The present state and the goal. Raises Impossible, KubeError."""
+        found = await self.target.get(self.kind)
+        if found.owner is not None and self.target.namespace:
+            raise Impossible(
+                f"{self.target.id} is controlled by {found.owner.kind} {found.owner.name}, which would revert the "
+                "change; change that instead"
+            )
+        start, goal = (
+            State(uid=found.metadata.uid, value=value, said=said).model_dump(mode="json")
+            for value, said in (self.read(found), await self.aim(found, action))
+        )
+        return start, goal
+
+    def longest_wait(self) -> float:
+        """In seconds."""
+        return self.target.kube.cluster.wait_seconds
+
+    def source(self) -> str:
+        """For provenance."""
+        return self.target.kube.source
+
+    async def observed(self, token: str, goal: JsonObject | None) -> JsonObject:
+        """The state now."""
+        try:
+            found = await self.target.get(self.kind)
+        except KubeError as error:
+            if error.status != 404:
+                raise
+            return State(uid="", value={}, said="deleted").model_dump(mode="json")
+        value, said = self.read(found)
+        marked = found.metadata.annotations.get(MARK) == token
+        state = State(
+            uid=found.metadata.uid, value=value, said=said, marked=marked, progress=await self.progress(found)
+        )
+        return state.model_dump(mode="json")
+
+    def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
+        """How far the object has come towards the goal."""
+        before, wanted, found = map(State.model_validate, (start, goal, now))
+        if found.uid != wanted.uid:
+            return Progress(state="drifted", detail="it was deleted or created again")
+        if found.value == wanted.value and found.progress is not None:
+            detail = f"from {before.said} to {wanted.said}; {found.progress.detail}"
+            return found.progress.updated({"detail": detail.removesuffix("; ")})
+        untouched = found.value == before.value and not found.marked
+        return Progress(state="untouched" if untouched else "drifted", detail=f"it has {found.said}")
+
+    async def rehearse(self, goal: JsonObject, token: str) -> None:
+        """Have the server check rights, validity and admission without storing anything. Raises KubeError."""
+        await self._patch(await self.target.get(self.kind), goal, token, dry=True)
+
+    async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
+        """Patch the object if its value is still that of `now`, and return the token. Raises KubeError."""
+        for _ in range(_ATTEMPTS):
+            found = await self.target.get(self.kind)
+            value, said = self.read(found)
+            if (found.metadata.uid, value) != (now["uid"], now["value"]):
+                raise KubeError(f"somebody else just changed {self.target.id} to {said}", "decide again", 409)
+            try:
+                await self._patch(found, goal, token, dry=False)
+            except KubeError as error:
+                if error.status != 409:  # which a new status causes too
+                    raise
+            else:
+                return token
+        raise KubeError(f"{self.target.id} changed during each of {_ATTEMPTS} attempts", "try again", 409)
+
+    async def _patch(self, found: T, goal: JsonObject, token: str, *, dry: bool) -> None:
+        target = self.target
+        try:
+            below = await self.fields(found, State.model_validate(goal).value)
+        except Impossible as error:
+            raise KubeError(str(error), "a person must decide what to do") from error
+        fields = {f"/spec/{path}": value for path, value in below.items()}
+        if not self.subresource:
+            fields["/metadata/annotations"] = {**found.metadata.annotations, MARK: token}
+        if not dry:
+            fields["/metadata/resourceVersion"] = found.metadata.resource_version
+        patch: JsonValue = [{"op": "add", "path": path, "value": value} for path, value in fields.items()]
+        query = {"fieldManager": "incident-commander"} | ({"dryRun": "All"} if dry else {})
+        resource = target.resource + self.subresource
+        try:
+            await target.kube.request("patch", resource, target.namespace, target.name, query, patch)
+        except KubeError as error:
+            # A refusal may quote the template.
+            templates = [found.template] if isinstance(found, Workload) else []
+            templates.append(Template.model_validate(below.get("template", {})))
+            reason = Redactor(each for template in templates for each in template.spec.every)(error.reason)
+            raise KubeError(reason, error.remedy, error.status, nothing_done=error.nothing_done) from None

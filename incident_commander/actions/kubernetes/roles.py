@@ -1,0 +1,44 @@
+"""The RBAC objects for a cluster: a role that only reads, and one that patches what the allowed actions change."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from ...domain.base import JsonObject
+from ...kube.clusters_file import Cluster
+from ...kube.rights import NOT_NAMESPACED, READ, rule
+from ..catalogue import Catalogue
+
+GROUP = "incident-commander"
+_RBAC = "rbac.authorization.k8s.io"
+
+
+def roles_for(cluster: Cluster, catalogue: Catalogue, service_account: str = "") -> list[JsonObject]:
+    """The roles with their bindings. None allows creating, deleting, running commands or reading secrets.
+
+    Args:
+        service_account: Who is bound, as `namespace:name`; empty for the group `incident-commander`.
+    """
+    namespace, _, name = service_account.partition(":")
+    subject: JsonObject = {"kind": "Group", "name": GROUP, "apiGroup": _RBAC}
+    if service_account:
+        subject = {"kind": "ServiceAccount", "name": name, "namespace": namespace}
+    reading = {**dict.fromkeys(READ, ("get", "list", "watch")), "pods/log": ("get",)}
+    acting = {each: ("patch",) for action in cluster.actions for each in catalogue[action].patches if cluster.act_in}
+    return [
+        *_granted(f"{GROUP}-read", reading, cluster.namespaces, subject),
+        *_granted(f"{GROUP}-act", acting, cluster.act_in, subject),
+    ]
+
+
+def _granted(
+    name: str, verbs: Mapping[str, Sequence[str]], namespaces: Sequence[str], subject: JsonObject
+) -> Iterator[JsonObject]:
+    for namespace in ("", *namespaces):
+        resources = [each for each in verbs if bool(namespace) == bool(namespaces and each not in NOT_NAMESPACED)]
+        if not resources:
+            continue
+        kind = "Role" if namespace else "ClusterRole"
+        metadata: JsonObject = {"name": name, "namespace": namespace} if namespace else {"name": name}
+        head: JsonObject = {"apiVersion": f"{_RBAC}/v1", "kind": kind, "metadata": metadata}
+        yield {**head, "rules": [rule(each, *verbs[each]) for each in resources]}
+        role: JsonObject = {"apiGroup": _RBAC, "kind": kind, "name": name}
+        yield {**head, "kind": f"{kind}Binding", "roleRef": role, "subjects": [subject]}

@@ -1,0 +1,172 @@
+"""Operations that change a workload's pod template, and so start a rollout: roll back, restart, raise memory."""
+
+import math
+import re
+from datetime import UTC, datetime
+
+from ...domain.base import JsonObject
+from ...domain.plan import Action
+from ...kube.objects import Pod, StoredRevision, Template, Workload
+from ...kube.revisions import RESTARTED, Revision, digest, history, restarted, same_release, stored_in
+from ..aws.operation import number, refuse_forward
+from ..journal import Impossible, Progress
+from .operation import Operation
+
+_MIB = 2**20
+
+
+class Rollout(Operation[Workload]):
+    """What all changes of a template have in common."""
+
+    kind = Workload
+
+    def require_rolling(self, found: Workload) -> None:
+        """Raise Impossible if a new template would replace no pod."""
+        if found.spec.paused:
+            raise Impossible(f"{self.target.id} is paused; resume it with `kubectl rollout resume` first")
+        if found.spec.update_strategy.type == "OnDelete":
+            raise Impossible(f"{self.target.id} updates OnDelete, and pods are never deleted from here")
+
+    async def progress(self, found: Workload) -> Progress:
+        progress = await super().progress(found)
+        if progress.state != "done" or found.spec.pod_management_policy != "OrderedReady":
+            return progress
+        # See "Forced rollback" in Kubernetes' documentation of StatefulSets.
+        stuck = [
+            pod.metadata.name
+            for pod in await self.target.selected(Pod, "pods", found)
+            if pod.owner and pod.owner.uid == found.metadata.uid and pod.metadata.deletion_timestamp is None
+            and not pod.ready and pod.metadata.labels.get("controller-revision-hash") != found.status.update_revision
+        ]  # fmt: skip
+        if not stuck:
+            return progress
+        command = f"kubectl -n {self.target.namespace} delete pod {' '.join(stuck)}"
+        return Progress(
+            state="failed", detail=f"a StatefulSet does not replace pods that are not ready; run `{command}`"
+        )
+
+
+class RollBack(Rollout):
+    """Restores the template before the named revision, as `kubectl rollout undo` does."""
+
+    def read(self, found: Workload) -> tuple[JsonObject, str]:
+        return _described(found.spec.template)
+
+    async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
+        refuse_forward(action)
+        self.require_rolling(found)
+        revisions, reference = await self._history(found), str(action.arguments["reference"])
+        release = [each for each in revisions if _is_named(each, reference)]
+        if not release:
+            known = ", ".join(each.reference for each in revisions) or "none"
+            raise Impossible(f"{self.target.id} has no revision {reference!r}; its revisions are {known}")
+        if not same_release(release[-1].template, found.spec.template):
+            raise Impossible(f"{reference} is no longer the release of {self.target.id}; a person must decide")
+        for each in reversed(revisions):
+            earlier = each.number < release[-1].number and each not in release
+            if earlier and not same_release(each.template, found.spec.template):
+                return _described(each.template)
+        raise Impossible(f"{self.target.id} stores no release before {reference}; see its revisionHistoryLimit")
+
+    async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
+        for each in await self._history(found):
+            if digest(each.template) == value["template"]:
+                return {"template": each.template}
+        raise Impossible(f"{self.target.id} no longer stores the revision to restore")
+
+    async def _history(self, found: Workload) -> list[Revision]:
+        return history(found, await self.target.selected(StoredRevision, stored_in(self.target.resource), found))
+
+
+class Restart(Rollout):
+    """Replaces all pods, as `kubectl rollout restart` does. It is done when the new ones are ready."""
+
+    def read(self, found: Workload) -> tuple[JsonObject, str]:
+        at = found.template.metadata.annotations.get(RESTARTED, "")
+        return _restart(found, at)
+
+    async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
+        self.require_rolling(found)
+        if not found.counts[0]:
+            raise Impossible(f"{self.target.id} has 0 replicas, so there is nothing to restart")
+        return _restart(found, datetime.now(UTC).isoformat())
+
+    async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
+        return {"template": restarted(found.spec.template, str(value["at"]))}
+
+    async def progress(self, found: Workload) -> Progress:
+        progress = await super().progress(found)
+        return progress.updated({"state": "working"}) if progress.state == "done" and not found.rolled_out else progress
+
+
+class RaiseMemory(Rollout):
+    """Multiplies the memory limit of the containers that were killed for it; if none was, of the main container."""
+
+    def read(self, found: Workload) -> tuple[JsonObject, str]:
+        return _limits(_bytes(found))
+
+    async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
+        self.require_rolling(found)
+        factor, limits = number(action, "factor"), _bytes(found)
+        if factor <= 1:
+            raise Impossible(f"a factor of {factor:g} does not raise the limit")
+        statuses = (each for pod in await self.target.selected(Pod, "pods", found) for each in pod.statuses)
+        killed = {each.name for each in statuses if each.ended and each.ended.reason == "OOMKilled"}
+        for name in sorted(killed or {found.template.main.name}):
+            if name not in limits:
+                raise Impossible(f"the template of {self.target.id} has no memory limit for container {name}")
+            wanted, most = math.ceil(limits[name] * factor / _MIB), self.target.kube.cluster.max_memory_mib
+            if wanted > most:
+                raise Impossible(f"the limit of container {name} would be {wanted} MiB, but max_memory_mib is {most}")
+            limits[name] = wanted * _MIB
+        return _limits(limits)
+
+    async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
+        spec, now = found.template.spec, _bytes(found)
+        return {
+            f"template/spec/{group}/{index}/resources/limits/memory": _quantity(wanted)
+            for group, containers in (("containers", spec.containers), ("initContainers", spec.init_containers))
+            for index, each in enumerate(containers)
+            if isinstance(wanted := value.get(each.name), int) and wanted != now.get(each.name)
+        }
+
+
+def _is_named(revision: Revision, reference: str) -> bool:
+    """Whether a reference names a revision: as a change, by number, or as a pipeline does, by image, tag or commit."""
+    image = Template.model_validate(revision.template).main.image
+    tag = image.partition("@")[0].rpartition(":")[2]
+    commit = re.search(r"[0-9a-f]{7,40}$", tag)
+    if (
+        commit is not None
+        and len(reference) >= 7
+        and (reference.startswith(commit[0]) or commit[0].startswith(reference))
+    ):
+        return True
+    return reference in (revision.reference, f"rev{revision.number}", image, tag)
+
+
+def _described(template: JsonObject) -> tuple[JsonObject, str]:
+    images = ", ".join(dict.fromkeys(each.image for each in Template.model_validate(template).spec.every))
+    return {"template": digest(template)}, f"template {digest(template)[:7]} ({images})"
+
+
+def _restart(found: Workload, at: str) -> tuple[JsonObject, str]:
+    return {
+        "at": at,
+        "release": digest(restarted(found.spec.template, "")),
+    }, f"a restart at {at}" if at else "no restart"
+
+
+def _bytes(found: Workload) -> dict[str, int]:
+    from kubernetes.utils.quantity import parse_quantity
+
+    limits = {each.name: each.resources.limits.get("memory") for each in found.template.spec.every}
+    return {name: math.ceil(parse_quantity(limit)) for name, limit in limits.items() if limit}
+
+
+def _limits(limits: dict[str, int]) -> tuple[JsonObject, str]:
+    return {**limits}, ", ".join(f"{_quantity(limit)} for {name}" for name, limit in limits.items()) or "no limit"
+
+
+def _quantity(size: int) -> str:
+    return str(size) if size % _MIB else f"{size // _MIB}Mi"

@@ -1,0 +1,49 @@
+"""Sends each action to AWS or to Kubernetes, where both are configured."""
+
+from dataclasses import dataclass
+
+from ..domain.plan import Action, Receipt
+from ..store import Database
+from .journal import UNDO, JournalExecutor
+
+
+@dataclass(frozen=True, slots=True)
+class RoutingExecutor:
+    """See the Executor port. A resource in the resources file takes precedence over a workload."""
+
+    aws: JournalExecutor
+    kubernetes: JournalExecutor
+    database: Database
+
+    def offers(self, action: Action) -> bool:
+        """Whether one of them offers the action."""
+        return self._for(action).offers(action)
+
+    def irreversible(self, action: Action) -> bool:
+        """See JournalExecutor."""
+        return self._for(action).irreversible(action)
+
+    async def received(self, idempotency_key: str) -> Receipt | None:
+        """See the Executor port."""
+        executor = await self._that_began(idempotency_key)
+        return None if executor is None else await executor.received(idempotency_key)
+
+    async def execute(self, action: Action, idempotency_key: str) -> Receipt:
+        """See the Executor port. What one of them began, the same one continues and undoes."""
+        executor = await self._that_began(idempotency_key) or self._for(action)
+        return await executor.execute(action, idempotency_key)
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self.aws.close()
+        await self.kubernetes.close()
+
+    def _for(self, action: Action) -> JournalExecutor:
+        return self.kubernetes if self.kubernetes.offers(action) and not self.aws.offers(action) else self.aws
+
+    async def _that_began(self, key: str) -> JournalExecutor | None:
+        async with self.database.read() as unit:
+            known = await unit.executions.find(key.removesuffix(UNDO))
+        if known is None:
+            return None
+        return self.kubernetes if known.resource.startswith("kubernetes ") else self.aws

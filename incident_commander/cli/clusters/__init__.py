@@ -1,0 +1,29 @@
+"""`incident-commander doctor --kubernetes`: prints the roles that a cluster needs."""
+
+import re
+
+import typer
+import yaml  # type: ignore[import-untyped]
+
+from ...actions.catalogue import load_catalogue
+from ...actions.kubernetes.roles import roles_for
+from ...domain.settings import Settings
+from ...kube.clusters_file import Cluster, load_clusters
+
+
+def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
+    """Print the roles and bindings for `kubectl apply`; without a clusters file, those that read everything."""
+    file = settings.kubernetes_file
+    clusters = {"": Cluster(in_cluster=True)} if file is None else load_clusters(file)
+    name = next(iter(clusters)) if len(clusters) == 1 and not cluster else cluster
+    if name not in clusters:
+        known = ", ".join(clusters) or "it is not set"
+        raise typer.BadParameter(f"name a cluster of IC_KUBERNETES_FILE: {known}", param_hint="--cluster")
+    needed = file is not None and clusters[name].in_cluster
+    if (needed or service_account) and not re.fullmatch(r"[a-z0-9-]+:[a-z0-9.-]+", service_account):
+        raise typer.BadParameter("give the pod's account as NAMESPACE:NAME", param_hint="--service-account")
+    typer.echo(
+        yaml.safe_dump_all(
+            roles_for(clusters[name], load_catalogue(), service_account), sort_keys=False, default_flow_style=None
+        )
+    )

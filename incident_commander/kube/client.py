@@ -1,0 +1,173 @@
+"""Requests to one cluster, with renewed credentials, time limits, pages, and errors that say what to do."""
+
+import asyncio
+import time
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from importlib import import_module
+from typing import TYPE_CHECKING, TypeVar
+from urllib.parse import quote, urlsplit
+
+from pydantic import BaseModel, JsonValue, ValidationError
+
+from .clusters_file import Cluster
+from .errors import KubeError
+from .objects import Object, Page, Status
+from .rights import NOT_NAMESPACED, api_version, rule_text
+
+if TYPE_CHECKING:
+    from .transport import Transport
+
+M = TypeVar("M", bound=BaseModel)
+T = TypeVar("T", bound=Object)
+
+PAGE = 500
+_THREADS = 16
+_RENEW_SECONDS = 600.0
+_PAUSES_SECONDS = (0.0, 0.5, 2.0)
+"""The waits before each attempt of a request that the server throttles."""
+
+
+class Kube:
+    """One cluster. Creating it needs neither the network nor credentials. Every request may raise KubeError."""
+
+    def __init__(self, name: str, cluster: Cluster) -> None:
+        self.name = name
+        self.cluster = cluster
+        self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="kubernetes")
+        self._connecting = asyncio.Lock()
+        self._transport: Transport | None = None
+        self._renew_at = 0.0
+
+    @property
+    def source(self) -> str:
+        """Who answers, for provenance."""
+        local = self._transport is not None and urlsplit(self._transport.host).hostname in ("127.0.0.1", "localhost")
+        return f"{'loopback ' if local else ''}Kubernetes {self.name}"
+
+    async def get(self, kind: type[T], resource: str, namespace: str, name: str) -> T:
+        """One object."""
+        return self.parsed(kind, await self.request("get", resource, namespace, name))
+
+    async def listed(self, kind: type[T], resource: str, namespace: str, **query: str) -> Page[T]:
+        """All pages of a list. If it expires before its last page, it is read once more from the start."""
+        try:
+            return await self._pages(kind, resource, namespace, query)
+        except KubeError as error:
+            if error.status != 410:
+                raise
+        return await self._pages(kind, resource, namespace, query)
+
+    async def request(
+        self,
+        verb: str,
+        resource: str,
+        namespace: str,
+        name: str = "",
+        query: Mapping[str, str] | None = None,
+        patch: JsonValue = None,
+    ) -> bytes:
+        """The body of the answer. Only what the server certainly did not carry out is sent again.
+
+        Args:
+            verb, resource: As a role names them: `get`, `pods/log`.
+            namespace: Empty for all.
+        """
+        namespace = "" if resource in NOT_NAMESPACED else namespace
+        where = f"in namespace {namespace}" if namespace else "cluster-wide"
+        what = " ".join(filter(None, (f"Kubernetes {self.name}:", verb, resource, name, where)))
+        try:
+            async with asyncio.timeout(self.cluster.timeout_seconds):
+                status, body = await self._sent(_path(resource, namespace, name), query or {}, patch)
+        except TimeoutError as error:
+            raise KubeError(
+                f"{what} got no answer within {self.cluster.timeout_seconds:g} s",
+                "check the API server, or raise timeout_seconds in IC_KUBERNETES_FILE",
+                nothing_done=False,
+            ) from error
+        except KubeError as error:
+            self._renew_at = 0.0
+            reason = f"Kubernetes {self.name}: {error.reason}"
+            raise KubeError(reason, error.remedy, nothing_done=error.nothing_done) from error
+        if status < 300:
+            return body
+        if status == 401:
+            remedy = "give the IAM role an access entry" if self.cluster.eks else "renew the token or certificate"
+            raise KubeError(f"Kubernetes {self.name}: the credentials have expired or are not accepted", remedy, status)
+        said = _message(body)
+        remedy = "check the API server" if status >= 500 or status == 429 else "check the object with kubectl"
+        if status == 403 and f"cannot {verb} " in said:
+            remedy = f"grant {rule_text(verb, resource)} {where}; `doctor --kubernetes` prints the role"
+        if "system:anonymous" in said:
+            remedy = "no credentials were sent; check the kubeconfig's user, and run its exec command by hand"
+            self._renew_at = 0.0
+        raise KubeError(f"{what} failed with {status}: {said}", remedy, status, nothing_done=status < 500)
+
+    def parsed(self, kind: type[M], body: bytes) -> M:
+        """An answer as a type."""
+        try:
+            return kind.model_validate_json(body)
+        except ValidationError as error:
+            first = error.errors()[0]
+            reason = f"Kubernetes {self.name}: unreadable answer: {'.'.join(map(str, first['loc']))} {first['msg']}"
+            raise KubeError(reason, "check that the address is an API server's") from None  # it quotes the answer
+
+    def close(self) -> None:
+        """Close all connections. Requests in progress end by their time-outs."""
+        self._threads.shutdown(wait=False, cancel_futures=True)
+        if self._transport is not None:
+            self._transport.close()
+
+    async def _pages(self, kind: type[T], resource: str, namespace: str, query: Mapping[str, str]) -> Page[T]:
+        items: list[T] = []
+        asked = {**query, "limit": str(PAGE)}
+        while True:
+            body = await self.request("list", resource, namespace, query=asked)
+            page: Page[T] = self.parsed(Page[kind], body)  # type: ignore[valid-type]
+            items += page.items
+            if not page.metadata.next:
+                return page.model_copy(update={"items": items})
+            asked["continue"] = page.metadata.next
+
+    async def _sent(self, path: str, query: Mapping[str, str], patch: JsonValue) -> tuple[int, bytes]:
+        rejected = None
+        for pause in _PAUSES_SECONDS:
+            await asyncio.sleep(pause)
+            transport = await self._connected(rejected)
+            status, body = await asyncio.get_running_loop().run_in_executor(
+                self._threads, transport.send, path, query, patch, self.cluster.timeout_seconds + 1
+            )
+            if status == 401 and rejected is None:
+                rejected = transport
+            elif status != 429:
+                break
+        return status, body
+
+    async def _connected(self, rejected: "Transport | None") -> "Transport":
+        async with self._connecting:
+            if self._transport is None or self._transport is rejected or time.monotonic() >= self._renew_at:
+                await asyncio.to_thread(import_module, "kubernetes")  # slow enough to stall alerts
+                from .credentials import configuration_of
+                from .transport import Transport
+
+                configuration = await configuration_of(self.cluster)
+                if self._transport is not None:
+                    self._transport.close()
+                self._transport = Transport(configuration, _THREADS)
+                self._renew_at = time.monotonic() + _RENEW_SECONDS
+            return self._transport
+
+
+def _path(resource: str, namespace: str, name: str) -> str:
+    plural, _, subresource = resource.partition("/")
+    version = api_version(resource)
+    inside = namespace and f"namespaces/{namespace}"
+    parts = ("/apis" if "/" in version else "/api", version, inside, plural, quote(name, safe=""), subresource)
+    return "/".join(filter(None, parts))
+
+
+def _message(body: bytes) -> str:
+    try:
+        return Status.model_validate_json(body).message
+    except ValidationError:
+        return "the answer is not an API server's"

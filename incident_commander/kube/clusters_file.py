@@ -1,0 +1,97 @@
+"""The clusters file: how each cluster is reached, what is read of it, and what may be changed in it."""
+
+import tomllib
+from fnmatch import fnmatchcase
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Annotated, Literal, Self
+
+from pydantic import Field, StringConstraints, ValidationError, ValidationInfo, field_validator, model_validator
+
+from ..aws import Account
+from ..domain.base import ServiceName, Value
+from ..domain.texts.env_file import decoded
+from ..domain.texts.toml_text import line_of, nearest
+
+Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
+ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
+ClusterAction = Literal["rollback", "restart", "scale_out", "cordon", "raise_memory"]
+
+
+class ClustersError(ValueError):
+    """The clusters file cannot be used; the message names the file, the line and the key, and what to do."""
+
+
+class Cluster(Value):
+    """One table of the clusters file; docs/kubernetes.md explains the keys."""
+
+    in_cluster: bool = False
+    kubeconfig: Path | None = None
+    context: str | None = None
+    eks: str | None = None
+    account: Account | None = None
+    namespaces: tuple[Namespace, ...] = ()
+    names: dict[str, str] = {}
+    timeout_seconds: float = Field(default=20, gt=0)
+    act_in: tuple[Namespace, ...] = ()
+    actions: tuple[ClusterAction, ...] = ("rollback", "restart", "scale_out")
+    live: tuple[ClusterAction, ...] = ()
+    max_replicas: int = Field(default=20, ge=1)
+    max_memory_mib: int = Field(default=8192, ge=1)
+    wait_seconds: float = Field(default=600, gt=0)
+
+    @field_validator("kubeconfig")
+    @classmethod
+    def _from_the_files_folder(cls, path: Path | None, info: ValidationInfo) -> Path | None:
+        return path and Path(info.context or ".") / path.expanduser()
+
+    @model_validator(mode="after")
+    def _consistent(self) -> Self:
+        if sum(map(bool, (self.in_cluster, self.kubeconfig, self.eks))) != 1:
+            raise ValueError("set exactly one of in_cluster, kubeconfig and eks")
+        if bool(self.eks) != bool(self.account):
+            raise ValueError('eks and account = { id = "...", region = "..." } belong together; set both')
+        if self.context and not self.kubeconfig:
+            raise ValueError("context belongs to a kubeconfig; set that too, or remove context")
+        if self.kubeconfig and self.act_in and not self.context:
+            raise ValueError("set context, so that `kubectl config use-context` cannot send actions to another cluster")
+        if self.namespaces and (unread := set(self.act_in) - set(self.namespaces)):
+            raise ValueError(f"act_in names {min(unread)!r}, which is not read; add it to namespaces")
+        if unlisted := set(self.live) - set(self.actions):
+            raise ValueError(f"live names {min(unlisted)!r}; add it to actions too")
+        if self.live and not self.act_in:
+            raise ValueError("live has no effect without act_in; list the namespaces that may be changed")
+        return self
+
+    def service(self, namespace: str, workload: str) -> ServiceName:
+        """The service name of a workload: its own, unless a pattern of `names` matches."""
+        named = (name for pattern, name in self.names.items() if fnmatchcase(f"{namespace}/{workload}", pattern))
+        return ServiceName(next(named, "*").replace("*", workload))
+
+
+class _File(Value):
+    clusters: dict[ClusterName, Cluster] = Field(min_length=1)
+
+
+def load_clusters(path: Path) -> dict[str, Cluster]:
+    """Read and validate a clusters file.
+
+    Raises:
+        ClustersError: the file is unreadable or invalid, or the official client is not installed.
+    """
+    if find_spec("kubernetes") is None:
+        raise ClustersError("IC_KUBERNETES_FILE needs the Kubernetes client; install incident-commander[kubernetes]")
+    try:
+        text = "\n".join(decoded(path.read_bytes()).lstrip("\ufeff").splitlines())
+        return _File.model_validate(tomllib.loads(text), context=path.parent).clusters
+    except OSError as error:
+        raise ClustersError(f"the clusters file cannot be read: {error}; correct IC_KUBERNETES_FILE") from error
+    except tomllib.TOMLDecodeError as error:
+        raise ClustersError(f"the clusters file {path} is not TOML: {error}") from error
+    except ValidationError as error:
+        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
+        where, said = first["loc"], first["msg"].removeprefix("Value error, ")
+        if first["type"] == "extra_forbidden":
+            table = _File if len(where) == 1 else Account if "account" in where else Cluster
+            said = f"unknown key{nearest(str(where[-1]), list(table.model_fields))}"
+        raise ClustersError(f"{path}:{line_of(text, where) or 1}: {'.'.join(map(str, where))}: {said}") from error

@@ -1,0 +1,66 @@
+"""Keeps a long list up to date by its changes, so that thousands of pods are not sent again for each incident."""
+
+import time
+from typing import Generic, TypeVar
+
+import structlog
+
+from .client import PAGE, Kube
+from .errors import KubeError
+from .objects import Object, Part
+
+log = structlog.get_logger(__name__)
+T = TypeVar("T", bound=Object)
+
+_LIST_SECONDS = 300.0
+"""A list is read again after this time: the server forgets older changes."""
+
+
+class _Notice(Part):
+    type: str
+    object: Object
+
+
+class _Changed(Part, Generic[T]):
+    object: T
+
+
+class Mirror(Generic[T]):
+    """The objects of one resource in one namespace, or in all."""
+
+    def __init__(self, kube: Kube, kind: type[T], resource: str, namespace: str) -> None:
+        self._kube = kube
+        self._kind = kind
+        self._resource = resource
+        self._namespace = namespace
+        self._objects: dict[str, T] = {}
+        self._version = ""
+        self._listed_at = 0.0
+
+    async def read(self) -> list[T]:
+        """The objects now. Raises KubeError."""
+        watchable = len(self._objects) > PAGE and time.monotonic() - self._listed_at < _LIST_SECONDS
+        if not (watchable and await self._caught_up()):
+            page = await self._kube.listed(self._kind, self._resource, self._namespace)
+            self._objects = {each.path: each for each in page.items}
+            self._version, self._listed_at = page.metadata.resource_version, time.monotonic()
+        return list(self._objects.values())
+
+    async def _caught_up(self) -> bool:
+        """Apply the changes since the last read. False if the watch has expired or failed."""
+        query = {"watch": "true", "resourceVersion": self._version, "timeoutSeconds": "1"}
+        try:
+            for line in (await self._kube.request("watch", self._resource, self._namespace, query=query)).splitlines():
+                notice = self._kube.parsed(_Notice, line)
+                if notice.type == "ERROR":
+                    return False
+                if notice.type == "DELETED":
+                    self._objects.pop(notice.object.path, None)
+                else:
+                    changed = self._kube.parsed(_Changed[self._kind], line)  # type: ignore[name-defined]
+                    self._objects[notice.object.path] = changed.object
+                self._version = notice.object.metadata.resource_version
+        except KubeError as error:
+            log.info("error=<%s> | the watch failed, so the list is read", error)
+            return False
+        return True

@@ -1,0 +1,81 @@
+"""The rollout history of a workload, from its ReplicaSets or ControllerRevisions."""
+
+import hashlib
+import json
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ..domain.base import JsonObject
+from .objects import RevisionData, StoredRevision, Template, Workload
+
+RESTARTED = "kubectl.kubernetes.io/restartedAt"
+_NUMBER = "deployment.kubernetes.io/revision"
+
+
+@dataclass(frozen=True, slots=True)
+class Revision:
+    """One pod template in a workload's history.
+
+    Attributes:
+        reference: Its name as a change: its number and the start of the workload's UID.
+    """
+
+    number: int
+    reference: str
+    stored: StoredRevision
+
+    @property
+    def template(self) -> JsonObject:
+        """The template as the workload had it."""
+        data = self.stored.data
+        return plain((RevisionData.model_validate(data) if data else self.stored).spec.template)
+
+
+def stored_in(resource: str) -> str:
+    """The resource that holds the history of a kind of workload."""
+    return "replicasets" if resource == "deployments" else "controllerrevisions"
+
+
+def history(workload: Workload, stored: Iterable[StoredRevision]) -> list[Revision]:
+    """The revisions, oldest first. A ReplicaSet that was rolled back to appears under each of its numbers."""
+    uid = workload.metadata.uid
+    own = (each for each in stored if each.owner is not None and each.owner.uid == uid)
+    found = (Revision(number, f"rev{number}-{uid[:7]}", each) for each in own for number in _numbers(each))
+    return sorted(found, key=lambda revision: revision.number)
+
+
+def plain(template: JsonObject) -> JsonObject:
+    """A template without what controllers add to their copy of it."""
+    metadata = template.get("metadata")
+    found: JsonObject = {key: value for key, value in metadata.items() if value} if isinstance(metadata, dict) else {}
+    if isinstance(labels := found.get("labels"), dict):
+        found["labels"] = {key: value for key, value in labels.items() if key != "pod-template-hash"}
+    return {"metadata": found, "spec": template.get("spec")}
+
+
+def restarted(template: JsonObject, at: str) -> JsonObject:
+    """A template with the annotation of `kubectl rollout restart`; without it if `at` is empty."""
+    annotations: JsonObject = {**Template.model_validate(template).metadata.annotations, RESTARTED: at}
+    if not at:
+        del annotations[RESTARTED]
+    metadata = template.get("metadata")
+    others = metadata if isinstance(metadata, dict) else {}
+    return plain({**template, "metadata": {**others, "annotations": annotations}})
+
+
+def same_release(one: JsonObject, other: JsonObject) -> bool:
+    """Whether two templates differ by a restart at most."""
+    return restarted(one, "") == restarted(other, "")
+
+
+def digest(template: JsonObject) -> str:
+    """Identifies a template in the journal, where its environment variables must not be stored."""
+    return hashlib.sha256(json.dumps(plain(template), sort_keys=True).encode()).hexdigest()[:16]
+
+
+def _numbers(stored: StoredRevision) -> list[int]:
+    if stored.revision:
+        return [stored.revision]
+    annotations = stored.metadata.annotations
+    written = (*annotations.get(f"{_NUMBER}-history", "").split(","), annotations.get(_NUMBER, ""))
+    return [int(each) for each in written if each.isdecimal()]

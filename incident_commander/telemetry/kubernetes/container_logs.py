@@ -1,0 +1,119 @@
+"""Reads the logs of present and previous containers: those in trouble first, then one pod of the newest workloads."""
+
+import asyncio
+import re
+from collections import Counter
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from ...domain.telemetry import LAST_WORDS, LogRecord, Window
+from ...kube.client import Kube
+from ...kube.errors import KubeError
+from ...kube.objects import Pod
+from ..log_line import read_line
+from .inventory import Inventory
+from .states import has_failed
+
+MOST_LOGS = 48
+_PODS_IN_TROUBLE = 2
+_LINES, _MOST_BYTES, _BASELINE_BYTES = 300, 2_000_000, 60_000
+_LAST_SECONDS = 10.0
+_STAMPED = re.compile(r"^(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)) (.*\S)", re.MULTILINE)
+_ERROR = re.compile(r"\w(?:Error|Exception):")
+_FRAME = re.compile(r"at \S+ ?\(|File \"|Traceback |raise ")
+
+
+@dataclass(frozen=True, slots=True)
+class _Log:
+    pod: Pod
+    container: str
+    previous: bool
+    ended: bool
+    troubled: bool
+
+
+async def container_logs(kube: Kube, inventory: Inventory, window: Window) -> tuple[list[LogRecord], list[KubeError]]:
+    """The records, and why some could not be read: one error for each remedy."""
+    wanted = await asyncio.to_thread(_wanted, inventory, window)
+    errors: dict[str, KubeError] = {}
+
+    async def read(log: _Log) -> list[LogRecord]:
+        try:
+            return await asyncio.to_thread(_records, log, await _text(kube, log, window), inventory, window)
+        except KubeError as error:
+            if log.troubled or error.status not in (400, 404):  # a healthy pod may have ended since the list
+                errors.setdefault(error.remedy, error)
+            return []
+
+    found = await asyncio.gather(*map(read, wanted[:MOST_LOGS]))
+    if left := sum(log.troubled for log in wanted[MOST_LOGS:]):
+        reason = f"Kubernetes {kube.name}: {left} more logs of containers in trouble were not read"
+        errors[""] = KubeError(reason, "read fewer namespaces, or connect a log store")
+    return [record for records in found for record in records], list(errors.values())
+
+
+def _wanted(inventory: Inventory, window: Window) -> list[_Log]:
+    ranked: list[tuple[bool, int, _Log]] = []
+    taken: Counter[tuple[str, str, str, bool]] = Counter()
+    for pod in sorted(inventory.of(Pod), key=lambda each: each.created, reverse=True):
+        for status in pod.statuses if pod.metadata.deletion_timestamp is None else ():
+            failed, running = has_failed(status, window), status.state.running is not None
+            troubled = failed or (running and not status.ready)
+            if not troubled and not (running and status.name == pod.main.name):
+                continue
+            key = pod.metadata.namespace, inventory.service(pod), status.name, troubled
+            taken[key] += 1
+            if taken[key] > (_PODS_IN_TROUBLE if troubled else 1):
+                continue
+            logs = [_Log(pod, status.name, status.state.terminated is None, True, True)] if failed else []
+            logs += [_Log(pod, status.name, False, False, troubled)] if running else []
+            ranked += [(not troubled, taken[key], log) for log in logs]
+    return [log for *_, log in sorted(ranked, key=lambda each: each[:2])]
+
+
+async def _text(kube: Kube, log: _Log, window: Window) -> str:
+    async def part(most: int, **limits: str) -> bytes:
+        query = {
+            "container": log.container,
+            "previous": str(log.previous).lower(),
+            "timestamps": "true",
+            "sinceTime": f"{window.start:%Y-%m-%dT%H:%M:%SZ}",
+            "limitBytes": str(most),
+        }
+        body = await kube.request("get", "pods/log", log.pod.metadata.namespace, log.pod.metadata.name, query | limits)
+        return body if len(body) < most else body.rpartition(b"\n")[0]  # half of a secret would not be recognised
+
+    text = await part(_MOST_BYTES, tailLines=str(_LINES))
+    if text.count(b"\n") >= _LINES:
+        # Without the start of the window, an error that is always there would look new.
+        text = await part(_BASELINE_BYTES) + b"\n" + text
+    return text.decode("utf-8", "replace")
+
+
+def _records(log: _Log, text: str, inventory: Inventory, window: Window) -> list[LogRecord]:
+    service = inventory.service(log.pod)
+    about = f"container {log.container} of Pod {log.pod.path}"
+    records = []
+    for stamp, line in dict.fromkeys(_STAMPED.findall(text)):
+        at = datetime.fromisoformat(stamp).astimezone(window.start.tzinfo)
+        if window.start <= at < window.end:
+            record = read_line(inventory.redact(service, line), at, service, inventory.source)
+            records.append(replace(record, attributes=(*record.attributes, ("object", about))))
+    if log.ended and records:
+        last = _last_words(records)
+        records[last] = replace(records[last], attributes=(*records[last].attributes, (LAST_WORDS, about)))
+    return records
+
+
+def _last_words(records: list[LogRecord]) -> int:
+    """The index of the last error right before the end, not of a frame of its stack trace; else of the last line."""
+    return max(
+        (
+            index
+            for index, each in enumerate(records)
+            if (each.level in ("ERROR", "FATAL") or _ERROR.search(each.message))
+            and not _FRAME.match(each.message)
+            and (records[-1].at - each.at).total_seconds() <= _LAST_SECONDS
+        ),
+        default=len(records) - 1,
+    )

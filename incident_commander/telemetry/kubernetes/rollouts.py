@@ -1,0 +1,118 @@
+"""Turns the rollout history of workloads into changes, each with what differs from the revision before it."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from datetime import datetime
+
+from pydantic import JsonValue
+
+from ...domain.base import JsonObject
+from ...domain.telemetry import Change, Window
+from ...domain.texts.secret_patterns import HIDDEN
+from ...kube.objects import Manager, StoredRevision, Template, Workload
+from ...kube.redaction import is_setting
+from ...kube.revisions import Revision, history, restarted, same_release
+from .inventory import Inventory
+
+_Path = tuple[str, ...]
+_FREE_TEXT = frozenset({"env", "args", "command", "annotations", "httpHeaders", "volumeAttributes", "options"})
+"""Fields in which people write secrets."""
+_FLAG = re.compile(r"--([a-z][\w.-]*)=(.*)", re.DOTALL)
+_MOST_FIELDS = 40
+
+
+def rollouts(inventory: Inventory, window: Window) -> Iterator[Change]:
+    """The rollouts that began in the window. A restart is of the kind `scaling`: it has nothing to roll back."""
+    stored: defaultdict[str, list[StoredRevision]] = defaultdict(list)
+    for each in inventory.of(StoredRevision):
+        stored[each.owner.uid if each.owner else ""].append(each)
+    for kind, workload in inventory.workloads():
+        revisions = history(workload, stored[workload.metadata.uid])
+        for index, revision in enumerate(revisions):
+            writer = _writer(workload) if revision is revisions[-1] else Manager()
+            at = _began(revision, revisions[:index], revisions[index + 1 :], writer)
+            if at is None or not window.start <= at < window.end:
+                continue
+            old, new = revisions[index - 1].template if index else None, revision.template
+            is_restart = old is not None and same_release(old, new)
+            images = _images(old, new)
+            what = "restarted" if is_restart else ", ".join(f"image {image}" for _, image in images) or "same images"
+            fields = [f"image={image}" + (f" previous_image={was}" if was else "") for was, image in images]
+            yield Change(
+                at=at,
+                service=inventory.service(workload),
+                kind="scaling" if is_restart else "deploy",
+                reference=revision.reference,
+                summary=f"{kind} {workload.path} revision {revision.number}: {what}",
+                author=writer.manager,
+                detail="\n".join([*fields, *(_diff(old, new) if old else ())]),
+                source=inventory.source,
+            )
+
+
+def _writer(workload: Workload) -> Manager:
+    """Who wrote to the template last."""
+    writers = (
+        each
+        for each in workload.metadata.managed_fields
+        if isinstance(spec := each.fields_v1.get("f:spec"), dict) and "f:template" in spec
+    )
+    return max(writers, key=lambda each: each.time or workload.created, default=Manager())
+
+
+def _began(revision: Revision, earlier: list[Revision], later: list[Revision], writer: Manager) -> datetime | None:
+    """When a rollout began; None if that is no longer known.
+
+    A rollback uses an old object again and stores no time. It was no later than the last write to that object and to
+    the template, but scaling writes to the object too.
+    """
+    stored = revision.stored
+    if all(each.stored is not stored and each.stored.created <= stored.created for each in earlier):
+        return stored.created
+    if later:
+        return None
+    written = [each.time for each in (*stored.metadata.managed_fields, writer) if each.time and not each.subresource]
+    return min((at for at in written if at >= max(each.stored.created for each in earlier)), default=None)
+
+
+def _images(old: JsonObject | None, new: JsonObject) -> list[tuple[str, str]]:
+    """The images that changed, each before and after."""
+    before = {each.name: each.image for each in Template.model_validate(old or {}).spec.every}
+    pairs = ((before.get(each.name, ""), each.image) for each in Template.model_validate(new).spec.every)
+    return [(was, image) for was, image in dict.fromkeys(pairs) if was != image]
+
+
+def _diff(old: JsonObject, new: JsonObject) -> Iterator[str]:
+    """The changed fields but images, as a diff of YAML."""
+    before, after = (dict(_fields(restarted(each, ""), ())) for each in (old, new))
+    changed = [path for path in before | after if before.get(path) != after.get(path) and path[-1] != "image"]
+    for path in sorted(changed, key=lambda each: each[0] != "spec")[:_MOST_FIELDS]:
+        yield f"@@ template.yaml {'.'.join(path[:-1])} @@"
+        for sign, age, fields in (("-", "old", before), ("+", "new", after)):
+            if path in fields:
+                yield f"{sign}{path[-1]}: {fields[path] if _may_show(path, fields[path]) else f'{age} {HIDDEN}'}"
+
+
+def _may_show(path: _Path, value: str) -> bool:
+    if _FREE_TEXT.isdisjoint(path) or "valueFrom" in path:
+        return "?" not in value  # the query of a probe
+    return not path[-1].isdecimal() and is_setting(path[-1], value)
+
+
+def _fields(value: JsonValue, path: _Path) -> Iterator[tuple[_Path, str]]:
+    """Every value with its path. Items of lists go by their names, so that their order does not matter."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield from _fields(inner, (*path, key))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            if isinstance(item, dict) and "name" in item:
+                name = str(item.get("mountPath") or item["name"])
+                yield from _fields(item.get("value", item), (*path, name))
+            elif isinstance(item, str) and (flag := _FLAG.fullmatch(item)):
+                yield (*path, flag[1]), flag[2]
+            else:
+                yield from _fields(item, (*path, str(index)))
+    else:
+        yield path, str(value)

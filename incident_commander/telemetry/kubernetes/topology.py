@@ -1,0 +1,67 @@
+"""Derives who calls whom from ingresses, the selectors of services, and addresses in environment variables."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+
+from ...domain import telemetry
+from ...domain.base import ServiceName
+from ...domain.telemetry import ServiceKind, Topology
+from ...kube.objects import Ingress, Service, Template, Workload
+from .inventory import Inventory
+
+_IMAGES: dict[ServiceKind, str] = {
+    "database": r"postgres(ql)?|spilo.*|mysql|mariadb|mongo(db)?|cassandra|cockroach|(elastic|open)search|etcd",
+    "cache": r"redis|valkey|memcached",
+    "queue": r"(cp-)?kafka|rabbitmq|nats|redpanda",
+    "storage": r"minio",
+}
+_ADDRESS_NAME = re.compile(r"host|addr|url|uri|endpoint|server|broker|dsn|upstream", re.IGNORECASE)
+_HOST = re.compile(r"(?:^|//|[@,])([a-z0-9-]+)(?:\.([a-z0-9-]+)(?:\.svc[a-z.]*)?)?(?::\d+)?(?=$|[/,?])")
+
+
+def topology_of(inventory: Inventory) -> Topology:
+    """Every workload as a service, and every ingress as an edge."""
+    templates: defaultdict[str, list[tuple[ServiceName, Template]]] = defaultdict(list)
+    for workload in inventory.of(Workload):
+        templates[workload.metadata.namespace].append((inventory.service(workload), workload.template))
+    behind = {
+        each.path: [
+            name
+            for name, template in templates[each.metadata.namespace]
+            if each.spec.selector and each.spec.selector.items() <= template.metadata.labels.items()
+        ]
+        for each in inventory.of(Service)
+    }
+    served = {name for names in behind.values() for name in names}
+    public = {name for each in inventory.of(Service) if each.spec.type == "LoadBalancer" for name in behind[each.path]}
+    services: dict[ServiceName, telemetry.Service] = {}
+    calls: set[tuple[ServiceName, ServiceName]] = set()
+    for ingress in inventory.of(Ingress):
+        namespace, spec = ingress.metadata.namespace, ingress.spec
+        name = inventory.cluster.service(namespace, f"{ingress.metadata.name.removesuffix('-ingress')}-ingress")
+        services[name] = telemetry.Service(name=name, kind="edge", tier=1)
+        for backend in (spec.default_backend, *(route.backend for rule in spec.rules for route in rule.http.paths)):
+            calls |= {(name, callee) for callee in behind.get(f"{namespace}/{backend.service.name}", ())}
+    first_tier = public | {callee for _, callee in calls}
+    for namespace, found in templates.items():
+        for name, template in found:
+            kind = _stores(template) or ("edge" if name in public else "api" if name in served else "worker")
+            services[name] = telemetry.Service(name=name, kind=kind, tier=1 if name in first_tier else 2)
+            calls |= {(name, callee) for path in _addressed(template, namespace) for callee in behind.get(path, ())}
+    return Topology(
+        services=tuple(services.values()),
+        calls=tuple(sorted(call for call in calls if call[0] != call[1])),
+        source=inventory.source,
+    )
+
+
+def _stores(template: Template) -> ServiceKind | None:
+    image = re.split("[:@]", template.main.image.rpartition("/")[2])[0]
+    return next((kind for kind, names in _IMAGES.items() if re.fullmatch(names, image)), None)
+
+
+def _addressed(template: Template, namespace: str) -> Iterator[str]:
+    for variable in (each for container in template.spec.every for each in container.env):
+        if ":" in variable.value or _ADDRESS_NAME.search(variable.name):
+            yield from (f"{inside or namespace}/{name}" for name, inside in _HOST.findall(variable.value))

@@ -1,0 +1,95 @@
+"""Kubernetes' own API server, controller manager and etcd on 127.0.0.1, with a stand-in for the kubelets."""
+
+import json
+import os
+import ssl
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import httpx
+import pytest
+
+from ...running import REPOSITORY, ProcessGroup, free_port
+from .kubelet import Kubelet
+
+PROGRAMS = REPOSITORY / ".data/kubernetes/bin"
+ADMIN = "the-administrator-of-this-test"
+SECONDS = 180
+
+
+@dataclass
+class ControlPlane:
+    """A running cluster, as its administrator uses it."""
+
+    folder: Path
+    url: str
+    http: httpx.Client
+    kubelet: Kubelet
+
+    def kubectl(self, *arguments: str, text: str | None = None) -> str:
+        options = [f"--kubeconfig={self.folder / 'admin'}", f"--cache-dir={self.folder / 'cache'}"]
+        done = subprocess.run([PROGRAMS / "kubectl", *options, *arguments], input=text, text=True, capture_output=True)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def kubeconfig(self, path: Path, token: str, url: str = "") -> Path:
+        cluster = {"server": url or self.url, "certificate-authority": str(self.folder / "tls.crt")}
+        config = {
+            "apiVersion": "v1",
+            "kind": "Config",
+            "current-context": "test",
+            "clusters": [{"name": "test", "cluster": cluster}],
+            "users": [{"name": "test", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+        }
+        path.write_text(json.dumps(config))
+        return path
+
+
+@contextmanager
+def control_plane(folder: Path) -> Iterator[ControlPlane]:
+    """Skips the test where the programs are not installed."""
+    if not (PROGRAMS / "kube-apiserver").exists():
+        pytest.skip("Kubernetes is not installed; run scripts/kubernetes, which needs micromamba")
+    certificate = (
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt "
+        "-subj /CN=test -addext subjectAltName=IP:127.0.0.1"
+    )
+    subprocess.run(certificate.split(), cwd=folder, check=True, capture_output=True)
+    (folder / "tokens").write_text(f"{ADMIN},admin,admin,system:masters\n")
+    with ExitStack() as stack:
+
+        def start(program: str, options: str) -> ProcessGroup:
+            command, env = [PROGRAMS / program, *options.split()], {"PATH": os.defpath, "GOGC": "400"}
+            return stack.enter_context(ProcessGroup(command, log=folder / f"{program}.log", cwd=folder, env=env))
+
+        etcd = f"http://127.0.0.1:{free_port()}"
+        start(
+            "etcd",
+            f"--listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls=http://127.0.0.1:0 "
+            "--initial-advertise-peer-urls=http://127.0.0.1:0 --initial-cluster=default=http://127.0.0.1:0 "
+            "--unsafe-no-fsync",
+        ).wait_until(lambda: httpx.get(f"{etcd}/health").is_success, SECONDS, "etcd")
+        url = f"https://127.0.0.1:{(port := free_port())}"
+        server = start(
+            "kube-apiserver",
+            f"--etcd-servers={etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port={port} "
+            "--endpoint-reconciler-type=none --tls-cert-file=tls.crt --tls-private-key-file=tls.key --cert-dir=. "
+            "--token-auth-file=tokens --authorization-mode=RBAC --service-cluster-ip-range=10.0.0.0/16 "
+            f"--service-account-issuer={url} --service-account-key-file=tls.crt "
+            "--service-account-signing-key-file=tls.key --kubelet-preferred-address-types=InternalIP "
+            "--disable-admission-plugins=ServiceAccount,TaintNodesByCondition --enable-priority-and-fairness=false",
+        )
+        trusted, headers = ssl.create_default_context(cafile=folder / "tls.crt"), {"Authorization": f"Bearer {ADMIN}"}
+        http = stack.enter_context(httpx.Client(base_url=url, verify=trusted, headers=headers, timeout=SECONDS))
+        server.wait_until(lambda: http.get("/readyz").is_success, SECONDS, "the API server")
+        plane = ControlPlane(folder, url, http, stack.enter_context(Kubelet(http, folder).running()))
+        start(
+            "kube-controller-manager",
+            f"--kubeconfig={plane.kubeconfig(folder / 'admin', ADMIN)} --secure-port=0 --leader-elect=false "
+            "--controllers=deployment,replicaset,statefulset,daemonset --kube-api-qps=500 --kube-api-burst=500",
+        )
+        yield plane
