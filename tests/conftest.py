@@ -32,6 +32,8 @@ class ByFile(LoadFileScheduling):
     """Gives each file to one worker, and all browser tests to the same, which then builds the pages once."""
 
     def _split_scope(self, nodeid: str) -> str:
+        if nodeid.startswith("tests/loopback/kubernetes"):
+            return "kubernetes"  # they share one cluster
         return "e2e" if nodeid.startswith("tests/e2e") else super()._split_scope(nodeid)
 
 

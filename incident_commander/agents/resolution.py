@@ -231,6 +231,8 @@ def _promising(
         names.append("rollback")  # rolling back a change removes its trouble, of whatever kind
     if hypothesis.fault == "overload" and signs is not None and signs.grown > _GROWN:
         names = [name for name in names if name != "restart"]  # the additional requests would come again
+    if any(change.failure and change.reference == hypothesis.change for change in observations.changes):
+        names = [name for name in names if name == "rollback"]  # new instances of this release would fail too
     suspected = signs is not None and bool(signs.convicted)
     return sorted(
         names,

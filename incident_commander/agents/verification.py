@@ -192,7 +192,17 @@ def _guards(target: ServiceName, observations: Observations) -> tuple[Check, ...
     """The guards of the edge services; if no edge has metrics, those of the target."""
     edges = [service.name for service in observations.topology.services if service.kind == "edge"]
     guards = [guard for edge in sorted(edges) for guard in _guards_of(edge, observations)]
-    return tuple(guards[:_GUARDS] or _guards_of(target, observations)[:_GUARDS])
+    return tuple(guards[:_GUARDS] or _guards_of(target, observations)[:_GUARDS] or _replicas_kept(target, observations))
+
+
+def _replicas_kept(service: ServiceName, observations: Observations) -> list[Check]:
+    """For a workload without metrics of its requests: half of the replicas that are ready must stay ready."""
+    own = {series.metric: series for series in observations.metrics if series.service == service}
+    ready = value_now(own.get("instances"), observations.window.end)
+    # Without the second metric, instances may be targets that are scraped, which says nothing about their health.
+    if ready is None or "unavailable_replicas" not in own:
+        return []
+    return [_guard(own["instances"], "above", ready)]
 
 
 def _guards_of(service: ServiceName, observations: Observations) -> list[Check]:
@@ -204,18 +214,20 @@ def _guards_of(service: ServiceName, observations: Observations) -> list[Check]:
     for series in failures or sorted(slow, key=lambda each: each.metric):
         now = value_now(series, observations.window.end)
         if now is not None:
-            guards.append(
-                Check(
-                    service=series.service,
-                    metric=series.metric,
-                    direction="below",
-                    threshold=_limit(series, now),
-                    deadline_seconds=max(GUARD_SECONDS, _SAMPLES * _step(series)),
-                    hold_seconds=HOLD_SECONDS,
-                    guard=True,
-                )
-            )
+            guards.append(_guard(series, "below", now))
     return guards
+
+
+def _guard(series: MetricSeries, direction: Literal["above", "below"], now: float) -> Check:
+    return Check(
+        service=series.service,
+        metric=series.metric,
+        direction=direction,
+        threshold=_limit(series, now),
+        deadline_seconds=max(GUARD_SECONDS, _SAMPLES * _step(series)),
+        hold_seconds=HOLD_SECONDS,
+        guard=True,
+    )
 
 
 def _is_share_of_errors(series: MetricSeries) -> bool:
@@ -225,6 +237,8 @@ def _is_share_of_errors(series: MetricSeries) -> bool:
 
 def _limit(series: MetricSeries, before: float) -> float:
     """The limit of a guarded metric: errors may rise by half or by two percentage points, latency may double."""
+    if series.metric == "instances":
+        return before / 2
     if not _is_share_of_errors(series):
         return float(f"{2.0 * before:.4g}")
     _, values = clean(series.timestamps, series.values)

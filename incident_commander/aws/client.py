@@ -159,7 +159,8 @@ class Aws:
             own = self._session and self._session.get_credentials()
             if not isinstance(own, credentials.Credentials):
                 raise NoCredentialsError
-            SigV4QueryAuth(own.get_frozen_credentials(), "sts", meta.region_name, expires=60).add_auth(request)
+            region = "us-east-1" if meta.region_name == "aws-global" else meta.region_name
+            SigV4QueryAuth(own.get_frozen_credentials(), "sts", region, expires=60).add_auth(request)
             return str(request.url)
 
         return await self._in_thread("sts", "GetCallerIdentity", sign)

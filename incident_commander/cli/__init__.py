@@ -163,6 +163,7 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..actions.policy_file import PolicyError
     from ..domain.settings import BadSettings
     from ..ingest.queue_messages import BadQueue
+    from ..kube.clusters_file import ClustersError
     from ..notify import BadChannel, BadSlack
     from ..notify.routing_file import RoutingError
     from ..reasoning.models import ModelsError
@@ -184,6 +185,7 @@ def _mistakes() -> dict[type[Exception], str]:
         LedgerKeyUnusable: "",
         PolicyError: "",
         ResourcesError: "",
+        ClustersError: "",
         ModelsError: "",
         NoAccount: "",
         ExposedBind: "",

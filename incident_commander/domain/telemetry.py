@@ -141,6 +141,7 @@ class Change(Value):
         detail: The diff or the new value, if the source provides it.
         files: The paths that a commit changes.
         source: As in MetricSeries.
+        failure: Set by a platform if all instances of this release fail and no older one does: that, in words.
     """
 
     at: UtcDatetime
@@ -152,6 +153,7 @@ class Change(Value):
     detail: str = ""
     files: tuple[str, ...] = ()
     source: str = ""
+    failure: str = Field(default="", exclude_if=lambda text: not text)
 
 
 class Gap(Value):

@@ -38,6 +38,7 @@ class Kube:
         self._connecting = asyncio.Lock()
         self._transport: Transport | None = None
         self._renew_at = 0.0
+        self._failure: tuple[float, KubeError] | None = None
 
     @property
     def source(self) -> str:
@@ -144,13 +145,20 @@ class Kube:
         return status, body
 
     async def _connected(self, rejected: "Transport | None") -> "Transport":
+        asked_at = time.monotonic()
         async with self._connecting:
             if self._transport is None or self._transport is rejected or time.monotonic() >= self._renew_at:
                 await asyncio.to_thread(import_module, "kubernetes")  # slow enough to stall alerts
                 from .credentials import configuration_of
                 from .transport import Transport
 
-                configuration = await configuration_of(self.cluster)
+                if self._failure is not None and self._failure[0] > asked_at:
+                    raise self._failure[1]  # those who waited for the lock share one attempt
+                try:
+                    configuration = await configuration_of(self.cluster)
+                except KubeError as error:
+                    self._failure = time.monotonic(), error
+                    raise
                 if self._transport is not None:
                     self._transport.close()
                 self._transport = Transport(configuration, _THREADS)

@@ -10,8 +10,7 @@ from kubernetes.config.config_exception import ConfigException
 from kubernetes.config.incluster_config import load_incluster_config
 from kubernetes.config.kube_config import KubeConfigLoader
 
-from ..aws import Account, AwsError, Camel
-from ..aws.accounts import Accounts, WrongAccount
+from ..aws import Account, Aws, AwsError, Camel
 from .clusters_file import Cluster
 from .errors import KubeError
 
@@ -67,16 +66,17 @@ class _Described(Camel):
 
 async def _of_eks(name: str, account: Account) -> Configuration:
     """Make the token as `aws eks get-token` does. EKS accepts it for 15 minutes."""
-    accounts = Accounts()
+    aws = Aws(account.region, account=account)
+    remedy = "check eks and account in IC_KUBERNETES_FILE, and `doctor --iam`"
     try:
-        await accounts.prove(account)
-        aws = accounts.of(account)
+        if (own := (await aws.identity()).account) != account.id:
+            raise KubeError(f"the credentials are of account {own}, not {account.id}", remedy)
         found = (await aws.read(_Described, "eks", "DescribeCluster", {"name": name})).cluster
         url = await aws.identity_url({"x-k8s-aws-id": name})
-    except (AwsError, WrongAccount) as error:
-        raise KubeError(str(error), "check eks and account in IC_KUBERNETES_FILE, and `doctor --iam`") from error
+    except AwsError as error:
+        raise KubeError(str(error), remedy) from error
     finally:
-        accounts.close()
+        aws.close()
     token = base64.urlsafe_b64encode(url.encode()).decode().rstrip("=")
     return Configuration(
         host=found.endpoint,

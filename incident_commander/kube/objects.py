@@ -277,6 +277,22 @@ class Event(Object):
     event_time: datetime | None = None
     series: Series = Series()
 
+    @property
+    def about(self) -> str:
+        """Its object, as `Kind namespace/name`."""
+        of = self.involved_object
+        return f"{of.kind} {of.namespace}/{of.name}" if of.namespace else f"{of.kind} {of.name}"
+
+    @property
+    def first(self) -> datetime:
+        """When it first happened."""
+        return self.first_timestamp or self.event_time or self.created
+
+    @property
+    def last(self) -> datetime:
+        """When it last happened."""
+        return self.series.last_observed_time or self.last_timestamp or self.first
+
 
 class NodeSpec(Part):
     unschedulable: bool = False

@@ -13,6 +13,8 @@ _SECRET_NAME = re.compile(
 _PUBLIC_NAME = re.compile(
     r"(?:^|_)(?:host|hostname|name|namespace|service|env|environment|level|region|version)$", re.I
 )
+_SECRET_VARIABLE = r"[A-Z0-9_]{0,60}(?:PASS|SECRET|TOKEN|KEY|CREDENTIAL|DSN)[A-Z0-9_]{0,60}"
+"""Of `envFrom`, not even the names are known."""
 _SETTING = re.compile(r"\d{1,5}(?:\.\d{1,3})?(?:ms|[smh%]|[kmg]i?b?)?|true|false|on|off|debug|info|warn|error", re.I)
 _SHORTEST_SECRET, _SHORTEST_OTHER = 4, 8
 """Shorter values occur in any text by chance."""
@@ -37,13 +39,13 @@ class Redactor:
         in_json = {json.dumps(value)[1:-1] for value in values}
         self._values = sorted(values | in_json, key=len, reverse=True)
         # The value from a Secret is not known, so it is found only after its name.
-        names = "|".join({re.escape(each.name) for each in variables if "secretKeyRef" in each.value_from})
-        self._assigned = re.compile(rf"""(\b(?:{names})["']?\s*[=:]\s*["']?)[^\s"']+""") if names else None
+        names = {_SECRET_VARIABLE, *(re.escape(each.name) for each in variables if "secretKeyRef" in each.value_from)}
+        self._assigned = re.compile(rf"""(\b(?:{"|".join(names)})["']?\s*[=:]\s*["']?)[^\s"'\\]+""")
 
     def __call__(self, text: str) -> str:
         for value in self._values:
             text = text.replace(value, HIDDEN)
-        return without_secrets(self._assigned.sub(rf"\1{HIDDEN}", text) if self._assigned else text)
+        return without_secrets(self._assigned.sub(rf"\1{HIDDEN}", text))
 
 
 def _is_private(name: str, value: str) -> bool:

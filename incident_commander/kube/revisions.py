@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from ..domain.base import JsonObject
-from .objects import RevisionData, StoredRevision, Template, Workload
+from .objects import Pod, RevisionData, StoredRevision, Template, Workload
 
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 _NUMBER = "deployment.kubernetes.io/revision"
@@ -29,6 +29,12 @@ class Revision:
         """The template as the workload had it."""
         data = self.stored.data
         return plain((RevisionData.model_validate(data) if data else self.stored).spec.template)
+
+    def made(self, pod: Pod) -> bool:
+        """Whether a pod of the workload has this template."""
+        labels = pod.metadata.labels
+        mark = labels.get("pod-template-hash") or labels.get("controller-revision-hash")
+        return mark is not None and self.stored.metadata.name.endswith(mark)
 
 
 def stored_in(resource: str) -> str:

@@ -62,11 +62,19 @@ class RollBack(Rollout):
             raise Impossible(f"{self.target.id} has no revision {reference!r}; its revisions are {known}")
         if not same_release(release[-1].template, found.spec.template):
             raise Impossible(f"{reference} is no longer the release of {self.target.id}; a person must decide")
-        for each in reversed(revisions):
-            earlier = each.number < release[-1].number and each not in release
-            if earlier and not same_release(each.template, found.spec.template):
-                return _described(each.template)
-        raise Impossible(f"{self.target.id} stores no release before {reference}; see its revisionHistoryLimit")
+        earlier = [
+            each
+            for each in revisions
+            if each.number < release[-1].number
+            and each not in release
+            and not same_release(each.template, found.spec.template)
+        ]
+        if not earlier:
+            raise Impossible(f"{self.target.id} stores no release before {reference}; see its revisionHistoryLimit")
+        # After two bad releases in a row, the one to restore is the one whose pods still serve.
+        ready = [pod for pod in await self.target.selected(Pod, "pods", found) if pod.ready]
+        serving = [each for each in earlier if any(map(each.made, ready))]
+        return _described((serving or earlier)[-1].template)
 
     async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
         for each in await self._history(found):

@@ -45,10 +45,12 @@ def effects_of(change: Change) -> tuple[Effect, ...]:
     files = change.files
     if files and all(is_quiet(path) for path in files):
         return (Effect("inert", 1.0, f"changes nothing that runs ({files[0]})"),)
+    # A template's diff shows neither what is in a new image nor the values that may be secrets.
+    unseen = [Effect("unseen", 0.5, f"rolls out {change.summary}")] if is_rollout(change) and not files else []
     if not re.search(r"(?m)^[-+]", change.detail):
-        return (_by_message(change),)
+        return tuple(unseen) or (_by_message(change),)
     assumed = files or (("settings.yaml",) if change.kind in ("config", "flag") else ())
-    found: list[Effect] = []
+    found: list[Effect] = [*unseen]
     code: list[Hunk] = []
     for hunk in read_diff(change.detail, assumed):
         if is_quiet(hunk.path):
@@ -63,6 +65,11 @@ def effects_of(change: Change) -> tuple[Effect, ...]:
     if not found:
         return (Effect("inert", 1.0, "changes nothing at run time"),)
     return tuple(sorted(found, key=lambda effect: -effect.force))
+
+
+def is_rollout(change: Change) -> bool:
+    """Whether a change is a revision of a Kubernetes workload, whose summary no person wrote."""
+    return re.match(r"(Deployment|StatefulSet|DaemonSet) \S+ revision \d+: ", change.summary) is not None
 
 
 def flags_read(change: Change) -> frozenset[str]:

@@ -13,6 +13,8 @@ from ...domain.telemetry import Change, Observations, from_epoch
 from ..call_graph import mentioned
 from ..symptoms import Symptom
 from ..vocabulary import word_set
+from .effects import is_rollout
+from .failed_rollouts import failed_at_start
 from .suspicion import GUILTY, TOO_LITTLE, Suspicion, Trouble, left_over, suspicions
 
 SUSPECT_SECONDS = 1800.0
@@ -142,7 +144,10 @@ def _review(change: Change, service: ServiceName, fault: FaultKind, onset: float
         return Review(change, service, False, f"it came {-age / 60:.0f} min after the problem began at {at}")
     if age > SUSPECT_SECONDS:
         return Review(change, service, False, f"{service} ran normally for {age / 60:.0f} min after it")
-    said = frozenset(re.findall(r"[a-z]+", change.summary.lower()))
+    if failed_at_start(change, onset):
+        return Review(change, service, True, change.failure)
+    # The words in the name of an object or an image, such as `test/docs:ci-7`, do not describe the change.
+    said = frozenset(re.findall(r"[a-z]+", "" if is_rollout(change) else change.summary.lower()))
     harmless = sorted(said & _HARMLESS)
     if harmless:
         return Review(change, service, False, f"its content ({', '.join(harmless[:3])}) cannot cause this")

@@ -12,6 +12,7 @@ from ..call_graph import CallGraph
 from ..symptoms import Symptom, SymptomKind, telling
 from .effect_kinds import Effect, EffectKind
 from .effects import effects_of
+from .failed_rollouts import failed_at_start
 from .in_effect import ChangeInEffect, changes_in_effect
 from .mechanisms import Mechanism, mechanisms_of
 
@@ -20,6 +21,7 @@ GUILTY = 1.0
 _PRIOR = -2.2
 _CONTENT, _SPECIFIC, _NAMED, _SAME_VALUES = 4.2, 1.2, 1.3, 2.0
 _HERE, _NEXT, _SOMEWHERE, _ELSEWHERE = 0.8, 0.4, -0.6, -2.5
+_FAILS_TO_START = 5.0
 _INFERRED = -0.8
 _SLACK_SECONDS = 90.0
 _PROMPT_SECONDS, _SOON_SECONDS, _LATE_SECONDS = 360.0, 1200.0, 2700.0
@@ -149,6 +151,8 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     def verdict(score: float, reason: str, chain: tuple[Symptom, ...] = ()) -> Suspicion:
         return Suspicion(applied, score, reason, effect, delay, related > _SOMEWHERE, chain)
 
+    if applied.service == trouble.service and failed_at_start(applied.change, trouble.onset) and _is_alone(trouble):
+        return verdict(_FAILS_TO_START, f"{applied.change.summary}; {applied.change.failure}")
     if effect.kind == "inert":
         return verdict(_PRIOR - 3.0, f"it {effect.what}, so it cannot be the cause")
     ways = mechanisms_of(effect)
@@ -194,6 +198,16 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if score < GUILTY:
         reason += f"; {TOO_LITTLE}"
     return verdict(score, reason, chain)
+
+
+def _is_alone(trouble: Trouble) -> bool:
+    """Whether the service's dependencies are well; if not, no release of it may be able to start."""
+    below = trouble.graph.dependencies(trouble.service)
+    return not any(s.service in below and s.strength >= 0.5 and _is_failure(s) for s in trouble.symptoms)
+
+
+def _is_failure(symptom: Symptom) -> bool:
+    return symptom.deviation is not None and symptom.deviation.meaning.kind in ("errors", "availability")
 
 
 def _chain(matched: tuple[Symptom, ...], landed: ServiceName) -> tuple[Symptom, ...]:

@@ -11,13 +11,14 @@ from pydantic import TypeAdapter
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
-from ...domain.telemetry import LogRecord, Observations
+from ...domain.telemetry import LAST_WORDS, LogRecord, Observations
 from ..clues import Clue, Lead
 from .patterns import templates_of
 
 _RECENT_SECONDS = 1200.0
 """What was last stated longer before the first alert is another problem. Common alert rules wait for 15 minutes."""
 _STATED, _NOT_RUNNING = 4.0, 2.5
+_LAST_WORDS = 0.5
 _CONCERN = 0.8
 _MOST_READ, _MOST_QUOTED = 600, 160
 
@@ -42,6 +43,17 @@ def stated_leads(observations: Observations) -> tuple[Lead, ...]:
             leads.append(Lead(service, fault, first.at.timestamp(), (clue,), _CONCERN))
     explained = {lead.service for lead in leads if lead.fault != "service_down"}
     return tuple(lead for lead in leads if lead.fault != "service_down" or lead.service not in explained)
+
+
+def last_words(observations: Observations) -> dict[ServiceName, Clue]:
+    """Return the newest last words of each service's processes. They weigh little, since the crash is counted too."""
+    recent = observations.onset_hint.timestamp() - _RECENT_SECONDS
+    return {
+        record.service: Clue("logs", f"last words of {who}: {record.message[: 2 * _MOST_QUOTED]!r}", _LAST_WORDS, at)
+        for record in observations.logs
+        for name, who in record.attributes
+        if name == LAST_WORDS and (at := record.at.timestamp()) >= recent
+    }
 
 
 @lru_cache(maxsize=4096)

@@ -8,6 +8,7 @@ from ...domain.telemetry import Observations, from_epoch
 from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import CallGraph, call_graph
+from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
 from ..logs.patterns import Pattern, rising_patterns
 from ..logs.stated_faults import stated_leads
@@ -97,8 +98,9 @@ def read_leads(
     volumes, announced = volume_leads(found, patterns, observations.changes, stated)
     intrusions, rotations = intrusion_leads(observations, found, patterns, graph)
     crowds = crowds_that_pass(observations, found, graph, bool(attacks))
+    leads = (*stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph))
     return Leads(
-        (*stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph)),
+        with_failed_rollouts(leads, observations.changes),
         (*announced, *rotations, *crowds, *jobs_that_pass(found, graph, observations.metrics)),
     )
 

@@ -13,6 +13,7 @@ from ..call_graph import CallGraph, mentioned
 from ..changes.review import Review
 from ..clues import Clue
 from ..logs.patterns import Pattern
+from ..logs.stated_faults import last_words
 from ..words import multiple, sentence
 from .caches import asked_instead
 from .candidates import LOADS, Candidate, explained_by
@@ -94,6 +95,11 @@ class CauseContext:
                 at, clearness = found.get(each.service, (each.onset, 0.0))
                 found[each.service] = min(at, each.onset), max(clearness, each.own.score if each.own else 1.0)
         return found
+
+    @cached_property
+    def last_words(self) -> dict[ServiceName, Clue]:
+        """What the process of each service that crashed last said at its end."""
+        return last_words(self.observations)
 
     @cached_property
     def queued(self) -> dict[ServiceName, float]:
@@ -314,6 +320,8 @@ def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 def _of_logs(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     service = candidate.service
     own = [p for p in scene.patterns if p.service == service]
+    if service in scene.last_words:
+        yield scene.last_words[service]
     read = _fault_in(own)
     if read is not None and read[0] == candidate.fault:
         yield Clue("logs", f"{service} logs {read[1]}", _LOG, _seen(read[1]))

@@ -12,7 +12,7 @@ from ...kube.errors import KubeError
 from ...kube.objects import Pod
 from ..log_line import read_line
 from .inventory import Inventory
-from .states import has_failed
+from .states import chronic_since, has_failed
 
 MOST_LOGS = 48
 _PODS_IN_TROUBLE = 2
@@ -55,8 +55,11 @@ async def container_logs(kube: Kube, inventory: Inventory, window: Window) -> tu
 def _wanted(inventory: Inventory, window: Window) -> list[_Log]:
     ranked: list[tuple[bool, int, _Log]] = []
     taken: Counter[tuple[str, str, str, bool]] = Counter()
+    chronic = chronic_since(inventory, window)
     for pod in sorted(inventory.of(Pod), key=lambda each: each.created, reverse=True):
-        for status in pod.statuses if pod.metadata.deletion_timestamp is None else ():
+        if pod.metadata.deletion_timestamp is not None or f"Pod {pod.path}" in chronic:
+            continue
+        for status in pod.statuses:
             failed, running = has_failed(status, window), status.state.running is not None
             troubled = failed or (running and not status.ready)
             if not troubled and not (running and status.name == pod.main.name):

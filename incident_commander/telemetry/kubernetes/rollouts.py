@@ -10,10 +10,11 @@ from pydantic import JsonValue
 from ...domain.base import JsonObject
 from ...domain.telemetry import Change, Window
 from ...domain.texts.secret_patterns import HIDDEN
-from ...kube.objects import Manager, StoredRevision, Template, Workload
+from ...kube.objects import Manager, Pod, StoredRevision, Template, Workload
 from ...kube.redaction import is_setting
 from ...kube.revisions import Revision, history, restarted, same_release
 from .inventory import Inventory
+from .states import is_failing
 
 _Path = tuple[str, ...]
 _FREE_TEXT = frozenset({"env", "args", "command", "annotations", "httpHeaders", "volumeAttributes", "options"})
@@ -27,8 +28,13 @@ def rollouts(inventory: Inventory, window: Window) -> Iterator[Change]:
     stored: defaultdict[str, list[StoredRevision]] = defaultdict(list)
     for each in inventory.of(StoredRevision):
         stored[each.owner.uid if each.owner else ""].append(each)
+    owned: defaultdict[str, list[Pod]] = defaultdict(list)
+    for pod in inventory.of(Pod):
+        if pod.owner and pod.metadata.deletion_timestamp is None and pod.status.phase not in ("Failed", "Succeeded"):
+            owned[pod.owner.uid].append(pod)
     for kind, workload in inventory.workloads():
         revisions = history(workload, stored[workload.metadata.uid])
+        pods = [pod for owner in (workload, *stored[workload.metadata.uid]) for pod in owned[owner.metadata.uid]]
         for index, revision in enumerate(revisions):
             writer = _writer(workload) if revision is revisions[-1] else Manager()
             at = _began(revision, revisions[:index], revisions[index + 1 :], writer)
@@ -37,7 +43,7 @@ def rollouts(inventory: Inventory, window: Window) -> Iterator[Change]:
             old, new = revisions[index - 1].template if index else None, revision.template
             is_restart = old is not None and same_release(old, new)
             images = _images(old, new)
-            what = "restarted" if is_restart else ", ".join(f"image {image}" for _, image in images) or "same images"
+            what = "restarted" if is_restart else _summary(old, new) if old else "the oldest that is stored"
             fields = [f"image={image}" + (f" previous_image={was}" if was else "") for was, image in images]
             yield Change(
                 at=at,
@@ -48,7 +54,33 @@ def rollouts(inventory: Inventory, window: Window) -> Iterator[Change]:
                 author=writer.manager,
                 detail="\n".join([*fields, *(_diff(old, new) if old else ())]),
                 source=inventory.source,
+                failure=_failure(workload, revisions[index:], pods, window) if old and not is_restart else "",
             )
+
+
+def _failure(workload: Workload, release: list[Revision], pods: list[Pod], window: Window) -> str:
+    """See Change.failure. `release` is a revision and all later ones, which must be restarts of it."""
+    if not all(same_release(each.template, workload.spec.template) for each in release):
+        return ""
+    new: list[Pod] = []
+    old: list[Pod] = []
+    for pod in pods:
+        (new if any(each.made(pod) for each in release) else old).append(pod)
+    failing = sum(is_failing(pod, window.end) for pod in new)
+    some_work = any(pod.ready and not is_failing(pod, window.end) for pod in new)
+    if not failing or some_work or any(is_failing(pod, window.end) for pod in old):
+        return ""
+    ready = sum(pod.ready for pod in old)
+    return f"{failing} of its {len(new)} pods fail" + (
+        f", while {ready} of earlier revisions are ready" if ready else ""
+    )
+
+
+def _summary(old: JsonObject, new: JsonObject) -> str:
+    """The changed images; if there are none, the names of the changed fields."""
+    images = [f"image {was} to {image}" if was else f"image {image}" for was, image in _images(old, new)]
+    names = dict.fromkeys(line[1:].partition(":")[0] for line in _diff(old, new) if line[0] in "+-")
+    return ", ".join(images) or f"changes {', '.join([*names][:5]) or 'the order of fields'}"
 
 
 def _writer(workload: Workload) -> Manager:

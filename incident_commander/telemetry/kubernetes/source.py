@@ -60,7 +60,7 @@ class KubernetesSource:
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         """The rollouts."""
-        inventory, gaps = await self._read("changes", "replicasets", "controllerrevisions")
+        inventory, gaps = await self._read("changes", "replicasets", "controllerrevisions", "pods")
         found = await asyncio.to_thread(lambda: sorted(rollouts(inventory, window), key=lambda each: each.at))
         return Incomplete(found, gaps)
 

@@ -2,8 +2,8 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass
-from datetime import datetime
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord, Window
@@ -16,6 +16,8 @@ _BAD = {
     ("Available", "False"), ("Progressing", "False"), ("ReplicaFailure", "True"), ("PodScheduled", "False"),
     ("AbleToScale", "False"), ("ScalingActive", "False"),
 }  # fmt: skip
+_SETTLED = timedelta(minutes=10)
+"""Kubernetes' own default for a rollout's progress, and for forgetting a crash."""
 _MOST_ALIKE = 50
 """The most records of one service with one reason in ten minutes: its thousand pods all say the same."""
 _MOST_CHARACTERS = 1000
@@ -36,9 +38,18 @@ class _Fact:
 
 def state_records(inventory: Inventory, window: Window) -> Iterator[LogRecord]:
     """What the cluster says of the window. Each record names its object and has the cluster's own time."""
-    facts = (*_workloads(inventory), *_pods(inventory), *_nodes(inventory), *_scalers(inventory), *_events(inventory))
+    facts = (
+        *_workloads(inventory),
+        *_pods(inventory),
+        *_nodes(inventory),
+        *_scalers(inventory),
+        *_events(inventory, window),
+    )
     counts: Counter[tuple[ServiceName, str, int]] = Counter()
+    chronic = chronic_since(inventory, window)
     for fact in sorted(facts, key=lambda each: each.at):
+        if fact.about in chronic:
+            fact = replace(fact, at=chronic[fact.about], lasts=True)
         if fact.at >= window.end or (fact.at < window.start and not fact.lasts):
             continue
         alike = fact.service, fact.reason, int(max(fact.at, window.start).timestamp() // 600)
@@ -50,12 +61,38 @@ def state_records(inventory: Inventory, window: Window) -> Iterator[LogRecord]:
             yield LogRecord(max(fact.at, window.start), fact.service, fact.level, text, attributes, inventory.source)
 
 
+def chronic_since(inventory: Inventory, window: Window) -> dict[str, datetime]:
+    """Since when pods back off that did so before the window too, by `Pod namespace/name`.
+
+    Most clusters have some. Their status holds only the newest crash, which would look like the start of an incident.
+    """
+    return {
+        event.about: event.first
+        for event in inventory.of(Event)
+        if event.reason == "BackOff" and event.first < window.start <= event.last
+    }
+
+
 def has_failed(status: ContainerStatus, window: Window) -> bool:
     """Whether a container ended since the window began, other than by finishing its work."""
     ended = status.ended
     if ended is None or (ended.finished_at or window.start) < window.start:
         return False
     return ended.exit_code != 0 or status.state.terminated is None
+
+
+def is_failing(pod: Pod, now: datetime) -> bool:
+    """Whether a container cannot start, keeps crashing, or runs without becoming ready."""
+    for status in pod.statuses:
+        waiting, ended = status.state.waiting, status.ended
+        crashed = ended is not None and ended.exit_code != 0 and now - (ended.finished_at or now) < _SETTLED
+        if (
+            (waiting is not None and waiting.reason not in _STARTING)
+            or (crashed and (status.restart_count > 2 or not status.ready))
+            or (status.state.running is not None and not pod.ready and now - pod.created > _SETTLED)
+        ):
+            return True
+    return False
 
 
 def _workloads(inventory: Inventory) -> Iterator[_Fact]:
@@ -114,20 +151,15 @@ def _scalers(inventory: Inventory) -> Iterator[_Fact]:
                 yield _condition(inventory.service(scaler), about, each, scaler.created)
 
 
-def _events(inventory: Inventory) -> Iterator[_Fact]:
+def _events(inventory: Inventory, window: Window) -> Iterator[_Fact]:
     """The first and the last time of each event; the cluster stores none in between."""
     for event in inventory.of(Event):
-        of = event.involved_object
-        service, about = inventory.service_named(of), f"{of.kind} {f'{of.namespace}/{of.name}'.lstrip('/')}"
         level: Level = "WARN" if event.type == "Warning" else "INFO"
-        first = event.first_timestamp or event.event_time or event.created
-        last = event.series.last_observed_time or event.last_timestamp or first
-        text = f"{event.reason}: {event.message}"
-        yield _Fact(service, about, first, event.reason, text, level)
-        if last > first:
-            yield _Fact(
-                service, about, last, event.reason, f"{text} ({max(event.count, event.series.count)} times)", level
-            )
+        service, text = inventory.service_named(event.involved_object), f"{event.reason}: {event.message}"
+        fact = _Fact(service, event.about, event.first, event.reason, text, level, lasts=event.last >= window.start)
+        yield fact
+        if event.last > event.first:
+            yield replace(fact, at=event.last, text=f"{text} ({max(event.count, event.series.count)} times)")
 
 
 def _condition(service: ServiceName, about: str, condition: Condition, created: datetime) -> _Fact:

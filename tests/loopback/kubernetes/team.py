@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import pytest
+
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.actions.kubernetes.roles import roles_for
 from incident_commander.kube.clusters_file import Cluster, load_clusters
@@ -26,6 +28,11 @@ _RBAC = "/apis/rbac.authorization.k8s.io/v1"
 def container(tag: str = "1.0", name: str = "app", **env: str) -> dict:
     variables = [{"name": key, "value": value} for key, value in {"STRIPE": SECRET, **env}.items()]
     return {"name": name, "image": f"{IMAGE}:{tag}", "env": variables, "resources": {"limits": {"memory": "256Mi"}}}
+
+
+def long(*values: object):
+    """Parameters that only the full suite runs."""
+    return pytest.param(*values, marks=pytest.mark.full)
 
 
 def until(condition: Callable[[], object], what: str):

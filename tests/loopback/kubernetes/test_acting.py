@@ -20,7 +20,7 @@ from incident_commander.telemetry.unconfigured import WallClock
 from ...running import REPOSITORY, ProcessGroup
 from ...store.databases import opened
 from .cluster import SECONDS
-from .team import CATALOGUE, IMAGE, SECRET, Team, container, until
+from .team import CATALOGUE, IMAGE, SECRET, Team, container, long, until
 
 pytestmark = pytest.mark.loopback
 
@@ -87,6 +87,16 @@ async def test_a_rollback_passes_restarts_and_knows_a_pipelines_commit_but_spare
             await executor.execute(ROLLBACK, "other")
         with pytest.raises(ActionFailed, match="changed by somebody else"):
             await executor.execute(CATALOGUE.undo((await executor.received("k")).action), "k/undo")
+
+
+async def test_after_two_bad_releases_the_one_that_still_serves_is_restored(team: Team) -> None:
+    team.deploy()
+    team.release()
+    team.release(containers=[container("quiet")])
+    until(lambda: len(team.get("replicasets", "")["items"]) == 3, "the third revision")
+    async with acting(team) as executor:
+        await executor.execute(CATALOGUE.action("rollback", "checkout", {"reference": "rev3"}), "k")
+    assert team.ready().template.main.image == f"{IMAGE}:1.0"
 
 
 async def test_a_restart_replaces_the_pods_and_is_taken_back_if_new_ones_do_not_start(team: Team) -> None:
@@ -214,9 +224,7 @@ async def test_a_disturbed_patch_is_applied_once_and_overwrites_nobody(team: Tea
     assert team.get()["spec"]["replicas"] == (3 if fault == "other value" else 4)
 
 
-@pytest.mark.parametrize(
-    "moment", ["after", *(pytest.param(each, marks=pytest.mark.full) for each in ("before", "reverted"))]
-)
+@pytest.mark.parametrize("moment", [long("before"), "after", long("reverted")])
 async def test_a_process_killed_in_the_middle_of_a_rollback_never_rolls_back_twice(team: Team, moment: str) -> None:
     team.deploy()
     team.release()

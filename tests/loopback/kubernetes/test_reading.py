@@ -13,9 +13,10 @@ from joserfc import jwt
 from joserfc.jwk import ECKey
 from typer.testing import CliRunner
 
+from incident_commander.analysis.logs.stated_faults import stated_leads
 from incident_commander.cli import command_line
 from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import LAST_WORDS, Window
+from incident_commander.domain.telemetry import LAST_WORDS, Observations, Window
 from incident_commander.kube.client import Kube
 from incident_commander.kube.clusters_file import Cluster
 from incident_commander.kube.mirror import Mirror
@@ -70,6 +71,7 @@ async def test_a_crash_shows_with_its_object_last_words_and_rollout(team: Team, 
     assert "INFO listening" in {each.message for each in logs}
     assert changes[-1].summary.endswith(f"{team.namespace}/checkout revision 2: image {IMAGE}:{tag}")
     assert (changes[-1].kind, changes[-1].author) == ("deploy", "helm")
+    assert [each.failure.partition(",")[0] for each in changes] == ["", "1 of its 1 pods fail"]
 
 
 async def test_settings_show_in_the_diff_and_secrets_nowhere(team: Team) -> None:
@@ -91,7 +93,10 @@ async def test_kubectls_undo_is_a_deploy_and_its_restart_is_none(team: Team) -> 
     team.deploy()
     team.release()
     async with reading(team.cluster()) as source:
-        for command, kind, end in (("undo", "deploy", f"3: image {IMAGE}:1.0"), ("restart", "scaling", "4: restarted")):
+        for command, kind, end in (
+            ("undo", "deploy", f"3: image {IMAGE}:panic to {IMAGE}:1.0"),
+            ("restart", "scaling", "4: restarted"),
+        ):
             team.plane.kubectl("-n", team.namespace, "rollout", command, "deployment/checkout")
             team.ready()
             last = (await source.changes(hour()))[-1]
@@ -139,6 +144,32 @@ async def test_nodes_autoscalers_owners_and_conditions_are_evidence(team: Team) 
     assert "Node node-a: NodeHasDiskPressure: full (since 2020-01-02 03:04:05)" in said
     for part in ("web (1 to 2): ScalingLimited", "0 of 2 replicas ready", "owned by Shop main", "Available is False"):
         assert part in said
+
+
+async def test_a_crash_loop_from_before_the_window_is_no_lead(team: Team) -> None:
+    team.deploy()
+    team.release(containers=[container("hungry")])
+
+    async def leads() -> list[str]:
+        seen = Observations(hour(), datetime.now(UTC), logs=await source.logs(hour()))
+        assert any("OOMKilled" in each.message for each in seen.logs)
+        return [each.fault for each in stated_leads(seen)]
+
+    async with reading(team.cluster()) as source:
+        assert await leads() == ["memory_leak"]
+        name = next(each["metadata"]["name"] for each in team.get("events", "")["items"] if each["reason"] == "BackOff")
+        team.patch("events", name, firstTimestamp="2020-01-02T03:04:05Z", lastTimestamp=now(), count=9000)
+        assert await leads() == []
+
+
+async def test_a_rollout_has_not_failed_if_older_pods_crash_too(team: Team) -> None:
+    team.deploy()
+    old = team.get("pods", "")["items"][0]["metadata"]["name"]
+    team.release()
+    crashed = {"name": "app", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}
+    team.patch("pods", f"{old}/status", status={"containerStatuses": [crashed]})
+    async with reading(team.cluster()) as source:
+        assert [each.failure for each in await source.changes(hour())] == ["", ""]
 
 
 async def test_a_denied_right_is_a_gap_whose_rule_closes_it(stranger: Team) -> None:
