@@ -236,7 +236,10 @@ def _is_share_of_errors(series: MetricSeries) -> bool:
 
 
 def _limit(series: MetricSeries, before: float) -> float:
-    """The limit of a guarded metric: errors may rise by half or by two percentage points, latency may double."""
+    """The limit of a guarded metric: errors may rise by half or by two percentage points, latency may double.
+
+    Instances may fall by half.
+    """
     if series.metric == "instances":
         return before / 2
     if not _is_share_of_errors(series):

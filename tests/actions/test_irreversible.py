@@ -57,7 +57,7 @@ def policy(tmp_path: Path) -> Iterator[PersonForIrreversible]:
 
 
 def plan(name: ActionName | None, service: ServiceName = CHECKOUT) -> Plan:
-    arguments: dict[str, Argument] = {"reference": "v7"} if name == "rollback" else {}
+    arguments: dict[str, Argument] = {"rollback": {"reference": "v7"}, "cordon": {"node": "a"}}.get(name, {})
     action = None if name is None else CATALOGUE.action(name, service, arguments)
     undo = None if action is None else CATALOGUE.undo(action)
     check = Check(service=service, metric="errors", direction="below", threshold=1, deadline_seconds=60)

@@ -36,8 +36,12 @@ EVENTS = st.lists(st.sampled_from(["agreed", "disagreed", "failed"]), max_size=4
 def test_real_incidents_begin_with_a_person_and_practice_within_its_policy() -> None:
     assert set(LIVE.start.values()) == {"approve"}
     assert {name for name, level in PRACTICE.start.items() if level == "auto"} == {
-        name for name, spec in CATALOGUE.actions.items() if spec.reversible
+        name for name, spec in CATALOGUE.actions.items() if spec.reversible and not spec.approval_only
     }
+
+
+def test_cordoning_and_raising_memory_can_never_pass_approve() -> None:
+    assert {highest_level(name, CATALOGUE) for name in ("cordon", "raise_memory")} == {"approve"}
 
 
 def test_what_nothing_takes_back_can_never_pass_approve() -> None:

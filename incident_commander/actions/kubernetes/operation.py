@@ -1,5 +1,6 @@
 """The base of operations on Kubernetes: each sets one value of one object by a patch, after a server-side dry run."""
 
+import asyncio
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import Generic, TypeVar
@@ -18,7 +19,7 @@ T = TypeVar("T", bound=Object)
 
 MARK = "incident-commander/action"
 """The annotation that shows that a patch arrived, even if somebody has reverted its value since."""
-_ATTEMPTS = 5
+_ATTEMPTS, _PAUSE_SECONDS = 8, 0.1
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +147,8 @@ class Operation(ABC, Generic[T]):
 
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         """Patch the object if its value is still that of `now`, and return the token. Raises KubeError."""
-        for _ in range(_ATTEMPTS):
+        for attempt in range(_ATTEMPTS):
+            await asyncio.sleep(attempt * _PAUSE_SECONDS)
             found = await self.target.get(self.kind)
             value, said = self.read(found)
             if (found.metadata.uid, value) != (now["uid"], now["value"]):

@@ -22,8 +22,9 @@ def test_every_action_on_every_type_of_resource_has_a_case() -> None:
     assert set(Webhook.operations()) == set(CATALOGUE.actions)
 
 
-@pytest.mark.parametrize("name", CATALOGUE.actions)
+@pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if spec.on or not spec.patches])
 def test_every_class_of_actions_was_undone_somewhere_or_is_marked_irreversible(name: ActionName) -> None:
+    """Those that only Kubernetes has are undone in tests/loopback/kubernetes."""
     undone = [case.name for case in CASES if case.action == name and case.reversible]
     assert bool(undone) is CATALOGUE[name].reversible
 

@@ -114,7 +114,7 @@ def resources(receiver: Receiver, secret: str = "ops", action: ActionName = "run
     return Resources.model_validate({"resources": [webhook]})
 
 
-NEEDED: dict[ActionName, dict[str, Argument]] = {"rollback": {"reference": "v7"}}
+NEEDED: dict[ActionName, dict[str, Argument]] = {"rollback": {"reference": "v7"}, "cordon": {"node": "a"}}
 
 
 @pytest.mark.parametrize("name", Webhook.operations())
