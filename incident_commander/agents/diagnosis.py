@@ -6,6 +6,7 @@ from datetime import datetime
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.second_opinion import agreement
 from ..analysis.changes.effects import flags_read
+from ..analysis.learning.calibration import LogOdds
 from ..analysis.root_cause.ranking import Ranking, rank_causes
 from ..analysis.root_cause.remedies import remedy_for
 from ..domain.ballot import Judgement
@@ -38,6 +39,11 @@ PLACED = 0.7
 """Probability that the service of a likely cause needs: a narrow lead over another is wrong too often to act on."""
 SEEN_UNAIDED = 0.35
 """A cause that is less probable than this without memory and models is not named."""
+_AT_SERVICE = LogOdds(slope=1.2, shift=0.7)
+"""Corrects the stated probability of a service: its fault may be of a kind that no hypothesis names.
+
+Fitted on Online Boutique (docs/benchmarks.md). Verdicts and plans use the uncorrected, more cautious sum.
+"""
 _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
     "overload": frozenset({"logs"}),
     "node_failure": frozenset({"changes"}),
@@ -173,14 +179,15 @@ def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location
         return None
     lead = ranking.hypotheses[0]
     there = _there(ranking)
+    stated = max(there, _AT_SERVICE(there))
     return Location(
         service=lead.service,
         verdict="inconclusive"
         if _is_open(ranking)
         else _sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
-        probability=there,
+        probability=stated,
         fault=lead.fault,
-        fault_probability=min(1.0, lead.probability / there) if there else 0.0,
+        fault_probability=min(1.0, lead.probability / stated) if stated else 0.0,
         since=lead.onset,
     )
 

@@ -13,11 +13,18 @@ from pathlib import Path
 
 from pydantic import BaseModel, ValidationError
 
+from ..agents.diagnosis import CONFIRMED, LIKELY, diagnose
 from ..analysis.forecast.limits import time_to_limit
-from ..analysis.learning.calibration import LogOdds, Reliability, Stated, fit_log_odds, mapped, reliability
+from ..analysis.learning.calibration import (
+    Band,
+    LogOdds,
+    Stated,
+    banded,
+    fit_log_odds,
+    mapped,
+    reliability,
+)
 from ..analysis.learning.calibration_report import CalibrationReport, SourceReport
-from ..telemetry.case_folder import CaseFolderError
-from ..views.case_report import diagnose_folder
 from .diagnoses import Diagnosed
 from .figures import table
 from .forecast import ask
@@ -25,7 +32,10 @@ from .forecast_series import LimitedSeries, given, simulated
 from .public_data.petshop import run_petshop
 from .public_data.rootcause import run_rootcause
 from .reading import BadData
+from .robustness import recorded_questions
+from .variations import FEWER_FACTS
 
+_LOCATIONS = "service at fault in a case"
 FORECAST_SEEDS = 12
 """Number of seeds of simulated series, from 0 on; the even ones are used for fitting."""
 LEGEND = """\
@@ -105,7 +115,14 @@ def report_of(halves: Sequence[Halves], measured_at: datetime, command: str) -> 
                 map=fit, raw=raw, calibrated=calibrated,
             )
         )  # fmt: skip
-    return CalibrationReport(measured_at=measured_at, command=command, sources=tuple(sources), left_out=tuple(left_out))
+    located = [said for each in halves if each.name.startswith(_LOCATIONS) for said in each.fitted + each.reported]
+    return CalibrationReport(
+        measured_at=measured_at,
+        command=command,
+        sources=tuple(sources),
+        left_out=tuple(left_out),
+        locations=banded(located, (0.0, LIKELY, CONFIRMED, 1.0)),
+    )
 
 
 def calibration_table(report: CalibrationReport) -> str:
@@ -119,8 +136,11 @@ def calibration_table(report: CalibrationReport) -> str:
         for each in report.sources
     ]  # fmt: skip
     bands = [
-        f"\n{each.name}, reported on {each.reported_on}, as stated:\n{_bands(each.raw)}" for each in report.sources
+        f"\n{each.name}, reported on {each.reported_on}, as stated:\n{_bands(each.raw.bands)}"
+        for each in report.sources
     ]
+    if report.locations:
+        bands.append(f"\n{_LOCATIONS}, all cases:\n{_bands(report.locations)}")
     left_out = "".join(f"\nleft out: {why}" for why in report.left_out)
     return f"{table(head, rows)}\n{LEGEND}\n" + "\n".join(bands) + left_out
 
@@ -129,10 +149,8 @@ def _map(each: LogOdds) -> str:
     return f"{each.slope:.2f} x {each.shift:+.2f}"
 
 
-def _bands(held: Reliability) -> str:
-    rows = [
-        (f"{b.low:.1f} to {b.high:.1f}", str(b.count), f"{b.stated:.3f}", f"{b.true / b.count:.3f}") for b in held.bands
-    ]
+def _bands(bands: Sequence[Band]) -> str:
+    rows = [(f"{b.low} to {b.high}", str(b.count), f"{b.stated:.3f}", f"{b.true / b.count:.3f}") for b in bands]
     return table(("band", "count", "stated", "came true"), rows)
 
 
@@ -158,6 +176,18 @@ def _labelled(root: Path) -> dict[Path, _Label]:
         return {}
 
 
+def _locations(folder: Path, label: _Label) -> list[Stated]:
+    """The different statements on a case as it is, and with each kind of evidence taken away.
+
+    Whole cases alone give too few uncertain answers to judge them.
+    """
+    questions = [question for _, question in recorded_questions(folder)]
+    questions += [vary(question) for question in questions for vary in FEWER_FACTS.values()]
+    places = (diagnose(each.observations, each.alerting).diagnosis.location for each in questions)
+    right = (label.service, *label.also_right)
+    return list(dict.fromkeys(Stated(round(each.probability, 3), each.service in right) for each in places if each))
+
+
 def _of(root: Path) -> Iterator[Halves]:
     """The statements of one data set, recognised by its layout; nothing if the layout is unknown."""
     odd, even = "the first, third, fifth, ... of its", "the second, fourth, sixth, ... of its"
@@ -174,16 +204,9 @@ def _of(root: Path) -> Iterator[Halves]:
                 halves.half(number).append(Stated(issue.probability, issue.rank == 1))
         yield halves
     if labelled := _labelled(root):
-        halves = Halves(f"service at fault in a case ({root.name})", f"{odd} cases", f"{even} cases")
+        halves = Halves(f"{_LOCATIONS} ({root.name})", f"{odd} cases", f"{even} cases")
         for number, (folder, label) in enumerate(labelled.items()):
-            try:
-                place = diagnose_folder(folder / "data").findings.diagnosis.location
-            except CaseFolderError as error:
-                raise BadData(str(error)) from error
-            if place is not None:
-                halves.half(number).append(
-                    Stated(place.probability, place.service in (label.service, *label.also_right))
-                )
+            halves.half(number).extend(_locations(folder / "data", label))
         yield halves
     elif any(root.glob("cases/*/ground_truth.json")):
         halves = Halves(f"first failing service of a case ({root.name})", f"{odd} cases", f"{even} cases")

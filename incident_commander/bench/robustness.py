@@ -114,4 +114,5 @@ def _answer(question: Question) -> tuple[str, str]:
     """The service and kind of the most probable cause, unless no cause is more probable."""
     found = diagnose(question.observations, question.alerting, question.impact)
     place = found.diagnosis.location
-    return (place.service, place.fault) if place and place.probability > found.nothing else _NO_CAUSE
+    there = sum(each.probability for each in found.diagnosis.hypotheses if place and each.service == place.service)
+    return (place.service, place.fault) if place and there > found.nothing else _NO_CAUSE

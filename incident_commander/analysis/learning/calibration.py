@@ -3,6 +3,7 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 import numpy as np
 from pydantic import Field
@@ -82,24 +83,27 @@ def reliability(statements: Sequence[Stated]) -> Reliability | None:
     if not statements:
         return None
     probabilities, came = _arrays(statements)
-    place = np.minimum((probabilities * _BANDS).astype(np.int64), _BANDS - 1)
-    bands = []
-    for band in range(_BANDS):
-        own = place == band
-        if own.any():
-            bands.append(
-                Band(
-                    low=band / _BANDS, high=(band + 1) / _BANDS, count=int(own.sum()),
-                    stated=float(probabilities[own].mean()), true=int(came[own].sum()),
-                )
-            )  # fmt: skip
+    bands = banded(statements, [edge / _BANDS for edge in range(_BANDS + 1)])
     return Reliability(
         count=len(statements),
         true=int(came.sum()),
         brier=float(np.mean((probabilities - came) ** 2)),
         base_brier=float(np.mean((came.mean() - came) ** 2)),
         error=sum(abs(band.stated * band.count - band.true) for band in bands) / len(statements),
-        bands=tuple(bands),
+        bands=bands,
+    )
+
+
+def banded(statements: Sequence[Stated], edges: Sequence[float]) -> tuple[Band, ...]:
+    """Count the statements between edges that rise from 0 to 1; empty bands are left out."""
+    probabilities, came = _arrays(statements)
+    place = np.digitize(probabilities, edges[1:-1])
+    return tuple(
+        Band(
+            low=low, high=high, count=int(own.sum()), stated=float(probabilities[own].mean()), true=int(came[own].sum())
+        )
+        for band, (low, high) in enumerate(pairwise(edges))
+        if (own := place == band).any()
     )
 
 

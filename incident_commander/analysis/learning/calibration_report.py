@@ -5,7 +5,7 @@ from pathlib import Path
 from pydantic import ValidationError
 
 from ...domain.base import UtcDatetime, Value
-from .calibration import LogOdds, Reliability
+from .calibration import Band, LogOdds, Reliability
 
 REPORT = Path(__file__).with_name("calibration.json")
 COMMAND = "incident-commander bench calibration --write"
@@ -41,12 +41,14 @@ class CalibrationReport(Value):
     Attributes:
         command: The command that reproduces it.
         left_out: Requested sources without statements, and why.
+        locations: The stated probabilities of services in all recorded cases, by the thresholds of the verdicts.
     """
 
     measured_at: UtcDatetime
     command: str
     sources: tuple[SourceReport, ...]
     left_out: tuple[str, ...] = ()
+    locations: tuple[Band, ...] = ()
 
 
 def load_report(path: Path = REPORT) -> CalibrationReport:
