@@ -168,7 +168,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             diagnosis = Diagnosis.model_validate(payload)
             cause = diagnosis.cause
             if cause is None:
-                return EventText("No cause is certain enough", diagnosis.next_question, "warn")
+                advice = f"To check: {diagnosis.next_question}" if diagnosis.next_question else ""
+                return EventText("No cause is certain enough", advice, "warn")
             return EventText(
                 f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
                 f"{text.counted(len(cause.evidence), 'observation')} for it, {len(cause.against)} against",

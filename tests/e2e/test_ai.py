@@ -10,8 +10,10 @@ from playwright.sync_api import Locator, Page, expect
 from incident_commander.domain.usage import Usage
 from incident_commander.views.usage import IncidentUsage, UsageReport
 from tests.e2e.conftest import Server, Viewer
+from tests.e2e.operators import press, sign_in
 from tests.loopback.aws.all_services import all_services, reasoning_calls, settings_of
 from tests.loopback.aws.front import Front
+from tests.loopback.aws.minds import Minds, form
 from tests.running import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.loopback]
@@ -40,11 +42,11 @@ def asking(server: Server, tmp_path_factory: pytest.TempPathFactory) -> Iterator
     server.start()
 
 
-def alerted(server: Server, service: str) -> str:
+def alerted(server: Server, service: str, summary: str = HOSTILE) -> str:
     """A real incident of a service to its very end; returns its id."""
     alert = {
         "labels": {"alertname": "HighErrorRatio", "service": service, "severity": "critical"},
-        "annotations": {"summary": HOSTILE},
+        "annotations": {"summary": summary},
         "startsAt": datetime.now(UTC).isoformat(),
     }
     (outcome,) = server.post("/api/v2/alerts", [alert]).json()["outcomes"]
@@ -155,6 +157,17 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     for shown in (page, narrow, insights.page):
         assert shown.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
         assert shown.title() != "owned"
+    assert viewer.errors == []
+
+
+def test_a_model_answers_a_question_with_links_to_the_evidence(asking, server, viewer):
+    page = viewer.open(f"/ops/incidents/{alerted(server, 'search', 'slow')}")
+    sign_in(page)
+    Minds(asking).always("", form({"text": "No deploy is known.", "cited": [1]}))
+    page.get_by_label("Question").fill("did search deploy today?")
+    press(page, "Ask")
+    expect(page.locator("#ask")).to_contain_text("Claude (loopback)")
+    expect(page.locator("#ask").get_by_role("link", name="Show").first).to_be_visible()
     assert viewer.errors == []
 
 

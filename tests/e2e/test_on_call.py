@@ -6,8 +6,11 @@ from uuid import uuid4
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_pages import alert_body
+from tests.running import wait_until
+from tests.telemetry.json_server import Reply, json_server
 
 pytestmark = pytest.mark.e2e
 
@@ -110,3 +113,50 @@ def test_transparency_lists_a_real_incident_for_visitors_only_once_it_is_public(
 
 def test_an_unknown_incident_is_said_to_be_unknown(viewer):
     expect(viewer.open("/ops?incident=<b>none").locator("h1")).to_have_text("There is no such incident")
+
+
+def test_the_browser_notifies_of_a_new_incident_while_the_tab_is_in_the_background(server, viewer):
+    page = viewer.open("/ops")
+    page.context.grant_permissions(["notifications"])
+    page.evaluate("""() => {
+        document.hasFocus = () => false;
+        window.shown = [];
+        window.Notification = class extends Notification {
+            constructor(...given) { super(...given); shown.push(this.title); }
+        };
+    }""")
+    press(page, "Notify me here")
+    expect(page.locator("#news")).to_contain_text("This browser notifies you")
+    page.wait_for_function("name => shown.some(title => title.includes(name))", arg=opened(server)[1])
+
+
+def test_a_note_costs_a_viewer_of_the_incident_less_than_5_kb(server, viewer):
+    incident, _ = opened(server)
+    wait_until(lambda: '"communicate"' in server.get(f"/api/incidents/{incident}/timeline").text, 120, "its last stage")
+    page, frames = viewer.open("/ops"), []
+    page.on("websocket", lambda socket: socket.on("framereceived", lambda frame: frames.append(frame)))
+    page.goto(f"{server.url}/ops/incidents/{incident}")
+    for text in ("the first note", "the second note"):
+        server.act("POST", f"/api/incidents/{incident}/notes", {"text": text}).raise_for_status()
+        expect(page.locator("#latest")).to_contain_text(text)
+    assert len(next(frame for frame in frames if "the second note" in frame).encode()) < 5000
+
+
+@pytest.mark.full
+def test_an_action_item_becomes_an_issue(browser, tmp_path, request):
+    server = Server(tmp_path)
+    viewer = Viewer(browser, server.url)
+    request.addfinalizer(server.stop)
+    request.addfinalizer(viewer.close)
+    with json_server() as github:
+        url = f"{github.url}/acme/shop/issues/1"
+        github.answer = lambda asked: Reply({"html_url": url}, 201) if asked.body else Reply([])
+        server.start(IC_GITHUB_URL=github.url, IC_GITHUB_ISSUES_REPOSITORY="acme/shop", IC_GITHUB_TOKEN="hidden")
+        page = viewer.open(f"/ops/incidents/{opened(server)[0]}?tab=postmortem")
+        sign_in(page)
+        do(page, ["More", "Close the incident"], {}, "Closed")
+        expect(page.locator(".prose")).to_contain_text("false alarm")
+        do(page, ["Edit"], {"Markdown": "- [ ] Call them"}, "saved")
+        expect(page.locator("#action-items li")).to_contain_text("Call them")
+        press(page, "Create in GitHub")
+        expect(page.get_by_role("link", name="Open the issue")).to_have_attribute("href", url)

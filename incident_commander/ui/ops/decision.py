@@ -83,7 +83,7 @@ def action() -> rx.Component:
         ),
         rx.cond(done.told_only, advice(LiveState.head.id)),
         rx.el.h3("Checks, set before the action"),
-        rows(LiveState.checks, _check, empty("No checks yet."), class_name="rows checks"),
+        rows(LiveState.checks, _check, empty("None, since no action has begun."), class_name="rows checks"),
         name="action",
     )
 

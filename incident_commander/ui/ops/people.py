@@ -46,7 +46,7 @@ def menu() -> rx.Component:
                 rx.cond(about.snoozed != "", command("End the snooze", "snooze", ""), opener("Snooze", "snooze", "")),
                 opener("Silence", "silence", "", alert="", service=about.service, environment=head.environment),
                 opener("Merge another into this one", "merge", ""),
-                opener("Close", "close", ""),
+                opener("Close the incident", "close", ""),
             ),
             opener("Reopen", "reopen", ""),
         ),
