@@ -63,7 +63,7 @@ class Accounts:
         return account
 
     async def admit(self, known: Account, *, verified: bool) -> Account:
-        """The account of a person whom the identity provider or the proxy has signed in; created if need be.
+        """The account of a person signed in by the identity provider or the proxy; created if need be.
 
         Args:
             known: Name, subject and groups as reported.

@@ -24,7 +24,7 @@ class Unauthenticated(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Operator:
-    """Whoever makes a request. The shared operator token gives all rights, and does not prove the name.
+    """The sender of a request. The shared operator token gives all rights, and does not prove the name.
 
     Attributes:
         name: Up to 64 printable characters, which the ledger records as `by`; empty for an anonymous visitor.

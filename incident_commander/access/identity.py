@@ -61,7 +61,7 @@ class Identity:
         return self.nobody
 
     async def or_nobody(self, request: HTTPConnection) -> Operator:
-        """Like `of`, but whoever cannot be identified now is a visitor."""
+        """Like `of`, but a caller who cannot be identified now is a visitor."""
         try:
             return await self.of(request)
         except (Unauthenticated, TooManyAttempts, Forbidden, BadAccount):

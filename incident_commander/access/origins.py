@@ -1,4 +1,4 @@
-"""Tells this installation's pages from other sites that a person's browser has open."""
+"""Checks that a browser's request comes from this installation's pages, not from another site."""
 
 import ipaddress
 from urllib.parse import urlsplit

@@ -1,4 +1,4 @@
-"""Gives guarded routes the operator whom the gate has admitted, and describes their headers in OpenAPI."""
+"""Gives guarded routes the authenticated operator, and describes their headers in OpenAPI."""
 
 from typing import Annotated
 

@@ -29,7 +29,7 @@ class Account(Value):
 
 
 class Credential(Value):
-    """What a secret stands for.
+    """What a secret grants.
 
     Attributes:
         operator_token: For a session without an account, the hash of the operator token that began it.

@@ -8,6 +8,7 @@ import pytest
 import reflex as rx
 from reflex_base.event import Event
 from reflex_base.registry import RegistrationContext
+from reflex_base.utils.form import FORM_DATA_ENTRIES_KEY
 from starlette.requests import HTTPConnection
 from starlette.routing import Route
 
@@ -68,8 +69,13 @@ def passes(monkeypatch):
         headers = [(key.lower(), value) for key, value in client.build_request("GET", "/").headers.raw]
         monkeypatch.setattr(viewers, "handshake", lambda _: HTTPConnection({"type": "websocket", "headers": headers}))
         event, form = handlers()[name]
-        sent = Event(name=event, payload={"form": form | fields})
-        return await EventGate().preprocess(None, rx.State(_reflex_internal_init=True), sent) is None
+        verdicts = set()
+        # A button sends a mapping, and a submitted form a list of entries.
+        for encoded in (form | fields, {FORM_DATA_ENTRIES_KEY: [list(entry) for entry in (form | fields).items()]}):
+            sent = Event(name=event, payload={"form": encoded})
+            verdicts.add(await EventGate().preprocess(None, rx.State(_reflex_internal_init=True), sent) is None)
+        (verdict,) = verdicts
+        return verdict
 
     return passes
 

@@ -1,4 +1,4 @@
-"""Tells an outage of the database from a wrong statement, and repeats work until the outage is over."""
+"""Recognises an outage of the database, and repeats work until the outage is over."""
 
 import asyncio
 import sqlite3
