@@ -6,6 +6,7 @@ from datetime import datetime
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.second_opinion import agreement
 from ..analysis.changes.effects import flags_read
+from ..analysis.logs.database_findings import with_database_findings
 from ..analysis.root_cause.ranking import Ranking, rank_causes
 from ..analysis.root_cause.remedies import remedy_for
 from ..domain.ballot import Judgement
@@ -103,7 +104,9 @@ def diagnose(
         verdict = "inconclusive"
     diagnosis = Diagnosis(
         verdict=verdict,
-        hypotheses=_with_second_detector(ranking, observations)[:_REPORTED],
+        hypotheses=with_database_findings(
+            _with_second_detector(ranking, observations)[:_REPORTED], observations, alerting
+        ),
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,

@@ -6,7 +6,7 @@ client reads itself.
 
 from .account import Account
 from .answers import Answer, Camel, Pascal
-from .client import Aws, Identity, Limits, Place
+from .client import Aws, Handlers, Identity, Limits, Place
 from .errors import (
     AwsError,
     BadAnswer,
@@ -28,6 +28,7 @@ __all__ = [
     "BadAnswer",
     "Camel",
     "Denied",
+    "Handlers",
     "Identity",
     "Limits",
     "NoAnswer",

@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 
 import boto3  # type: ignore[import-untyped]
 from botocore import credentials, xform_name  # type: ignore[import-untyped]
+from botocore.auth import SigV4Auth  # type: ignore[import-untyped]
+from botocore.awsrequest import AWSRequest  # type: ignore[import-untyped]
 from botocore.config import Config  # type: ignore[import-untyped]
 from botocore.exceptions import (  # type: ignore[import-untyped]
     BotoCoreError,
@@ -30,6 +32,7 @@ from .streams import make_writable, refuse_part, whole
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
 Parameters = Mapping[str, object]
+Handlers = Mapping[str, Callable[..., None]]
 _THIS_MACHINE = frozenset({"127.0.0.1", "::1", "localhost"})
 
 
@@ -79,9 +82,17 @@ class Aws:
     Args:
         region: Such as `eu-west-1`; None: the region of the environment or the profile.
         account: The account whose role is assumed, if it names one.
+        handlers: Functions that observe all calls, by the name of a botocore event.
     """
 
-    def __init__(self, region: str | None = None, limits: Limits | None = None, account: Account | None = None) -> None:
+    def __init__(
+        self,
+        region: str | None = None,
+        limits: Limits | None = None,
+        account: Account | None = None,
+        handlers: Handlers | None = None,
+    ) -> None:
+        self._handlers = handlers or {}
         self._region = region
         self._account = account
         self._limits = limits or Limits()
@@ -159,8 +170,26 @@ class Aws:
 
     def source(self, service: str) -> str:
         """The source of a service's data, for provenance: AWS, or a stand-in server on this machine."""
-        host = urlsplit(self._client(service, self._limits.reads).meta.endpoint_url).hostname or ""
-        return "loopback" if host in _THIS_MACHINE else f"AWS {service}"
+        return source_at(self._client(service, self._limits.reads).meta.endpoint_url, service)
+
+    async def signature(self, service: str, method: str, url: str, body: bytes) -> dict[str, str]:
+        """The SigV4 headers for a request that the official client has no operation for.
+
+        Raises:
+            AwsError: there are no credentials, or they cannot be renewed.
+        """
+
+        def sign() -> dict[str, str]:
+            with self._making:
+                self._session = self._session or _configured(self._opened)
+                found = self._session.get_credentials()
+            if found is None:
+                raise NoCredentialsError
+            request = AWSRequest(method, url, data=body)
+            SigV4Auth(found.get_frozen_credentials(), service, self._region).add_auth(request)
+            return dict(request.headers)
+
+        return await self._in_thread(service, "query", sign)
 
     def close(self) -> None:
         """Stop the threads. Calls in progress end by their time-outs."""
@@ -188,6 +217,8 @@ class Aws:
             if (service, attempts) not in self._clients:
                 session = self._session
                 client = _configured(lambda: session.client(service, config=self._config(attempts)))
+                for event, handler in self._handlers.items():
+                    client.meta.events.register(event, handler)
                 client.meta.events.register("after-call", refuse_part)
                 client.meta.events.register("after-call", make_writable)
                 self._clients[service, attempts] = client
@@ -229,6 +260,11 @@ class Aws:
             # Not "adaptive": after one throttle it would also delay the calls that fix the incident.
             retries={"mode": "standard", "total_max_attempts": attempts},
         )
+
+
+def source_at(url: str, service: str) -> str:
+    """Who answers at an endpoint, for provenance: AWS, or `loopback` for a stand-in server on this machine."""
+    return "loopback" if urlsplit(url).hostname in _THIS_MACHINE else f"AWS {service}"
 
 
 def _configured(make: Callable[[], T]) -> T:
@@ -289,4 +325,4 @@ class _Client(Protocol):
 class _Session(Protocol):
     def client(self, service_name: str, *, config: object, **given: object) -> _Client: ...
 
-    def get_credentials(self) -> object: ...
+    def get_credentials(self) -> credentials.Credentials | None: ...

@@ -14,7 +14,14 @@ MOST_TOLD = 1_000
 """The most characters of an error message from AWS, or from a proxy in front of it, that are stored."""
 _NAMED = re.compile(r"not authorized to perform:? ([a-zA-Z0-9-]+:[A-Za-z0-9*]+)")
 _DENIED = frozenset(
-    {"AccessDenied", "AccessDeniedException", "UnauthorizedOperation", "AuthorizationError", "UnauthorizedAccess"}
+    {
+        "AccessDenied",
+        "AccessDeniedException",
+        "UnauthorizedOperation",
+        "AuthorizationError",
+        "NotAuthorizedException",
+        "UnauthorizedAccess",
+    }
 )
 _CREDENTIALS = frozenset(
     {

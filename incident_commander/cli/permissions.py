@@ -10,6 +10,7 @@ from ..reasoning.models import load_models
 from ..reasoning.permissions import statements_of
 from ..reasoning.services import load_services
 from ..telemetry.aws.permissions import READING
+from ..telemetry.prometheus.sigv4 import Signing
 
 
 class NoAccount(ValueError):
@@ -34,11 +35,13 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
             known = ", ".join(by_role) or "none"
             raise NoAccount(f"the resources file has no account {account!r} with a role; those that have one: {known}")
         return _in_account(settings, resources, account, by_role[account])
+    signing = Signing.of(settings.prometheus_url, settings.prometheus_sigv4)
     own = (name for name in resources.accounts if name not in by_role)
     return merged(
         (
             *statements_of(load_services(), settings.model_dump(), load_models(), where),
             *((READING,) if settings.aws_regions else ()),
+            *((signing.statement(),) if signing else ()),
             *(each for name in own for each in _in_account(settings, resources, name, resources.accounts[name])),
             *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
             *_voter_keys(settings.voter_keys, where),

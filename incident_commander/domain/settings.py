@@ -142,6 +142,9 @@ class Settings(BaseSettings):
     prometheus_headers: dict[str, SecretStr] = Field(
         default={}, description="other headers for Prometheus, such as a tenant's"
     )
+    prometheus_sigv4: str = Field(
+        default="", description="sign queries for aps:REGION or monitoring:REGION; empty: if the URL is AWS's"
+    )
     prometheus_match: str = Field(default="", description='matchers for every selector, such as cluster="prod"')
     prometheus_queries: Path | None = Field(
         default=None, description="file with queries that take precedence over the built-in ones; docs/telemetry.md"
@@ -286,7 +289,7 @@ class Settings(BaseSettings):
     operator_token: SecretStr | None = Field(
         default=None, description="operator token; none: the one that the first start creates and shows"
     )
-    api_token: SecretStr | None = Field(default=None, description="token that `scenario run --server` sends")
+    api_token: SecretStr | None = Field(default=None, description="token that `mcp` and `scenario run --server` send")
     anonymous: Literal["viewer", "public", "none"] = Field(
         default="viewer",
         description="what visitors see without signing in: viewer (all), public (demo, public incidents) or none",

@@ -23,6 +23,9 @@ Signal = Literal["metrics", "logs", "traces", "changes", "topology", "impact", "
 language models suspect, and `hint`, what a person suspects."""
 TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The signals that are not telemetry."""
+DATABASE_FINDING = "database_finding"
+"""The attribute of a log record that reports a database's `event`, `load`, `sql`, `locks` or `storage`. SQL is in the
+attribute `detail`, so that its words are not taken for those of an error message."""
 FloatArray = npt.NDArray[np.float64]
 T = TypeVar("T")
 

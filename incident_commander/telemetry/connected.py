@@ -51,6 +51,7 @@ def _prometheus(settings: Settings) -> PrometheusSource:
             headers=_headers(settings.prometheus_headers),
             match=settings.prometheus_match,
             queries=settings.prometheus_queries,
+            sigv4=settings.prometheus_sigv4,
         )
     )
 

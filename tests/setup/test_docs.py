@@ -72,7 +72,7 @@ def test_the_notification_routes_shown_are_valid(tmp_path: Path) -> None:
 
 def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> None:
     (policy,) = shown("telemetry.md", "json")
-    code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").glob("*.py"))
+    code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").rglob("*.py"))
     known_otherwise = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
     calls = re.findall(r'"([a-z0-9]+)",\s*"((?:List|Get|Batch|Describe|Start|Stop|Filter|Lookup)[A-Za-z]+)"', code)
     needed = {f"{known_otherwise.get(service, service)}:{name}" for service, name in calls if service != "sts"}

@@ -9,6 +9,7 @@ from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import CallGraph, call_graph
 from ..clues import Lead, Passing
+from ..logs.database_findings import lock_leads
 from ..logs.patterns import Pattern, rising_patterns
 from ..logs.stated_faults import stated_leads
 from .affected_services import is_machine
@@ -97,8 +98,9 @@ def read_leads(
     volumes, announced = volume_leads(found, patterns, observations.changes, stated)
     intrusions, rotations = intrusion_leads(observations, found, patterns, graph)
     crowds = crowds_that_pass(observations, found, graph, bool(attacks))
+    stopped, locked = stopped_leads(observations, graph), lock_leads(observations)
     return Leads(
-        (*stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph)),
+        (*locked, *stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped),
         (*announced, *rotations, *crowds, *jobs_that_pass(found, graph, observations.metrics)),
     )
 

@@ -81,6 +81,11 @@ class DbInstance(BaseModel):
     id: str = Field(alias="DBInstanceIdentifier")
     cluster: str = Field(default="", alias="DBClusterIdentifier")
     gib: int = Field(default=0, alias="AllocatedStorage")
+    most_gib: int = Field(default=0, alias="MaxAllocatedStorage")
+    engine: str = Field(default="", alias="Engine")
+    resource_id: str = Field(default="", alias="DbiResourceId")
+    insights: bool = Field(default=False, alias="PerformanceInsightsEnabled")
+    insights_mode: str = Field(default="", alias="DatabaseInsightsMode")
     endpoint: _Endpoint = Field(default_factory=_Endpoint, alias="Endpoint")
 
 

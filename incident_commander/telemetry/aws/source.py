@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from ...aws import Account, AwsError
+from ...aws import Account, Aws, AwsError, Handlers
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Signal, Span, Topology, Window
@@ -17,7 +17,8 @@ from .cloudwatch import CloudWatchMetrics
 from .inventory import InventoryCache
 from .listing import Lister
 from .logs import CloudWatchLogs
-from .place import Place
+from .place import LIMITS, Place
+from .rds import RdsFindings
 from .readings import load_readings
 from .topology import AwsTopology
 from .xray import ServiceGraph, XRayTraces
@@ -34,12 +35,14 @@ class AwsAt:
         regions: For the account of the process' own credentials.
         services: Service names by AWS resource name.
         metrics: A user's file of CloudWatch metrics.
+        handlers: See `Aws`.
     """
 
     accounts: tuple[Account, ...] = ()
     regions: tuple[str, ...] = ()
     services: Mapping[str, ServiceName] = field(default_factory=dict)
     metrics: Path | None = None
+    handlers: Handlers | None = None
 
 
 def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
@@ -49,12 +52,13 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
         SourceMisconfigured: the metrics file is not valid.
     """
     readings = load_readings(at.metrics)
-    places = [Place(account, account.region) for account in at.accounts]
+    places: list[tuple[Account | None, str]] = [(account, account.region) for account in at.accounts]
     # An account without a role uses the process' own credentials, like the regions, and is not read twice.
     own = {account.region for account in at.accounts if account.role is None}
-    places += [Place(None, region) for region in dict.fromkeys(at.regions) if region not in own]
+    places += [(None, region) for region in dict.fromkeys(at.regions) if region not in own]
     found = []
-    for place in places:
+    for account, region in places:
+        place = Place(account, region, Aws(region, LIMITS, account, at.handlers))
         inventory_cache, lister = InventoryCache(place, at.services), Lister(place, readings)
         metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
         logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
@@ -79,11 +83,12 @@ class AwsSource:
     ) -> None:
         self._place = place
         self._metrics = metrics
-        self._logs = MergedLogs((logs, alarms))
+        databases = RdsFindings(place, inventory_cache)
+        self._logs = MergedLogs((logs, alarms, databases))
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
-        self._parts = (inventory_cache, lister, metrics, logs, alarms, traces, changes, self._topology)
+        self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
         self._missing: dict[Signal, Sequence[Gap]] = {}
 

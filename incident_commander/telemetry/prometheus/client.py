@@ -86,11 +86,18 @@ class PrometheusClient:
         url: With its path prefix, without user and password.
         http: The client with the credentials for every request; the caller closes it.
         seconds: How long one request may take.
+        cloudwatch: Whether the server is CloudWatch, which has only a part of the API.
     """
 
     def __init__(
-        self, url: str, http: httpx.AsyncClient, seconds: float = 15.0, breaker: Breaker | None = None
+        self,
+        url: str,
+        http: httpx.AsyncClient,
+        seconds: float = 15.0,
+        breaker: Breaker | None = None,
+        cloudwatch: bool = False,
     ) -> None:
+        self.cloudwatch = cloudwatch
         self._url = url.rstrip("/")
         self._http = http
         self._seconds = seconds
@@ -105,7 +112,7 @@ class PrometheusClient:
             PrometheusError: the request failed.
         """
         asked = time.time()
-        document = await self._ask("query", {"query": query, "timeout": self._patience()})
+        document = await self._ask("query", {"query": query, **self._patience()})
         answer = await asyncio.to_thread(self._read, _ScalarAnswer, document)
         at, value = answer.data.result
         return Moment(value=_number(value), at=at, ahead=at - (asked + time.time()) / 2)
@@ -116,7 +123,7 @@ class PrometheusClient:
         Raises:
             PrometheusError: the request failed.
         """
-        document = await self._ask("query", {"query": query, "timeout": self._patience()})
+        document = await self._ask("query", {"query": query, **self._patience()})
         answer = await asyncio.to_thread(self._read, _VectorAnswer, document)
         return tuple(sample.metric for sample in answer.data.result)
 
@@ -131,7 +138,7 @@ class PrometheusClient:
             "start": f"{start:.3f}",
             "end": f"{end:.3f}",
             "step": f"{step:g}",
-            "timeout": self._patience(),
+            **self._patience(),
         }
         return await asyncio.to_thread(self._matrix, await self._ask("query_range", asked))
 
@@ -220,8 +227,8 @@ class PrometheusClient:
                 "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus",
             ) from error
 
-    def _patience(self) -> str:
-        return f"{max(1.0, self._seconds - 1):g}s"
+    def _patience(self) -> dict[str, str]:
+        return {} if self.cloudwatch else {"timeout": f"{max(1.0, self._seconds - 1):g}s"}
 
 
 _REACH = "check the server, the network and IC_PROMETHEUS_URL"

@@ -12,6 +12,7 @@ from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
 from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries
+from .cloudwatch import by_exact_names, pattern_selectors
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
 from .readings import RANK, SERVICE, Reading, named
@@ -38,11 +39,13 @@ class _Server:
     Attributes:
         recorded: The metrics that it has under our own names.
         readings: How to read the others that it has, the best first.
+        names: The metric names that it has listed.
     """
 
     pace: Pace
     recorded: tuple[str, ...]
     readings: tuple[Reading, ...]
+    names: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +134,7 @@ class PrometheusMetrics:
         selectors = (
             *_named_exactly(self._queries.names),
             *(selector for each in self._queries.requests for selector in each.selectors),
+            *(pattern_selectors(self._queries) if self._client.cloudwatch else ()),
         )
         try:
             here = [selector.replace("$match", self._match) for selector in selectors]
@@ -140,7 +144,7 @@ class PrometheusMetrics:
                 raise
             names = None  # some servers with this API do not list names; then all metrics are queried
         recorded = tuple(name for name in self._queries.recorded if names is None or name in names)
-        return _Server(Pace.of(moment), recorded, self._queries.available(names))
+        return _Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded))
 
     async def _read(self, grid: Grid, server: _Server) -> tuple[MetricSeries, ...]:
         if grid.empty:
@@ -167,9 +171,10 @@ class PrometheusMetrics:
 
     def _asked(self, grid: Grid, server: _Server) -> Iterator[_Query]:
         labels = self._queries.labels
-        if server.recorded:
-            selected = named(f'{{$match,__name__=~"{"|".join(server.recorded)}"}}', labels)
-            yield _Query("recorded", "", self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid), True)
+        # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
+        for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
+            selected = named(f'{{$match,__name__=~"{pattern}"}}', labels)
+            yield _Query("recorded", "", self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server), True)
         readings: dict[str, list[Reading]] = {}
         for reading in server.readings:
             readings.setdefault(reading.metric, []).append(reading)
@@ -178,13 +183,15 @@ class PrometheusMetrics:
                 grid.reach if any("$range" in each for reading in of_metric for each in reading.expressions) else 0.0
             )
             ranked = (
-                self._filled(f'label_replace({reading.promql(labels)}, "{RANK}", "{rank}", "", "")', grid)
+                self._filled(f'label_replace({reading.promql(labels)}, "{RANK}", "{rank}", "", "")', grid, server)
                 for rank, reading in enumerate(of_metric)
             )
             for promql in _joined(ranked):
                 yield _Query(metric, of_metric[0].unit, promql, reach=reach)
 
-    def _filled(self, promql: str, grid: Grid) -> str:
+    def _filled(self, promql: str, grid: Grid, server: _Server) -> str:
+        if self._client.cloudwatch:
+            promql = by_exact_names(promql, server.names)
         return promql.replace("$match", self._match).replace("$range", f"{grid.reach:g}s")
 
     async def _answer(self, query: _Query, grid: Grid, pace: Pace) -> _Answer:

@@ -11,6 +11,7 @@ from ...domain.base import Value
 
 _QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
 _SELECTED = re.compile(r"([a-zA-Z_:][a-zA-Z0-9_:]*)\{")
+_SELECTED_BY_LABEL = re.compile(r'__name__="([\w.:/-]+)"')
 
 SERVICE = "ic_service"
 """The label in an answer that names the service."""
@@ -25,7 +26,7 @@ _WHOLE_VALUE = "(.+)"
 class Label(Value):
     """A label that may name the service, and a regular expression whose one group matches the name in it."""
 
-    label: str = Field(pattern=r"^[a-zA-Z_][a-zA-Z0-9_]*$")
+    label: str = Field(pattern=r"^[a-zA-Z_@][a-zA-Z0-9_.]*$")
     take: str = _WHOLE_VALUE
 
     @model_validator(mode="after")
@@ -37,6 +38,11 @@ class Label(Value):
         if groups != 1:
             raise ValueError(f"{self.take!r} has {groups} groups; use exactly one, around the service's name")
         return self
+
+    @property
+    def written(self) -> str:
+        """The label in a `by` clause, where a name with dots needs quotes."""
+        return self.label if self.label.isidentifier() else json.dumps(self.label)
 
 
 class Reading(Value):
@@ -127,7 +133,7 @@ def relabelled(expression: str, name: str, label: Label) -> str:
 
 def selected_names(expression: str) -> list[str]:
     """The metric names in the selectors of an expression."""
-    return _SELECTED.findall(_QUOTED.sub('""', expression))
+    return _SELECTED.findall(_QUOTED.sub('""', expression)) + _SELECTED_BY_LABEL.findall(expression)
 
 
 def check_selectors(expression: str) -> None:

@@ -94,7 +94,7 @@ class Requests(Value):
             for name in _matching(self.histograms, names) if names is not None else ():
                 yield from self._counted("histogram_count(rate({}[$range]))", name, _NATIVE, where)
                 # Prometheus 2.42 loses a native histogram whose labels are replaced, so its quantiles come first.
-                by = ", ".join(label.label for label in self.named_by or labels)
+                by = ", ".join(label.written for label in self.named_by or labels)
                 buckets = f"sum by ({by}) (rate({_selector(name, '$match', _NATIVE, where)}[$range]))"
                 for metric, quantile in QUANTILES.items():
                     highest = f"histogram_quantile({quantile}, {buckets})"

@@ -14,8 +14,10 @@ from ...domain.telemetry import Incomplete, MetricSeries, Topology, Window
 from ..json_api import checked_secret
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from .client import PrometheusClient, PrometheusError
+from .cloudwatch import with_resource_names
 from .metrics import PrometheusMetrics
 from .queries import load_queries
+from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
 
 REQUEST_SECONDS = 10.0
@@ -30,6 +32,7 @@ class PrometheusAt:
         match: Matchers for every selector, such as `cluster="prod"`.
         queries: A user's file of queries.
         run: The practice run whose metrics to read; empty: those of no practice run.
+        sigv4: The AWS service and region to sign for, as `aps:eu-west-1`; empty: those in the URL, if any.
     """
 
     url: str
@@ -39,6 +42,7 @@ class PrometheusAt:
     match: str = ""
     queries: Path | None = None
     run: str = ""
+    sigv4: str = ""
 
 
 class PrometheusSource:
@@ -68,10 +72,18 @@ class PrometheusSource:
         headers = {name: checked_secret("IC_PROMETHEUS_HEADERS", value) for name, value in at.headers}
         if at.token:
             headers["Authorization"] = f"Bearer {checked_secret('IC_PROMETHEUS_TOKEN', at.token)}"
-        queries = load_queries(at.queries)
+        signing = Signing.of(at.url, at.sigv4)
+        if signing and (at.token or at.basic_auth):
+            raise SourceMisconfigured(
+                "queries to AWS are signed; remove IC_PROMETHEUS_TOKEN and IC_PROMETHEUS_BASIC_AUTH"
+            )
+        cloudwatch = signing is not None and signing.service == "monitoring"
+        queries = with_resource_names(load_queries(at.queries)) if cloudwatch else load_queries(at.queries)
         world = f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}" + (f",{at.match}" if at.match else "")
-        self._http = httpx.AsyncClient(headers=headers, auth=(user, password) if at.basic_auth else None, timeout=None)
-        self._client = PrometheusClient(at.url, self._http, seconds, breaker)
+        self._signer = SigV4(signing) if signing else None
+        auth = (user, password) if at.basic_auth else self._signer
+        self._http = httpx.AsyncClient(headers=headers, auth=auth, timeout=None)
+        self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch)
         self._metrics = PrometheusMetrics(self._client, queries, world)
         self._topology = PrometheusTopology(self._client, queries, world)
         self._last = LastSeen(self._client.name)
@@ -115,4 +127,6 @@ class PrometheusSource:
         """See Source."""
         self._metrics.close()
         self._topology.close()
+        if self._signer is not None:
+            self._signer.close()
         await self._http.aclose()

@@ -77,6 +77,7 @@ class Cloud:
     load_balancers: list[Row] = field(default_factory=list)
     target_groups: list[Row] = field(default_factory=list)
     databases: list[Row] = field(default_factory=list)
+    database_events: list[Row] = field(default_factory=list)
     caches: list[Row] = field(default_factory=list)
     tagged: list[Row] = field(default_factory=list)
     stacks: dict[str, list[Row]] = field(default_factory=dict)
@@ -132,7 +133,10 @@ class Cloud:
                 "DescribeLoadBalancers": lambda asked: {"LoadBalancers": self.load_balancers},
                 "DescribeTargetGroups": lambda asked: {"TargetGroups": self.target_groups},
             },
-            "rds": {"DescribeDBInstances": lambda asked: {"DBInstances": self.databases}},
+            "rds": {
+                "DescribeDBInstances": lambda asked: {"DBInstances": self.databases},
+                "DescribeEvents": lambda asked: {"Events": self.database_events},
+            },
             "elasticache": {"DescribeCacheClusters": lambda asked: {"CacheClusters": self.caches}},
             "resourcegroupstaggingapi": {"GetResources": lambda asked: {"ResourceTagMappingList": self.tagged}},
             "cloudformation": {
@@ -186,7 +190,8 @@ class Cloud:
         start, end = moment(asked["StartTime"]), moment(asked["EndTime"])
         assert isinstance(queries, list)
         self.at_once = max(self.at_once, len(queries))
-        minutes = [start + timedelta(minutes=number) for number in range(int((end - start).total_seconds() // 60))]
+        period = timedelta(seconds=queries[0]["MetricStat"]["Period"])
+        minutes = [start + number * period for number in range((end - start) // period)]
         results = []
         for query in queries:
             of, stat = query["MetricStat"]["Metric"], query["MetricStat"]["Stat"]

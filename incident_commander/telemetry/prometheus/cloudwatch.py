@@ -1,0 +1,35 @@
+"""Adapts queries to CloudWatch's PromQL, where each selector needs one metric name, and attributes are labels.
+
+https://docs.aws.amazon.com/AmazonCloudWatch/latest/monitoring/CloudWatch-PromQL-API-QueryMetrics.html
+"""
+
+import json
+import re
+from collections.abc import Iterable
+
+from .queries import Queries
+from .readings import Label
+
+_BY_PATTERN = re.compile(r'\{\$match,__name__=~"([^"\\]+)"\}')
+_SERVICE_NAME = Label(label="@resource.service.name", take="(?:.*/)?(.+)")
+
+
+def with_resource_names(queries: Queries) -> Queries:
+    """Let OpenTelemetry's `service.name` name the service of a series that has no other label for it."""
+    return queries.model_copy(update={"labels": (*queries.labels, _SERVICE_NAME)})
+
+
+def pattern_selectors(queries: Queries) -> list[str]:
+    """The selectors that choose metrics by a regular expression."""
+    expressions = (expression for reading in queries.readings for expression in reading.expressions)
+    return sorted({found[0] for expression in expressions for found in _BY_PATTERN.finditer(expression)})
+
+
+def by_exact_names(promql: str, names: Iterable[str]) -> str:
+    """Replace each such selector by the union of the server's metrics that it matches."""
+
+    def union(found: re.Match[str]) -> str:
+        matching = sorted(name for name in names if re.fullmatch(found[1], name)) or ["ic_no_such_metric"]
+        return "(" + " or ".join(f"{{$match,__name__={json.dumps(name)}}}" for name in matching) + ")"
+
+    return _BY_PATTERN.sub(union, promql)

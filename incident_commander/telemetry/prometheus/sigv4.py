@@ -1,0 +1,85 @@
+"""Signs queries to Amazon Managed Service for Prometheus and to CloudWatch with AWS Signature Version 4."""
+
+import re
+from collections.abc import AsyncGenerator
+from dataclasses import dataclass
+from typing import Self
+from urllib.parse import quote, urlencode, urlsplit
+
+import httpx
+
+from ...domain.permission import Statement, Where
+from ..source import SourceMisconfigured
+from .client import PrometheusError
+
+_REGION = r"([a-z]{2,4}(?:-[a-z]+)+-\d)"
+_HOST = re.compile(
+    rf"(?:.+\.)?(aps|monitoring)(?:-workspaces)?(?:-fips)?\.{_REGION}\."
+    r"(?:(?:vpce\.)?amazonaws\.(?:com|com\.cn|eu)|api\.aws|api\.amazonwebservices\.(?:com\.cn|eu))"
+)
+_ACTIONS = {
+    "aps": ("aps:QueryMetrics", "aps:GetLabels"),
+    "monitoring": ("cloudwatch:GetMetricData", "cloudwatch:ListMetrics"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Signing:
+    """The service (`aps` or `monitoring`) and region that requests to a URL are signed for."""
+
+    service: str
+    region: str
+    url: str
+
+    @classmethod
+    def of(cls, url: str, setting: str) -> Self | None:
+        """By IC_PROMETHEUS_SIGV4, or else by the host name; None: do not sign. Raises SourceMisconfigured."""
+        if not setting:
+            found = _HOST.fullmatch(urlsplit(url).hostname or "")
+        elif not (found := re.fullmatch(rf"(aps|monitoring): ?{_REGION}", setting.strip().lower())):
+            raise SourceMisconfigured(f"IC_PROMETHEUS_SIGV4 is {setting!r}; write aps:REGION or monitoring:REGION")
+        return cls(found[1], found[2], url) if found and url else None
+
+    def statement(self) -> Statement:
+        """The permissions that queries need. A workspace's URL does not name its account."""
+        workspace = re.search(r"/workspaces/([\w-]+)", self.url)
+        arn = f"arn:{{partition}}:aps:{{region}}:*:workspace/{workspace[1] if workspace else '*'}"
+        resource = Where(region=self.region).fill(arn) if self.service == "aps" else "*"
+        return Statement(sid="QueryPromQL", actions=_ACTIONS[self.service], resources=(resource,))
+
+
+class SigV4(httpx.Auth):
+    """Signs with the process' own AWS credentials, which are renewed before they expire."""
+
+    def __init__(self, signing: Signing) -> None:
+        from ...aws import Aws  # slow to import
+
+        self._service = signing.service
+        self._aws = Aws(signing.region)
+
+    async def async_auth_flow(self, request: httpx.Request) -> AsyncGenerator[httpx.Request, httpx.Response]:
+        """Sign one request. Raises PrometheusError if there are no credentials, or AWS refuses them."""
+        from ...aws import AwsError
+
+        if request.url.query:  # httpx writes a space as +, but AWS signs %20
+            query = urlencode(request.url.params.multi_items(), quote_via=quote)
+            request.url = request.url.copy_with(query=query.encode())
+        try:
+            request.headers.update(
+                await self._aws.signature(self._service, request.method, str(request.url), request.content)
+            )
+        except AwsError as error:
+            raise PrometheusError(str(error), "see docs/telemetry.md", down=True) from error
+        response = yield request
+        if response.status_code in (401, 403):
+            # Only its first line: after a wrong signature AWS repeats the request, with the session token.
+            said = re.split(r"\\n|\n", (await response.aread()).decode(errors="replace"))[0][:300]
+            raise PrometheusError(
+                f"{request.url.host} refused the signed request with {response.status_code}: {said}",
+                f"use valid AWS credentials that are allowed {' and '.join(_ACTIONS[self._service])}",
+                down=True,
+            )
+
+    def close(self) -> None:
+        """Stop the signing threads."""
+        self._aws.close()
