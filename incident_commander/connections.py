@@ -24,7 +24,7 @@ from .telemetry.sources import Sources, with_aws
 from .views.usage import UsageReports
 
 if TYPE_CHECKING:
-    from .aws import Aws
+    from .aws import Aws, Handlers
     from .ingest.queue_messages import Queue
     from .ingest.sqs import SqsConsumers
     from .reasoning.ai_services import AiServices
@@ -42,7 +42,7 @@ def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys
     Raises:
         SourceMisconfigured, ResourcesError: a setting, or a file that it names, is invalid.
     """
-    return with_aws(connected_sources(settings, changes, earlier), _aws_sources(settings))
+    return with_aws(connected_sources(settings, changes, earlier), aws_sources_of(settings))
 
 
 def routing_of(settings: Settings) -> Routing:
@@ -171,7 +171,7 @@ def outlook_of(settings: Settings) -> "EndOfLifeCheck | None":
     return EndOfLifeCheck(Aws(settings.ai_region or None, Patience(reads=2)), tuple(models), own)
 
 
-def _aws_sources(settings: Settings) -> "tuple[AwsSource, ...]":
+def aws_sources_of(settings: Settings, handlers: "Handlers | None" = None) -> "tuple[AwsSource, ...]":
     """The AWS accounts and regions to read, from the resources file and IC_AWS_REGIONS."""
     if settings.resources_file is None and not settings.aws_regions:
         return ()
@@ -186,5 +186,6 @@ def _aws_sources(settings: Settings) -> "tuple[AwsSource, ...]":
             regions=tuple(settings.aws_regions),
             services=named.services,
             metrics=settings.cloudwatch_metrics,
+            handlers=handlers,
         )
     )

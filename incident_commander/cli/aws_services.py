@@ -1,31 +1,77 @@
-"""`incident-commander doctor --aws`: calls each of the eight AI services once and says what is missing."""
+"""`incident-commander doctor --aws`: calls each AI service once, says what is missing, and can record the answers."""
 
 import asyncio
 import json
+from datetime import UTC, datetime
+from pathlib import Path
 
 import typer
 
-from ..aws import Aws, Limits
+from ..actions.policy import DenyAll
+from ..aws import Aws, AwsError, Handlers, Limits
+from ..aws.fixtures import FixtureRecorder
+from ..connections import aws_sources_of
 from ..domain.permission import policy_document
 from ..domain.settings import Settings
 from ..domain.usage import Cost
 from ..reasoning.costs.prices import load_prices
 from ..reasoning.models import load_models
 from ..reasoning.services_check import Check, ServicesCheck, checkup
+from ..response.observe import observe
+from ..telemetry.sources import Sources, with_aws
 
 PATIENCE = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
 """Without retries, so that a latency is that of one call."""
 
 
-def print_services(settings: Settings, *, as_json: bool) -> bool:
+def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:
     """Check the services and print the result. Returns whether all services that are switched on work."""
-    found = asyncio.run(_asked(settings))
+    found = asyncio.run(_asked(settings, handlers))
     typer.echo(found.model_dump_json(indent=2) if as_json else "\n".join(told(found)))
     return found.well
 
 
-async def _asked(settings: Settings) -> ServicesCheck:
-    aws = Aws(settings.ai_region or None, PATIENCE)
+def record_answers(settings: Settings, folder: Path, *, as_json: bool) -> bool:
+    """Check the services, read the last hour of telemetry, and write the answers. Returns whether all of it worked."""
+    recorder = FixtureRecorder()
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        if any(folder.iterdir()):  # each recording masks names differently, and the folder is sent as a whole
+            raise typer.BadParameter(f"{folder} is not empty; name a new folder", param_hint="--record")
+        well = print_services(settings, as_json=as_json, handlers=recorder.handlers)
+        problems = asyncio.run(_read_last_hour(settings, recorder.handlers))
+        written = recorder.write(folder)
+    except OSError as error:
+        raise typer.BadParameter(f"{folder} cannot be written: {error.strerror}", param_hint="--record") from error
+    for problem in problems:
+        typer.echo(f"not read: {problem}", err=True)
+    done = f"wrote {written} masked file(s) to {folder}; read them before you send them, as docs/aws.md describes"
+    typer.echo(done if written else "AWS gave no answer, so nothing was written", err=True)
+    return well and not problems
+
+
+async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
+    """Read the configured accounts, or else the credentials' own region. Returns what could not be read."""
+    places = aws_sources_of(settings, handlers)
+    if not places:
+        aws = Aws(settings.ai_region or None)
+        try:
+            region = (await aws.place("cloudwatch")).region
+        except AwsError as error:
+            return [str(error)]
+        finally:
+            aws.close()
+        places = aws_sources_of(settings.model_copy(update={"aws_regions": [region]}), handlers)
+    sources, now = with_aws(Sources(), places), datetime.now(UTC)
+    try:
+        seen, _ = await observe(sources.live(DenyAll()), now, now)
+    finally:
+        await sources.close()
+    return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
+
+
+async def _asked(settings: Settings, handlers: Handlers | None) -> ServicesCheck:
+    aws = Aws(settings.ai_region or None, PATIENCE, handlers=handlers)
     try:
         return await checkup(aws, settings.model_dump(), load_models(), load_prices())
     finally:

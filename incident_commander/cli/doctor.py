@@ -37,6 +37,9 @@ from .notifications import notifications
 def doctor(
     json: bool = typer.Option(False, "--json", help="Print one JSON object."),
     aws: bool = typer.Option(False, "--aws", help="Call each AWS AI service that is switched on. Costs a little."),
+    record: str | None = typer.Option(
+        None, "--record", metavar="FOLDER", help="With --aws: also read telemetry, and write AWS's answers, masked."
+    ),
     iam: bool = typer.Option(False, "--iam", help="Print the minimal IAM policy for what is switched on."),
     services: bool = typer.Option(False, "--services", help="Show what is read of each service, and what is missing."),
     account: str = typer.Option(
@@ -44,6 +47,8 @@ def doctor(
     ),
 ) -> None:
     """Check the configuration and all dependencies. Exits with 1 if something is down."""
+    if record is not None and not aws:
+        raise typer.BadParameter("it records the answers of AWS; give --aws too", param_hint="--record")
     if account and not iam:
         raise typer.BadParameter(f"{account!r} is whose policy to print; give --iam too", param_hint="--account")
     if iam and aws:
@@ -61,8 +66,10 @@ def doctor(
         print_policy(settings, account)
         return
     if aws:
-        from .aws_services import print_services
+        from .aws_services import print_services, record_answers
 
+        if record is not None:
+            raise typer.Exit(0 if record_answers(settings, Path(record).expanduser(), as_json=json) else 1)
         raise typer.Exit(0 if print_services(settings, as_json=json) else 1)
     refused = tuple(_refusals(settings))
     names = {row.name for row in refused}
