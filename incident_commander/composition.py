@@ -70,6 +70,7 @@ from .response.manual import ManualControl
 from .response.memory import LocalMemory, Remembering
 from .response.notifying.service import Notifications
 from .response.people.action_items import ActionItems
+from .response.people.assistance import Assistance
 from .response.people.orders import Orders
 from .response.people.pagerduty import PagerDutyWebhooks
 from .response.people.permission import Permission
@@ -288,6 +289,7 @@ def build(
             manual=manual,
             lost_alerts=lost_alerts,
             permission=permission,
+            assistance=Assistance(stages, live),
             leads=lambda: lifecycle.engine.launched,
         )
     )

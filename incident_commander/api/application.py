@@ -18,6 +18,7 @@ from .guards.sessions import sessions_router
 from .health import health_router
 from .incidents import incidents_router
 from .manual import manual_router
+from .mcp.route import mcp_router
 from .memory import memory_router
 from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
@@ -81,4 +82,6 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(router)
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))
+    if services.assistance is not None:
+        app.include_router(mcp_router(services.assistance, permission))
     return app

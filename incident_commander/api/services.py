@@ -9,6 +9,7 @@ from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
+from ..response.people.assistance import Assistance
 from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission
 from ..store import Database
@@ -43,6 +44,7 @@ class ApiServices:
         pagerduty_webhooks: None if no signing secret is set.
         lost_alerts: Notifies people if a request is too large.
         leads: Whether this worker is the leader.
+        assistance: For the MCP endpoint; None: leave it out.
     """
 
     intake: Intake
@@ -57,3 +59,4 @@ class ApiServices:
     sns: SnsTrust = field(default_factory=lambda: SnsTrust(SnsOverHttps()))
     pagerduty_webhooks: PagerDutyWebhooks | None = None
     permission: Permission | None = None
+    assistance: Assistance | None = None

@@ -26,6 +26,7 @@ COMMANDS = (
     "settings",
     "doctor",
     "diagnose",
+    "mcp",
     "record-scenarios",
     "scenario",
     "ledger",
@@ -134,6 +135,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .diagnose import diagnose
 
             app.command(command)(diagnose)
+        case "mcp":
+            from .mcp import mcp
+
+            app.command(command)(mcp)
         case "record-scenarios":
             from .recordings import record_scenarios
 

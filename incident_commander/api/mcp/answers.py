@@ -1,0 +1,63 @@
+"""What the MCP tools return about an incident, computed from its ledger."""
+
+from ...domain.base import Value
+from ...domain.findings import Anomaly, Diagnosis, Prediction
+from ...domain.incident import Incident
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import Gap
+from ...domain.texts import wording as text
+from ...views.incident import incident_head
+
+_NOTES = 20
+
+
+class Findings(Value):
+    """What the agents found; `diagnosis` is null until there is one. Weights are log-likelihood ratios."""
+
+    diagnosis: Diagnosis | None
+    anomalies: tuple[Anomaly, ...]
+    predictions: tuple[Prediction, ...]
+
+
+class Explanation(Value):
+    """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive."""
+
+    incident: Incident
+    simulated: bool
+    status_reason: str
+    verdict: str
+    cause: str
+    suspect: str
+    evidence: list[str]
+    against: list[str]
+    gaps: tuple[Gap, ...]
+    look_next_at: str
+    plans: list[str]
+    chosen_plan: str
+    actions_taken: list[str]
+    notes: list[str]
+    postmortem: str
+
+
+def explanation_of(record: IncidentRecord) -> Explanation:
+    """Explain an incident as far as it has come."""
+    head = incident_head(record, record.events[-1].occurred_at if record.events else record.incident.began_at)
+    diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
+    leading = diagnosis.hypotheses[:1]
+    return Explanation(
+        incident=record.incident,
+        simulated=record.incident.practice_run is not None,
+        status_reason=record.status_reason,
+        verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
+        cause=head.cause,
+        suspect="".join(each.service for each in leading),
+        evidence=[evidence.what for each in leading for evidence in each.evidence],
+        against=[evidence.what for each in leading for evidence in each.against],
+        gaps=diagnosis.gaps,
+        look_next_at=diagnosis.next_question,
+        plans=[f"{text.plan_text(plan)}: {plan.rationale}" for plan in record.plans],
+        chosen_plan=text.plan_text(record.chosen) if record.chosen else "",
+        actions_taken=[text.action_text(action) for action in record.actions_taken],
+        notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],
+        postmortem=record.postmortem,
+    )

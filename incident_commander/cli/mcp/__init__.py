@@ -1,0 +1,21 @@
+"""`incident-commander mcp`: offers a running server's MCP tools on standard input and output."""
+
+import asyncio
+from typing import Annotated
+
+import typer
+
+from ...domain.settings import read_settings
+from ...telemetry.json_api import checked_secret, checked_url
+
+
+def mcp(
+    server: Annotated[str, typer.Option(metavar="URL", help="The running server; default: this installation.")] = "",
+) -> None:
+    """Serve the Model Context Protocol over stdio, with the rights of the token in IC_API_TOKEN."""
+    settings = read_settings()
+    url = checked_url("--server", server or settings.resolved_public_url(), "http://127.0.0.1:8000")
+    token = checked_secret("IC_API_TOKEN", settings.api_token.get_secret_value()) if settings.api_token else ""
+    from .bridge import serve  # slow to import
+
+    asyncio.run(serve(url.rstrip("/").removesuffix("/api/mcp") + "/api/mcp", token))

@@ -1,0 +1,40 @@
+"""What an AI assistant may do for a person: diagnose and propose.
+
+Neither requests an investigation, because one may end in an action that policy allows without approval.
+"""
+
+import asyncio
+
+from ...agents import diagnosis
+from ...domain.base import IncidentId
+from ...domain.findings import Diagnosis
+from ...domain.plan import Action
+from ...domain.ports import Environment
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ..stages import Stages
+from .events import append, unfinished
+
+
+class Assistance:
+    """For unfinished real incidents. Each method raises UnknownIncident or NotPossible."""
+
+    def __init__(self, stages: Stages, live: Environment) -> None:
+        self.database, self._stages, self._live = stages.database, stages, live
+        self._diagnosing = asyncio.Lock()
+
+    async def diagnose(self, incident_id: IncidentId) -> Diagnosis:
+        """Diagnose from current telemetry and store nothing. One runs at a time, so the response keeps its workers."""
+        async with self._diagnosing:
+            async with self.database.read() as unit:
+                record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
+            case = await self._stages.case_at(record, self._live, await self._live.clock.now())
+            return (await self._stages.analysts.examine(diagnosis.examine, case)).value.diagnosis
+
+    async def propose(self, incident_id: IncidentId, by: str, action: Action, reason: str) -> str:
+        """Write a proposal on the timeline, and return its text."""
+        note = f"An assistant proposes: {text.action_text(action)}. It runs only if a person orders it. Why: {reason}"
+        async with self.database.write() as unit:
+            await unfinished(unit, incident_id)
+            await append(unit, incident_id, "incident.noted", by, {"text": note})
+        return note
