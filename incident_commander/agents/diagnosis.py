@@ -6,7 +6,7 @@ from datetime import datetime
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.second_opinion import agreement
 from ..analysis.changes.effects import flags_read
-from ..analysis.logs.database_findings import with_database_findings
+from ..analysis.logs.database_findings import lock_question, with_database_findings
 from ..analysis.root_cause.ranking import Ranking, rank_causes
 from ..analysis.root_cause.remedies import remedy_for
 from ..domain.ballot import Judgement
@@ -110,7 +110,7 @@ def diagnose(
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=_next_question(ranking, verdict, gaps),
+        next_question=lock_question(lead, observations) or _next_question(ranking, verdict, gaps),
         location=_location(ranking, blind, gaps),
     )
     cited = (*lead.evidence, *lead.against) if lead else ()

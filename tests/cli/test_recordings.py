@@ -11,6 +11,7 @@ from incident_commander.cli.recordings import chosen_recordings
 from incident_commander.replay.recording import load_recording
 from incident_commander.sandbox import load_scenarios
 
+from ..loopback.account.stand_in_recordings import RUNS
 from ..running import REPOSITORY
 
 KEPT = REPOSITORY / "assets" / "scenarios"
@@ -63,3 +64,10 @@ def test_the_kept_recordings_are_those_and_all_can_be_played() -> None:
     assert {(each.run.scenario, each.run.seed) for each in played} == {
         (each.scenario, each.seed) for each in chosen_recordings()
     }
+
+
+def test_four_kept_recordings_were_answered_by_stand_ins() -> None:
+    for run in RUNS:
+        record = load_recording(KEPT / f"{run}.json").record
+        sources = {each.provenance.source for each in record.counsel.usage} if record else set()
+        assert sources == {"loopback"}, "run python -m tests.loopback.account.stand_in_recordings"

@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 
 from incident_commander.replay.recording import Recording, load_recording
 from tests.e2e.conftest import Server, Viewer
+from tests.loopback.account.stand_in_recordings import RUNS
 from tests.loopback.aws.all_services import all_services, settings_of
 from tests.loopback.aws.test_practice_with_services import SCENARIO, SEED
 from tests.ui.recorded import FILES
@@ -37,12 +38,18 @@ def recorded(server: Server, tmp_path_factory: pytest.TempPathFactory) -> Iterat
     server.start()
 
 
-def test_no_shipped_recording_has_a_badge_of_a_service(server: Server, viewer: Viewer) -> None:
+def test_shipped_recordings_are_local_or_say_stand_in_on_every_badge(server: Server, viewer: Viewer) -> None:
     for file in FILES:
         page = viewer.open(f"/transparency?recording={file.stem}&tab=services")
-        expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was asked in this run")
-        expect(page.locator("#label")).to_contain_text("No language model was asked")
-        expect(page.locator("[data-service]")).to_have_count(0)
+        if file.stem in RUNS:
+            expect(page.locator("#label [data-service]")).to_have_count(8)
+            expect(page.locator("#calls li").first).to_be_visible()
+            badges = page.locator("[data-service] .provenance, .tab .provenance")
+            expect(badges.filter(has_not_text="stand-in, not AWS")).to_have_count(0)
+        else:
+            expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was asked in this run")
+            expect(page.locator("#label")).to_contain_text("No language model was asked")
+            expect(page.locator("[data-service]")).to_have_count(0)
         page.close()
     assert viewer.errors == []
 

@@ -20,6 +20,12 @@ def lock_leads(observations: Observations) -> Iterator[Lead]:
             yield Lead(record.service, "unknown", at, (Clue("logs", _text(record), _LOCKED, at),), _CONCERN)
 
 
+def lock_question(hypothesis: Hypothesis | None, observations: Observations) -> str:
+    """What to find out next if lock waits rose at the suspected service; otherwise empty."""
+    locked = [lead for lead in lock_leads(observations) if hypothesis and lead.service == hypothesis.service]
+    return f"Can the transaction that holds the locks be ended? {locked[0].clues[0].what}." if locked else ""
+
+
 def with_database_findings(
     hypotheses: Sequence[Hypothesis], observations: Observations, alerting: Collection[ServiceName]
 ) -> tuple[Hypothesis, ...]:

@@ -17,6 +17,10 @@ def provenance(kind: str, source: str) -> rx.Component:
     return rx.el.span(
         rx.el.span(kind, class_name="provenance-kind"),
         rx.cond(source != "", rx.el.span(source, class_name="provenance-source")),
+        rx.cond(
+            rx.Var.create(source).to(str).startswith("loopback"),
+            rx.el.span("stand-in, not AWS", class_name="provenance-stand-in"),
+        ),
         class_name="provenance",
         data_kind=kind,
     )

@@ -235,6 +235,10 @@ def card_row(card: Card) -> CardRow:
 
 
 def _services(answered: tuple[tuple[str, str], ...]) -> str:
-    """The services that answered: `Nova, Claude (loopback)`; empty if everything was local."""
+    """The services that answered: `Stand-ins for Nova, Claude (loopback)`; empty if everything was local."""
     sources = dict.fromkeys(source for _, source in answered)
-    return "; ".join(f"{', '.join(name for name, at in answered if at == source)} ({source})" for source in sources)
+    return "; ".join(
+        ("Stand-ins for " if source == "loopback" else "")
+        + f"{', '.join(name for name, at in answered if at == source)} ({source})"
+        for source in sources
+    )

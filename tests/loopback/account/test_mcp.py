@@ -81,6 +81,7 @@ async def test_the_client_explains_an_incident(server, way):
     assert (told["suspect"], told["simulated"], told["actions_taken"]) == ("billing", False, [])
     for finding in ("blocking sessions 4711", "Lock:transactionid", "top SQL", "RDS event", "GiB free"):
         assert finding in str(told["evidence"])
+    assert "blocking sessions 4711" in told["look_next_at"]
     assert "loopback pi" in str(found["diagnosis"]["hypotheses"][0]["evidence"])
     assert "grace@" not in str(events(server))
 

@@ -58,6 +58,13 @@ async def test_an_alert_on_a_caller_leads_to_the_locked_database_with_all_its_fi
     assert f"loopback pi {WHERE}" in {each.provenance.source for each in lead.evidence}
 
 
+async def test_words_in_sql_are_not_taken_for_an_error_message(front, monkeypatch):
+    sql = "SELECT quota, timeout FROM x509 certificate WHERE certificate.expired AND oomkilled"
+    monkeypatch.setitem(LOADS, "db.sql_tokenized", [({"statement": sql}, 0, 40)])
+    found = diagnose(await observed(locked_database(front, NOON)), {"billing": BEGAN}).diagnosis
+    assert [each.fault for each in found.hypotheses] == ["unknown"]
+
+
 async def test_usual_lock_waits_do_not_make_a_database_a_suspect(front):
     seen = await observed(locked_database(front, NOON, locked_minutes=600))
     assert {record.level for record in seen.logs} == {"INFO"}

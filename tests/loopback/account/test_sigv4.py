@@ -13,7 +13,9 @@ import pytest
 from botocore.session import get_session
 
 from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
+from incident_commander.telemetry.prometheus.cloudwatch import with_resource_names
+from incident_commander.telemetry.prometheus.readings import Reading
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 from incident_commander.telemetry.source import SourceMisconfigured
 
@@ -102,6 +104,12 @@ async def test_bad_credentials_are_a_gap_without_the_session_token(front, server
         await read(servers[0], servers[2] + WORKSPACE, "aps:eu-west-1")
     assert re.search(said, str(raised.value.gap))
     assert "session-token" not in str(raised.value.gap)
+
+
+def test_a_reading_can_use_names_with_dots():
+    reading = Reading(metric="active", unit="count", exporter="otel", sum='{$match,__name__="http.server.active"}')
+    assert reading.names == {"http.server.active"}
+    assert '"@resource.service.name"' in reading.promql(with_resource_names(load_queries(None)).labels)
 
 
 def test_the_endpoints_that_botocore_knows_are_recognised_and_no_others():

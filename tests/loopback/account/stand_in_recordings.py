@@ -1,0 +1,43 @@
+"""Records four of the shipped runs `--with aws` against stand-ins: run it with `python -m`.
+
+The scripted models suspect nothing, so they cannot tell the diagnosis the true cause.
+"""
+
+import os
+import subprocess
+import sys
+
+from ...running import REPOSITORY
+from ..aws import minds as said
+from ..aws.all_services import all_services, settings_of
+from ..aws.front import Front
+from ..aws.services import GOOD
+
+RUNS = ("database_cascade-3", "ddos_attack-2", "security_breach-1", "storage_failure-1")
+SCRIPTED = "A scripted answer of a stand-in server."
+
+
+def script(front: Front) -> None:
+    minds = said.Minds(front)
+    minds.always("nova-micro", said.form({"severity": "HIGH"}))
+    minds.always("nova-lite", said.form({"category": "Application", "reasoning": SCRIPTED}))
+    minds.always("nova-pro", said.form({"suspicions": [], "next_question": SCRIPTED}))
+    minds.say("claude-sonnet", said.form({}, tool="changes"))
+    minds.always("claude-sonnet", said.form({"suspicions": [], "summary": SCRIPTED}))
+    minds.always("claude-haiku", said.words(SCRIPTED))
+    passage = {"content": {"text": SCRIPTED}, "location": {"type": "S3", "s3Location": {"uri": "s3://stand-in/a.md"}}}
+    source = {"title": "A stand-in document", "snippet": SCRIPTED, "citationNumber": 1}
+    chat = {**GOOD["qbusiness"]["ChatSync"], "systemMessage": SCRIPTED, "sourceAttributions": [source]}
+    front.serve("bedrock-agent-runtime", {"Retrieve": lambda asked: {"retrievalResults": [passage]}})
+    front.serve("qbusiness", {"ChatSync": lambda asked: chat})
+    front.serve("bedrock-agentcore", {"RetrieveMemoryRecords": lambda asked: {"memoryRecordSummaries": []}})
+
+
+if __name__ == "__main__":
+    own = {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "IC_"))}
+    for scenario, seed in (run.split("-") for run in RUNS):
+        with all_services() as front:
+            script(front)
+            command = ["record-scenarios", "--with", "aws", "--only", scenario, "--seed", seed]
+            env = own | settings_of(front)
+            subprocess.run([sys.executable, "-m", "incident_commander", *command], env=env, cwd=REPOSITORY, check=True)
