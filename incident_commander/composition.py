@@ -289,7 +289,7 @@ def build(
             manual=manual,
             lost_alerts=lost_alerts,
             permission=permission,
-            assistance=Assistance(stages, live),
+            assistance=Assistance(stages, lambda: sources_of(settings, reported, reported.deploys_before), live.policy),
             leads=lambda: lifecycle.engine.launched,
         )
     )

@@ -4,23 +4,30 @@ Neither requests an investigation, because one may end in an action that policy 
 """
 
 import asyncio
+from collections.abc import Callable
 
 from ...agents import diagnosis
 from ...domain.base import IncidentId
 from ...domain.findings import Diagnosis
 from ...domain.plan import Action
-from ...domain.ports import Environment
+from ...domain.ports import Policy
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...telemetry.sources import Sources
 from ..stages import Stages
 from .events import append, unfinished
 
 
 class Assistance:
-    """For unfinished real incidents. Each method raises UnknownIncident or NotPossible."""
+    """For unfinished real incidents. Each method raises UnknownIncident or NotPossible.
 
-    def __init__(self, stages: Stages, live: Environment) -> None:
-        self.database, self._stages, self._live = stages.database, stages, live
+    Args:
+        connect: Makes new telemetry sources. With the server's own, a read that fails once would start investigations
+            when the source answers again.
+    """
+
+    def __init__(self, stages: Stages, connect: Callable[[], Sources], policy: Policy) -> None:
+        self.database, self._stages, self._connect, self._policy = stages.database, stages, connect, policy
         self._diagnosing = asyncio.Lock()
 
     async def diagnose(self, incident_id: IncidentId) -> Diagnosis:
@@ -28,7 +35,12 @@ class Assistance:
         async with self._diagnosing:
             async with self.database.read() as unit:
                 record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
-            case = await self._stages.case_at(record, self._live, await self._live.clock.now())
+            sources = await asyncio.to_thread(self._connect)
+            try:
+                live = sources.live(self._policy)
+                case = await self._stages.case_at(record, live, await live.clock.now())
+            finally:
+                await sources.close()
             return (await self._stages.analysts.examine(diagnosis.examine, case)).value.diagnosis
 
     async def propose(self, incident_id: IncidentId, by: str, action: Action, reason: str) -> str:

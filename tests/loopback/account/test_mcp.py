@@ -38,7 +38,7 @@ def server(tmp_path_factory):
             alert = {"labels": {"alertname": "SlowQueries", "service": "billing", "severity": "critical"}}
             httpx.post(f"{url}/api/v2/alerts", json=[alert], timeout=60).raise_for_status()
             incident = wait_until(lambda: ended_incident(url), 240, "the end of the investigation")
-            yield SimpleNamespace(url=url, incident={"incident_id": incident.id})
+            yield SimpleNamespace(url=url, front=front, incident={"incident_id": incident.id})
 
 
 @contextlib.asynccontextmanager
@@ -67,6 +67,10 @@ async def refusal(client, tool, arguments):
     return result.content[0].text if result.is_error else ""
 
 
+def health(server):
+    return httpx.get(f"{server.url}/health", headers=ACTING, timeout=60).text
+
+
 def events(server):
     url = f"{server.url}/api/incidents/{server.incident['incident_id']}/timeline"
     return httpx.get(url, timeout=60).json()["events"]
@@ -87,6 +91,7 @@ async def test_the_client_explains_an_incident(server, way):
 
 
 async def test_all_tools_together_leave_only_a_note_even_with_every_right(server):
+    server.front.trouble("rds:DescribeDBInstances", "deny")
     async with over_http(server.url, ACTING | {"Incident-Commander-Operator": "Helper"}) as client:
         tools = {tool.name: tool.annotations.read_only_hint for tool in (await client.list_tools()).tools}
         assert tools == dict.fromkeys(READING, True) | {"propose_action": False}
@@ -94,6 +99,8 @@ async def test_all_tools_together_leave_only_a_note_even_with_every_right(server
         await called(client, "propose_action", server.incident | PROPOSAL)
         assert PROPOSAL["reason"] in (await called(client, "explain_incident", server.incident))["notes"][-1]
     assert read["diagnose_incident"]["location"]["service"] == "billing"
+    assert "rds:DescribeDBInstances" in str(read["diagnose_incident"]["gaps"])
+    assert "DescribeDBInstances" not in health(server), "the source's recovery would start an investigation"
     assert "factor" in read["list_actions"]["scale_out"]["arguments"]
     assert [each["kind"] for each in events(server) if each["actor"] == "Helper"] == ["incident.noted"]
     starting = ("investigation.requested", "order.", "approval.", "action.")
