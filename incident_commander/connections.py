@@ -27,7 +27,7 @@ from .views.usage import UsageReports
 if TYPE_CHECKING:
     from .actions.journal import JournalExecutor
     from .actions.routing import RoutingExecutor
-    from .aws import Aws
+    from .aws import Aws, Handlers
     from .ingest.queue_messages import Queue
     from .ingest.sqs import SqsConsumers
     from .reasoning.ai_services import AiServices
@@ -46,7 +46,7 @@ def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys
     Raises:
         SourceMisconfigured, ResourcesError, ClustersError: a setting, or a file that it names, is invalid.
     """
-    sources = with_aws(connected_sources(settings, changes, earlier), _aws_sources(settings))
+    sources = with_aws(connected_sources(settings, changes, earlier), aws_sources_of(settings))
     return with_kubernetes(sources, _clusters(settings))
 
 
@@ -214,7 +214,7 @@ def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
     return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
 
 
-def _aws_sources(settings: Settings) -> "tuple[AwsSource, ...]":
+def aws_sources_of(settings: Settings, handlers: "Handlers | None" = None) -> "tuple[AwsSource, ...]":
     """The AWS accounts and regions to read, from the resources file and IC_AWS_REGIONS."""
     if settings.resources_file is None and not settings.aws_regions:
         return ()
@@ -229,5 +229,6 @@ def _aws_sources(settings: Settings) -> "tuple[AwsSource, ...]":
             regions=tuple(settings.aws_regions),
             services=named.services,
             metrics=settings.cloudwatch_metrics,
+            handlers=handlers,
         )
     )

@@ -25,6 +25,9 @@ TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The signals that are not telemetry."""
 LAST_WORDS = "last_words_of"
 """The attribute of the log record that best says why a process ended; its value names the process."""
+DATABASE_FINDING = "database_finding"
+"""The attribute of a log record that reports a database's `event`, `load`, `sql`, `locks` or `storage`. SQL is in the
+attribute `detail`, so that its words are not taken for those of an error message."""
 FloatArray = npt.NDArray[np.float64]
 T = TypeVar("T")
 

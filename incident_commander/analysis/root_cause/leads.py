@@ -10,6 +10,7 @@ from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import CallGraph, call_graph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
+from ..logs.database_findings import lock_leads
 from ..logs.patterns import Pattern, rising_patterns
 from ..logs.stated_faults import stated_leads
 from .affected_services import is_machine
@@ -98,7 +99,8 @@ def read_leads(
     volumes, announced = volume_leads(found, patterns, observations.changes, stated)
     intrusions, rotations = intrusion_leads(observations, found, patterns, graph)
     crowds = crowds_that_pass(observations, found, graph, bool(attacks))
-    leads = (*stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped_leads(observations, graph))
+    stopped, locked = stopped_leads(observations, graph), lock_leads(observations)
+    leads = (*locked, *stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped)
     return Leads(
         with_failed_rollouts(leads, observations.changes),
         (*announced, *rotations, *crowds, *jobs_that_pass(found, graph, observations.metrics)),
