@@ -63,8 +63,8 @@ def certificates_read_once() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def workers_import_once() -> Iterator[None]:
-    """Each commander of a test starts worker processes, whose imports would take longer than their work."""
-    modules = ("agents.panel", "response.scoring", "replay.counterfactuals")
+    """Fork workers and commands from one process, since their imports would take longer than their work."""
+    modules = ("composition", "cli.doctor", "replay.counterfactuals")
     multiprocessing.set_forkserver_preload(["pytest", *(f"incident_commander.{name}" for name in modules)])
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("incident_commander.response.workers.START_METHOD", "forkserver")

@@ -3,7 +3,6 @@
 import asyncio
 import json
 import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,6 +16,7 @@ from incident_commander.domain.ballot import VOTERS
 from incident_commander.store import migrate
 
 from ..consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent, signed
+from ..forked import run_command
 from ..store.databases import Home, incident, opened, url_of
 
 
@@ -32,14 +32,8 @@ class Installation:
 
     def run(self, *arguments: str | Path) -> "subprocess.CompletedProcess[str]":
         """Run the command in the folder."""
-        return subprocess.run(
-            [sys.executable, "-m", "incident_commander", "certificate", *arguments],
-            env={"IC_DATA_DIR": str(self.folder), "PATH": "/usr/bin:/bin", "HOME": str(self.folder)},
-            cwd=Path.cwd(),
-            capture_output=True,
-            text=True,
-            timeout=300,
-        )
+        env = {"IC_DATA_DIR": str(self.folder), "PATH": "/usr/bin:/bin", "HOME": str(self.folder)}
+        return run_command(["certificate", *arguments], env, Path.cwd())
 
 
 @pytest.fixture(scope="module")

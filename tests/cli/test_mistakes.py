@@ -2,26 +2,20 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from incident_commander.consensus.keys import FileKeys, Keyring
 
+from ..forked import run_command
 from ..running import REPOSITORY
 
 
 def run(folder: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
     """Run the command in an empty folder."""
-    return subprocess.run(
-        [sys.executable, "-m", "incident_commander", *arguments],
-        env={"PATH": os.environ["PATH"], "HOME": str(folder), "PYTHONPATH": str(REPOSITORY), **settings},
-        cwd=folder,
-        capture_output=True,
-        text=True,
-        timeout=300,
-    )
+    env = {"PATH": os.environ["PATH"], "HOME": str(folder), "PYTHONPATH": str(REPOSITORY), **settings}
+    return run_command(arguments, env, folder)
 
 
 @pytest.mark.parametrize(
