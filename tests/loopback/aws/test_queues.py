@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from statistics import median_low
 
 import pytest
 from pydantic import JsonValue
@@ -59,6 +60,10 @@ class Desk:
 
     def left(self, url: str = "") -> int:
         """Messages in the queue, or in another, those that are in work among them."""
+        # The two counts are not of one moment: a message that changes its state is in both or in neither.
+        return median_low(self._count(url) for _ in range(3))
+
+    def _count(self, url: str) -> int:
         asked = {"QueueUrl": url or self.queue.url, "AttributeNames": ["All"]}
         told = self.world.client("sqs").get_queue_attributes(**asked)["Attributes"]
         return sum(
@@ -228,8 +233,8 @@ async def test_a_message_that_always_fails_here_is_given_back_and_the_others_are
     context.send(message("good"))
     async with running(context.consumer(work_seconds=0.05)):
         await until(lambda: context.asked("DeleteMessage") == 1 and context.asked("ChangeMessageVisibility") == 1)
+        await until(lambda: context.left() == 1)
     assert await context.alerts() == {"good"}
-    assert context.left() == 1
 
 
 async def test_what_cannot_be_read_goes_to_the_dead_letters_and_blocks_nothing(context: Desk) -> None:
@@ -244,6 +249,7 @@ async def test_what_cannot_be_read_goes_to_the_dead_letters_and_blocks_nothing(c
     consumer = context.consumer()
     async with running(consumer):
         await until(look_again)
+        await until(lambda: context.left() <= 3)
     assert await context.alerts() == {"good"}
     assert context.left() == 3, "they are left for the queue to move"
     assert consumer.state.state in ("ok", "degraded")
