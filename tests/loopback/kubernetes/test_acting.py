@@ -20,7 +20,7 @@ from incident_commander.telemetry.unconfigured import WallClock
 from ...running import REPOSITORY, ProcessGroup
 from ...store.databases import opened
 from .cluster import SECONDS
-from .team import CATALOGUE, IMAGE, SECRET, Team, container, long, until
+from .team import CATALOGUE, IMAGE, SECRET, Team, container, until
 
 pytestmark = pytest.mark.loopback
 
@@ -64,6 +64,7 @@ async def test_a_rollout_is_undone_once_and_can_be_done_again(team: Team, resour
     assert SECRET.encode() not in stored
 
 
+@pytest.mark.full
 async def test_an_ordered_stateful_set_names_the_pod_that_a_person_must_delete(team: Team) -> None:
     team.deploy("statefulsets")
     team.release("statefulsets")
@@ -75,6 +76,7 @@ async def test_an_ordered_stateful_set_names_the_pod_that_a_person_must_delete(t
     assert team.ready("statefulsets").template.main.image == f"{IMAGE}:1.0"
 
 
+@pytest.mark.full
 async def test_a_rollback_passes_restarts_and_knows_a_pipelines_commit_but_spares_a_newer_release(team: Team) -> None:
     team.deploy()
     team.release(containers=[container("panic-4f2a91c")])
@@ -89,6 +91,7 @@ async def test_a_rollback_passes_restarts_and_knows_a_pipelines_commit_but_spare
             await executor.execute(CATALOGUE.undo((await executor.received("k")).action), "k/undo")
 
 
+@pytest.mark.full
 async def test_after_two_bad_releases_the_one_that_still_serves_is_restored(team: Team) -> None:
     team.deploy()
     team.release()
@@ -224,7 +227,8 @@ async def test_a_disturbed_patch_is_applied_once_and_overwrites_nobody(team: Tea
     assert team.get()["spec"]["replicas"] == (3 if fault == "other value" else 4)
 
 
-@pytest.mark.parametrize("moment", [long("before"), "after", long("reverted")])
+@pytest.mark.parametrize("moment", ["before", "after", "reverted"])
+@pytest.mark.full
 async def test_a_process_killed_in_the_middle_of_a_rollback_never_rolls_back_twice(team: Team, moment: str) -> None:
     team.deploy()
     team.release()

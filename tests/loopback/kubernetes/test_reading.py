@@ -89,6 +89,7 @@ async def test_settings_show_in_the_diff_and_secrets_nowhere(team: Team) -> None
         assert secret not in repr((logs, changes))
 
 
+@pytest.mark.full
 async def test_kubectls_undo_is_a_deploy_and_its_restart_is_none(team: Team) -> None:
     team.deploy()
     team.release()
@@ -162,6 +163,7 @@ async def test_a_crash_loop_from_before_the_window_is_no_lead(team: Team) -> Non
         assert await leads() == []
 
 
+@pytest.mark.full
 async def test_a_rollout_has_not_failed_if_older_pods_crash_too(team: Team) -> None:
     team.deploy()
     old = team.get("pods", "")["items"][0]["metadata"]["name"]
