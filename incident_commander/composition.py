@@ -40,6 +40,7 @@ from .consensus.rule import rule
 from .domain.ballot import Certificate
 from .domain.base import IncidentId, JsonObject, RunId
 from .domain.findings import Prediction
+from .domain.health import HealthRow
 from .domain.incident import Incident
 from .domain.memory import MemoryMode
 from .domain.plan import Plan
@@ -139,6 +140,7 @@ class Commander:
     notifications: Notifications
     lost_alerts: LostAlerts
     permission: Permission
+    exports: dict[str, HealthRow]
 
 
 def build(
@@ -245,6 +247,7 @@ def build(
     notifications = Notifications(database, routing_of(settings), page)
     slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, page) if slack else None
+    exports: dict[str, HealthRow] = {}
     operations = Operations(
         database=database,
         company=company,
@@ -262,7 +265,17 @@ def build(
         memory=remembered,
         usage=usage_of(settings, database),
         health=partial(
-            health, settings, database, analysts, asking, sources, queues, ai_services, end_of_life, notifications
+            health,
+            settings,
+            database,
+            analysts,
+            asking,
+            sources,
+            queues,
+            ai_services,
+            end_of_life,
+            notifications,
+            exports,
         ),
         public_keys=voters.public_keys,
         rule=quorum,
@@ -317,6 +330,7 @@ def build(
         notifications,
         lost_alerts,
         permission,
+        exports,
     )
 
 
@@ -386,7 +400,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     try:
         async with lifecycle.running(lifecycle.engine.url, f"{name}-{secrets.token_hex(4)}"):
             await lifecycle.take_up()
-            async with in_background(*jobs):
+            async with _exporting(commander), in_background(*jobs):
                 try:
                     yield
                 finally:
@@ -394,6 +408,14 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     finally:
         follow_up.close()
         await commander.company.lead(False)
+
+
+def _exporting(commander: Commander) -> contextlib.AbstractAsyncContextManager[None]:
+    if not (commander.settings.ledger_mirror_table or commander.settings.cloudwatch_installation):
+        return contextlib.nullcontext()
+    from .operating.exports import exporting  # the AWS client loads slowly
+
+    return exporting(commander.settings, commander.operations, commander.exports)
 
 
 async def _retire(commander: Commander, days: int) -> None:

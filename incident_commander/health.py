@@ -1,6 +1,6 @@
 """Reports the health of each dependency and how to enable those that are off. Makes no requests itself."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
@@ -30,6 +30,7 @@ async def health(
     ai_services: "AiServices | None",
     end_of_life: "EndOfLifeCheck | None",
     notifications: Notifications,
+    exports: Mapping[str, HealthRow],
 ) -> tuple[HealthRow, ...]:
     """One row for each dependency of this installation."""
     try:
@@ -49,6 +50,7 @@ async def health(
     return (
         stored,
         ledger,
+        *exports.values(),
         HealthRow(name="analysis", state="ok", detail=f"{analysts.processes} worker process(es)"),
         *notifying,
         _slack(settings, asking),

@@ -19,6 +19,7 @@ COMMANDS = (
     "memory",
     "knowledge",
     "setup",
+    "deploy",
     "migrate",
     "backup",
     "restore",
@@ -109,7 +110,11 @@ def _add(app: typer.Typer, command: str) -> None:
         case "setup":
             from . import setup
 
-            app.add_typer(setup.app, name=command, help="Create what AI services need in an AWS account.")
+            app.add_typer(setup.app, name=command, help="Create AI resources, a dashboard and alarms in AWS.")
+        case "deploy":
+            from .deploy import deploy
+
+            app.command(command)(deploy)
         case "migrate":
             from .up import migrate_command
 

@@ -1,5 +1,7 @@
 """`incident-commander ledger`: verifies the ledger, and archives its old incidents."""
 
+from functools import partial
+
 import typer
 
 from ..domain.settings import read_settings
@@ -19,9 +21,12 @@ def _ledger() -> None:
 def verify(
     json: bool = typer.Option(False, "--json", help="Print one JSON object."),
     archive: bool = typer.Option(False, "--archive", help="Also check that every archive file is there and unchanged."),
+    mirror: bool = typer.Option(False, "--mirror", help="Also compare the ledger with IC_LEDGER_MIRROR_TABLE."),
 ) -> None:
     """Check every event's hash and seal, and the chain. Exits with 1 and names the first bad event if one is wrong."""
     report = on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
+    if mirror and report.valid:
+        report = on_database("the mirror cannot be checked", partial(_verify_mirror, report))
     if json:
         typer.echo(report.model_dump_json())
     elif report.valid:
@@ -57,4 +62,27 @@ async def _verify(database: Database, with_archive: bool) -> LedgerReport:
         recorded = await unit.ledger.archives() if with_archive and report.valid else ()
     if recorded and (problems := list(retention.archive_problems(recorded, read_settings().resolved_archive_dir()))):
         return LedgerReport(valid=False, events=report.events, reason="; ".join(problems))
+    return report
+
+
+async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerReport:
+    from ..aws import Aws, AwsError
+    from ..operating.mirror import Mirror, MirrorDiffers
+
+    settings = read_settings()
+    if not settings.ledger_mirror_table:
+        raise typer.BadParameter("set IC_LEDGER_MIRROR_TABLE", param_hint="--mirror")
+    aws = Aws()
+    try:
+        last = await Mirror(aws, database, settings.ledger_mirror_table, settings.ledger_mirror_series).verify()
+    except MirrorDiffers as error:
+        return LedgerReport(valid=False, events=report.events, first_bad=error.sequence, reason=str(error))
+    except AwsError as error:
+        typer.echo(f"the mirror cannot be checked: {error}", err=True)
+        raise typer.Exit(2) from error
+    finally:
+        aws.close()
+    if report.events and not last:
+        return LedgerReport(valid=False, events=report.events, reason="the mirror is empty; check table and series")
+    typer.echo(f"the mirror agrees up to event {last}", err=True)
     return report

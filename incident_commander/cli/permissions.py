@@ -6,6 +6,8 @@ from ..aws import Account
 from ..domain.permission import Statement, Where, merged
 from ..domain.settings import Settings
 from ..ingest.queue_messages import Queue
+from ..operating import mirror
+from ..operating.cloudwatch.definitions import NAMESPACE
 from ..reasoning.models import load_models
 from ..reasoning.permissions import statements_of
 from ..reasoning.services import load_services
@@ -43,6 +45,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
             *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
             *_voter_keys(settings.voter_keys, where),
             *_secret_key(settings, where),
+            *_exports(settings, where),
             *_roles(by_role),
         )
     )
@@ -94,6 +97,17 @@ def _secret_key(settings: Settings, where: Where) -> tuple[Statement, ...]:
     if not name.startswith("arn:"):
         name = where.fill("arn:{partition}:secretsmanager:{region}:{account}:secret:{name}-??????", {"name": name})
     return (Statement(sid="ReadSecretKey", actions=("secretsmanager:GetSecretValue",), resources=(name,)),)
+
+
+def _exports(settings: Settings, where: Where) -> list[Statement]:
+    statements = []
+    if table := settings.ledger_mirror_table:
+        arn = where.fill("arn:{partition}:dynamodb:{region}:{account}:table/{table}", {"table": table})
+        statements.append(Statement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(arn,)))
+    if settings.cloudwatch_installation:
+        ours = {"StringEquals": {"cloudwatch:namespace": (NAMESPACE,)}}
+        statements.append(Statement(sid="PublishMetrics", actions=("cloudwatch:PutMetricData",), condition=ours))
+    return statements
 
 
 def _roles(by_role: dict[str, Account]) -> tuple[Statement, ...]:

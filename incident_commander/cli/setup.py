@@ -1,4 +1,4 @@
-"""`incident-commander setup aws`: shows, and with --apply creates, what the AI services need in an AWS account."""
+"""`incident-commander setup aws`: shows, and with --apply creates, the AI services' resources and the dashboard."""
 
 import asyncio
 import json as codec
@@ -13,7 +13,7 @@ from ..operating.keys import database_of
 from ..reasoning.setup.parts import Document, Step
 
 app = typer.Typer(no_args_is_help=True)
-PARTS = ("guardrail", "memory", "knowledge", "q-business", "agent")
+PARTS = ("guardrail", "memory", "knowledge", "q-business", "agent", "cloudwatch")
 
 
 @app.callback()
@@ -30,6 +30,7 @@ def aws(
         list[str] | None, typer.Option("--only", help=f"One of {', '.join(PARTS)}. Can be repeated.")
     ] = None,
     agent_role: Annotated[str, typer.Option("--agent-role", help="The ARN of the role for the agent.")] = "",
+    alarm_topic: Annotated[str, typer.Option("--alarm-topic", help="The ARN of the SNS topic for the alarms.")] = "",
     json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
     """Show what exists, what would be created and what cannot be; with --apply, create it. Safe to repeat.
@@ -41,16 +42,16 @@ def aws(
         typer.echo(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}", err=True)
         raise typer.Exit(2)
     settings = read_settings()
-    found = asyncio.run(_set_up(settings, only or [], agent_role, apply=apply, show=not json))
+    found = asyncio.run(_set_up(settings, only or [], agent_role, alarm_topic, apply=apply, show=not json))
     if json:
         typer.echo(codec.dumps({"steps": [step.model_dump(mode="json") for step in found]}))
     else:
         typer.echo("\n".join(told(found)))
         wanted = {name: value for step in found for name, value in step.settings.items()}
+        if any(step.settings and step.service for step in found):
+            wanted = {"IC_AI": "aws"} | wanted
         if wanted:
-            typer.echo(
-                "\nSettings:\n" + "\n".join(f"{name}={value}" for name, value in {"IC_AI": "aws", **wanted}.items())
-            )
+            typer.echo("\nSettings:\n" + "\n".join(f"{name}={value}" for name, value in wanted.items()))
         if not apply and any(step.state == "missing" for step in found):
             typer.echo("\nNothing was created yet: run this again with --apply.")
     raise typer.Exit(1 if any(step.state == "failed" for step in found) else 0)
@@ -69,9 +70,10 @@ def told(steps: Sequence[Step]) -> list[str]:
 
 
 async def _set_up(
-    settings: Settings, only: Sequence[str], agent_role: str, *, apply: bool, show: bool
+    settings: Settings, only: Sequence[str], agent_role: str, alarm_topic: str, *, apply: bool, show: bool
 ) -> tuple[Step, ...]:
     from ..aws import Aws, Limits
+    from ..operating.cloudwatch.setup import Monitoring
     from ..reasoning.models import load_models
     from ..reasoning.setup import load_wanted, setup
     from ..reasoning.setup.agent import DiagnosisAgent
@@ -85,12 +87,15 @@ async def _set_up(
     names = only or PARTS
     documents, forgotten = await _documents(settings) if "knowledge" in names else ((), frozenset[str]())
     client = Aws(settings.ai_region or None, Limits(read_seconds=60, reads=4))
+    own_region = Aws()
+    installation = settings.cloudwatch_installation or ("default" if "cloudwatch" in only else "")
     every = (
         Guardrail(client, wanted, two_seconds),
         Memory(client, wanted),
         KnowledgeSource(client, wanted, settings.knowledge_base_id, documents, forgotten),
         Application(client, wanted, two_seconds, asked_for="q-business" in only),
         DiagnosisAgent(client, wanted, models, agent_role, two_seconds),
+        Monitoring(own_region, installation, alarm_topic),
     )
     parts = [part for part in every if part.name in names]
     try:
@@ -102,6 +107,7 @@ async def _set_up(
         return await setup(parts, apply=True)
     finally:
         client.close()
+        own_region.close()
 
 
 async def _documents(settings: Settings) -> tuple[tuple[Document, ...], frozenset[str]]:

@@ -78,6 +78,19 @@ class Settings(BaseSettings):
         validation_alias=AliasChoices("IC_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"),
         description="URL that receives this product's own traces by OTLP over HTTP; empty: no traces",
     )
+    cloudwatch_installation: str = Field(
+        default="",
+        pattern=r"^[A-Za-z0-9_-]{0,64}$",
+        description="name of this installation in its own CloudWatch metrics; empty: none are published",
+    )
+    ledger_mirror_table: str = Field(
+        default="",
+        pattern=r"^([A-Za-z0-9_.-]{3,255})?$",
+        description="name of the DynamoDB table that gets a copy of each ledger event; empty: none",
+    )
+    ledger_mirror_series: int = Field(
+        default=1, ge=1, description="number of the copy in that table; raise it after restoring a backup"
+    )
     retention_days: int | None = Field(
         default=None, ge=1, le=36_500, description="days after which ended incidents move to the archive; none: never"
     )

@@ -2,7 +2,7 @@
 
 The chain reveals edited, deleted and moved events. The seal reveals forged ones, even if all later hashes were
 recomputed. The signed head reveals missing events at the end. An old copy of the whole database in place of the
-current one is not detected: that would need a record outside this machine.
+current one is detected only by the mirror (operating/mirror.py).
 """
 
 import asyncio

@@ -26,11 +26,12 @@ def unread_lines(path: Path) -> list[int]:
 
 
 def _text(path: Path) -> StringIO:
-    text = re.sub(r"\r+\n?", "\n", _INVISIBLE.sub("", _decoded(path.read_bytes())))
+    text = re.sub(r"\r+\n?", "\n", _INVISIBLE.sub("", decoded(path.read_bytes())))
     return StringIO(_ONLY_A_COMMENT.sub(r"\1", _CURLY_QUOTED.sub(r"\1'\2'", text)))
 
 
-def _decoded(raw: bytes) -> str:
+def decoded(raw: bytes) -> str:
+    """The text of a file in UTF-8, UTF-16 or Windows-1252."""
     if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return raw.decode("utf-16", "replace")
     try:

@@ -27,7 +27,7 @@ class Step(Value):
     """
 
     part: str
-    service: AiService
+    service: AiService | None
     state: StepState
     detail: str
     settings: dict[str, str] = {}
@@ -43,8 +43,8 @@ class Part(Protocol):
         ...
 
     @property
-    def service(self) -> AiService:
-        """The AI service that it belongs to."""
+    def service(self) -> AiService | None:
+        """The AI service that it belongs to, if any."""
         ...
 
     async def step(self, *, apply: bool) -> Step:

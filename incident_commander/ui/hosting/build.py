@@ -22,18 +22,22 @@ _BUILD_VARIABLES = ("REFLEX_API_URL", "REFLEX_TRANSPORT", "VITE_")
 """The environment variables that a build depends on, by prefix."""
 
 
-def built_pages(cache: Path) -> Path:
+def built_pages(cache: Path, api_url: str = "") -> Path:
     """The folder of this version's pages. If another process is building them, wait for it.
+
+    Args:
+        api_url: The backend's URL, for pages that are hosted apart from it.
 
     Raises:
         BuildFailed: they are not in `cache` and could not be built.
     """
-    pages = cache / "pages" / fingerprint(PACKAGE.parent, os.environ)[:16]
+    variables = os.environ | ({"REFLEX_API_URL": api_url} if api_url else {})
+    pages = cache / "pages" / fingerprint(PACKAGE.parent, variables)[:16]
     if not pages.exists():
         print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
         with locked(cache / "tools/build.lock") as lock:
             if not pages.exists():
-                _publish(_build(cache, lock), pages)
+                _publish(_build(cache, lock, variables), pages)
     if os.access(pages, os.W_OK):
         os.utime(pages)
     return pages
@@ -49,7 +53,7 @@ def fingerprint(checkout: Path, variables: Mapping[str, str]) -> str:
     return digest.hexdigest()
 
 
-def _build(cache: Path, lock: int) -> Path:
+def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
     """Run `reflex export` on a copy of the project, since it writes next to rxconfig.py; return its output folder."""
     project = cache / "tools/project"
     stamp = project / "reusable"
@@ -67,7 +71,7 @@ def _build(cache: Path, lock: int) -> Path:
         shutil.copyfile(source, copy)
     environment = {
         name: value
-        for name, value in os.environ.items()
+        for name, value in variables.items()
         if name.startswith(_BUILD_VARIABLES) or not name.startswith(("IC_", "REFLEX_"))
     }
     environment |= node_environment(cache) | {

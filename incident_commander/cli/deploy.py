@@ -1,0 +1,47 @@
+"""`incident-commander deploy STAGE`: runs the product on AWS."""
+
+import asyncio
+import contextlib
+import tempfile
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ..deploy import DeployFailed
+from ..deploy.cost import estimate
+from ..deploy.stages import StageError, load_stage
+from ..deploy.synthesis import Blueprint, synthesise
+from ..domain.permission import Where
+from ..domain.settings import read_settings
+from ..ui.hosting.cache import cache_folder
+
+
+def deploy(
+    stage: Annotated[str, typer.Argument(help="A table of the file of stages.")],
+    file: Annotated[Path, typer.Option(help="The file of stages.")] = Path("stages.toml"),
+    plan: Annotated[bool, typer.Option("--plan", help="Only show the changes and the cost.")] = False,
+    output: Annotated[Path | None, typer.Option(file_okay=False, help="Keep the templates in this folder.")] = None,
+) -> None:
+    """Apply the AWS stacks of a stage, upload the pages and run smoke tests. Safe to repeat.
+
+    Exits with 1 if a step or a test failed, and with 2 if the stage is not valid.
+    """
+    from ..aws import Aws, AwsError
+    from ..deploy import steps
+    from .permissions import statements_for
+
+    cache = cache_folder(read_settings())
+    try:
+        chosen = load_stage(file, stage)
+        needed = statements_for(chosen.task_settings(file.parent), Where(region=chosen.region, account=chosen.account))
+        with tempfile.TemporaryDirectory() as temporary:
+            templates = synthesise(Blueprint(stage=chosen, permissions=needed), output or Path(temporary), cache)
+        with contextlib.closing(Aws(chosen.region)) as aws:
+            asyncio.run(steps.plan(aws, chosen, templates, typer.echo))
+            typer.echo("\n".join(["", *estimate(chosen), ""]))
+            if not plan:
+                asyncio.run(steps.apply(aws, chosen, templates, cache, typer.echo))
+    except (StageError, DeployFailed, AwsError) as error:
+        typer.echo(str(error), err=True)
+        raise typer.Exit(2 if isinstance(error, StageError) else 1) from error

@@ -1,0 +1,40 @@
+"""Estimates the monthly cost of a stage from prices.toml."""
+
+import tomllib
+from decimal import Decimal
+from pathlib import Path
+
+from ..domain.base import Value
+from .stages import Stage
+
+HOURS = 730
+
+
+class _Prices(Value):
+    hourly: dict[str, Decimal]
+    monthly: dict[str, Decimal]
+
+
+def estimate(stage: Stage) -> list[str]:
+    """The lines of a table of USD a month, at the stage's smallest and largest size."""
+    least, most = _cost(stage, stage.min_tasks, stage.min_acu), _cost(stage, stage.max_tasks, stage.max_acu)
+    lines = [f"{'Estimated USD a month':48}{'idle':>8}{'scaled up':>11}"]
+    lines += [f"  {part:46}{least[part]:8.0f}{most[part]:11.0f}" for part in least]
+    lines.append("Assumed prices of us-east-1, without AI services, reading of telemetry and tax.")
+    if least["total"] > stage.budget_usd:
+        lines.append(f"The budget of {stage.budget_usd} USD is below the idle cost.")
+    return lines
+
+
+def _cost(stage: Stage, tasks: int, acu: Decimal) -> dict[str, Decimal]:
+    prices = _Prices.model_validate(tomllib.loads(Path(__file__).with_name("prices.toml").read_text("utf-8")))
+    price = {name: usd * HOURS for name, usd in prices.hourly.items()}
+    parts = {
+        "Fargate": tasks * (stage.cpus * price["cpu"] + stage.memory_gb * price["memory_gb"]),
+        "Aurora": stage.copies * acu * price["acu"],
+        "redis": stage.copies * price["redis_node"],
+        "NAT gateways": stage.copies * (price["nat_gateway"] + price["public_address"]),
+        "load balancer": price["load_balancer"] + 2 * price["public_address"],
+        **prices.monthly,
+    }
+    return parts | {"total": sum(parts.values(), Decimal(0))}

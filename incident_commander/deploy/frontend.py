@@ -1,0 +1,62 @@
+"""Builds the pages for a separate backend, uploads them to S3 and invalidates CloudFront."""
+
+import asyncio
+import mimetypes
+from collections.abc import Mapping
+from pathlib import Path
+from uuid import uuid4
+
+from ..access.content_policy import content_policy, script_hashes
+from ..aws import Aws, Pascal
+from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages
+from .cloudformation import POLL_SECONDS
+
+
+def export(cache: Path, api_url: str) -> dict[str, bytes]:
+    """The files of the pages by their key in the bucket; raises BuildFailed."""
+    folder = built_pages(cache, api_url) / f"build/client{BASE_PLACEHOLDER}"
+    files = {}
+    for path in filter(Path.is_file, folder.rglob("*")):
+        content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), b"")
+        key = path.relative_to(folder).as_posix()
+        files[key] = _with_policy(content, api_url) if path.suffix == ".html" else content
+    return files
+
+
+async def upload(aws: Aws, bucket: str, files: Mapping[str, bytes]) -> None:
+    """Upload the pages after the files that they load. Older files stay, for tabs that are still open."""
+    for key in sorted(files, key=lambda key: key.endswith(".html")):
+        kind = mimetypes.guess_type(key)[0] or "application/octet-stream"
+        headers = {
+            "ContentType": f"{kind}; charset=utf-8" if kind.startswith("text/") else kind,
+            # The names in assets/ contain a hash of the content. The rest is cached by CloudFront only.
+            "CacheControl": "max-age=31536000, immutable" if key.startswith("assets/") else "max-age=0, s-maxage=86400",
+        }
+        await aws.write("s3", "PutObject", {"Bucket": bucket, "Key": key, "Body": files[key], **headers})
+
+
+async def invalidate(aws: Aws, distribution: str) -> None:
+    """Empty CloudFront's caches, and wait until that is done."""
+    named = {"DistributionId": distribution}
+    # With its reference the call may be repeated, as `read` does.
+    batch = {"Paths": {"Quantity": 1, "Items": ["/*"]}, "CallerReference": str(uuid4())}
+    answer = await aws.read(_Answer, "cloudfront", "CreateInvalidation", named | {"InvalidationBatch": batch})
+    while answer.invalidation.status == "InProgress":
+        await asyncio.sleep(POLL_SECONDS)
+        answer = await aws.read(_Answer, "cloudfront", "GetInvalidation", named | {"Id": answer.invalidation.id})
+
+
+def _with_policy(html: bytes, api_url: str) -> bytes:
+    """A page with the policy that our server sends as a header. CloudFront adds what a meta element cannot say."""
+    policy = content_policy("'unsafe-eval'", *script_hashes(html), backend=api_url)
+    policy = policy.replace("; frame-ancestors 'none'", "")
+    return html.replace(b"<head>", f'<head><meta http-equiv="Content-Security-Policy" content="{policy}"/>'.encode(), 1)
+
+
+class _Invalidation(Pascal):
+    id: str
+    status: str
+
+
+class _Answer(Pascal):
+    invalidation: _Invalidation

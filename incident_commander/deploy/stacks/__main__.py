@@ -1,0 +1,50 @@
+"""Synthesises the Blueprint on standard input into the folder of the argument. A finding of cdk-nag fails it."""
+
+import sys
+
+import aws_cdk as cdk
+from cdk_nag import AwsSolutionsChecks
+
+from ..synthesis import Blueprint
+from .backend import backend
+from .data import data
+from .intake import intake
+from .monitoring import monitoring
+from .network import network
+from .pages import access_logs, pages
+
+_CONTEXT = {
+    "@aws-cdk/aws-s3:serverAccessLogsUseBucketPolicy": True,
+    "@aws-cdk/aws-iam:minimizePolicies": True,
+    "@aws-cdk/core:enablePartitionLiterals": True,
+    "@aws-cdk/core:defaultCrossStackReferences": "strong",
+}
+
+
+def main(blueprint: Blueprint, folder: str) -> None:
+    """Define both stacks and write them."""
+    stage = blueprint.stage
+    app = cdk.App(outdir=folder, analytics_reporting=False, context=_CONTEXT)
+    lasting, replaceable = (
+        cdk.Stack(
+            app,
+            f"{stage.prefix}-{part}",
+            # Without an account, CloudFormation chooses the zones and CDK looks nothing up.
+            env=cdk.Environment(region=stage.region),
+            synthesizer=cdk.LegacyStackSynthesizer(),
+        )
+        for part in ("data", "app")
+    )
+    net = network(lasting, stage)
+    stored = data(lasting, stage, net)
+    queues = intake(lasting, stage)
+    logs = access_logs(replaceable)
+    served = backend(replaceable, blueprint, net, stored, logs)
+    pages(replaceable, stage, logs)
+    monitoring(replaceable, stage, {"database": stored.database_metrics, **queues, **served})
+    cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
+    app.synth()
+
+
+if __name__ == "__main__":
+    main(Blueprint.model_validate_json(sys.stdin.read()), sys.argv[1])

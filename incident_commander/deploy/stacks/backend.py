@@ -1,0 +1,134 @@
+"""The Fargate service that runs the image of packaging/Dockerfile, and its load balancer."""
+
+import json
+
+import aws_cdk as cdk
+from aws_cdk import aws_certificatemanager as acm
+from aws_cdk import aws_ecr as ecr
+from aws_cdk import aws_ecs as ecs
+from aws_cdk import aws_elasticloadbalancingv2 as elb
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_route53 as route53
+from aws_cdk import aws_route53_targets as aliases
+from aws_cdk import aws_s3 as s3
+from aws_cdk import aws_secretsmanager as secretsmanager
+
+from ...domain.permission import Statement
+from ...operating import mirror
+from ...operating.cloudwatch.definitions import Source
+from ..stages import Stage
+from ..synthesis import Blueprint
+from .common import accept, publish
+from .data import Data
+from .network import Network
+
+_PORT = 8000
+_VOLUME = "/data"
+
+
+def backend(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data, logs: s3.Bucket) -> dict[str, Source]:
+    """Define them; returns where their metrics are."""
+    stage = blueprint.stage
+    cluster = ecs.Cluster(stack, "Cluster", vpc=net.vpc, container_insights_v2=ecs.ContainerInsights.ENABLED)
+    service = ecs.FargateService(
+        stack,
+        "Service",
+        cluster=cluster,
+        task_definition=_task(stack, blueprint, net, stored),
+        security_groups=[net.tasks],
+        desired_count=stage.min_tasks,
+        min_healthy_percent=100,
+        circuit_breaker=ecs.DeploymentCircuitBreaker(enable=True, rollback=True),
+        health_check_grace_period=cdk.Duration.minutes(3),
+        propagate_tags=ecs.PropagatedTagSource.SERVICE,
+    )
+    scaling = service.auto_scale_task_count(min_capacity=stage.min_tasks, max_capacity=stage.max_tasks)
+    scaling.scale_on_cpu_utilization("Cpu", target_utilization_percent=60, scale_in_cooldown=cdk.Duration.minutes(15))
+    return {
+        "service": Source("AWS/ECS", {"ClusterName": cluster.cluster_name, "ServiceName": service.service_name}),
+        "targets": _balancer(stack, stage, net, service, logs),
+    }
+
+
+def _task(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data) -> ecs.FargateTaskDefinition:
+    stage = blueprint.stage
+    task = ecs.FargateTaskDefinition(stack, "Task", cpu=stage.cpus * 1024, memory_limit_mib=stage.memory_gb * 1024)
+    repository, _, tag = stage.image.partition(":")
+    given = {
+        name: ecs.Secret.from_secrets_manager(secretsmanager.Secret.from_secret_complete_arn(stack, name, arn))
+        for name, arn in stage.secrets.items()
+    }
+    kernel = ecs.LinuxParameters(stack, "Kernel", init_process_enabled=True)
+    kernel.drop_capabilities(ecs.Capability.ALL)
+    container = task.add_container(
+        "app",
+        image=ecs.ContainerImage.from_ecr_repository(
+            ecr.Repository.from_repository_name(stack, "Images", repository), tag
+        ),
+        environment={
+            **stage.environment(),
+            **stored.environment,
+            "IC_TRUSTED_PROXIES": json.dumps([subnet.ipv4_cidr_block for subnet in net.vpc.public_subnets]),
+            # Fargate gives a mount to root, unless the image declares it as a VOLUME.
+            "HOME": _VOLUME,
+            "TMPDIR": _VOLUME,
+        },
+        secrets=stored.secrets | given,
+        port_mappings=[ecs.PortMapping(container_port=_PORT)],
+        readonly_root_filesystem=True,
+        linux_parameters=kernel,
+        logging=ecs.LogDrivers.aws_logs(
+            stream_prefix="task", log_group=stored.log, mode=ecs.AwsLogDriverMode.NON_BLOCKING
+        ),
+    )
+    task.add_volume(name="data")
+    container.add_mount_points(ecs.MountPoint(source_volume="data", container_path=_VOLUME, read_only=False))
+    accept(task, "ECS2", "These variables are no secrets: a stage with a secret among its settings is refused.")
+    accept(task.execution_role, "IAM5[Resource::*]", "ecr:GetAuthorizationToken takes no resource.")
+
+    mirroring = Statement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(stored.mirror_arn,))
+    for statement in (*blueprint.permissions, mirroring):
+        task.add_to_task_role_policy(iam.PolicyStatement.from_json(statement.as_iam()))
+    for pattern in sorted({arn for each in blueprint.permissions for arn in each.resources if "*" in arn}):
+        accept(task.task_role, f"IAM5[Resource::{pattern}]", "`doctor --iam` names a resource wherever one is known.")
+    return task
+
+
+def _balancer(stack: cdk.Stack, stage: Stage, net: Network, service: ecs.FargateService, logs: s3.Bucket) -> Source:
+    balancer = elb.ApplicationLoadBalancer(
+        stack,
+        "Balancer",
+        vpc=net.vpc,
+        security_group=net.balancer,
+        internet_facing=True,
+        idle_timeout=cdk.Duration.minutes(5),  # longer than the pause between a WebSocket's pings
+        drop_invalid_header_fields=True,
+    )
+    balancer.log_access_logs(logs, "balancer")
+    balancer.add_redirect()
+    by_dns = acm.CertificateValidation.from_dns(
+        route53.HostedZone.from_hosted_zone_id(stack, "Zone", stage.hosted_zone_id)
+    )
+    certificate = acm.Certificate(stack, "ApiCertificate", domain_name=stage.api_domain, validation=by_dns)
+    listener = balancer.add_listener(
+        "Tls", port=443, certificates=[certificate], ssl_policy=elb.SslPolicy.RECOMMENDED_TLS
+    )
+    targets = listener.add_targets(
+        "Tasks",
+        targets=[service],
+        port=_PORT,
+        protocol=elb.ApplicationProtocol.HTTP,
+        stickiness_cookie_duration=cdk.Duration.days(1),
+        deregistration_delay=cdk.Duration.seconds(30),
+        # ECS replaces an unhealthy task, so the checks must outlast a failover of the database.
+        health_check=elb.HealthCheck(
+            path="/health/ready",
+            interval=cdk.Duration.seconds(15),
+            timeout=cdk.Duration.seconds(10),
+            healthy_threshold_count=2,
+            unhealthy_threshold_count=8,
+        ),
+    )
+    publish(stack, "Api", stage, stage.api_domain, aliases.LoadBalancerTarget(balancer))
+    dimensions = {"LoadBalancer": balancer.load_balancer_full_name, "TargetGroup": targets.target_group_full_name}
+    return Source("AWS/ApplicationELB", dimensions)

@@ -1,0 +1,38 @@
+"""Definitions that several parts of the stacks use."""
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_route53 as route53
+from aws_cdk import aws_sns as sns
+
+from ..stages import Stage
+
+
+def accept(resource: cdk.IResource, rule: str, reason: str) -> None:
+    """Acknowledge a finding of cdk-nag for one resource."""
+    cdk.Validations.of(resource).acknowledge(cdk.Acknowledgment(id=f"AwsSolutions-{rule}", reason=reason))
+
+
+def alarm_topic(stack: cdk.Stack, name: str, stage: Stage) -> sns.Topic:
+    """A topic that the account's CloudWatch alarms may publish to, with its ARN as an output."""
+    topic = sns.Topic(stack, name, enforce_ssl=True)
+    topic.add_to_resource_policy(
+        iam.PolicyStatement(
+            principals=[iam.ServicePrincipal("cloudwatch.amazonaws.com")],
+            actions=["sns:Publish"],
+            resources=[topic.topic_arn],
+            conditions={"StringEquals": {"aws:SourceAccount": stage.account}},
+        )
+    )
+    cdk.CfnOutput(stack, f"{name}Arn", value=topic.topic_arn)
+    return topic
+
+
+def publish(stack: cdk.Stack, name: str, stage: Stage, domain: str, target: route53.IAliasRecordTarget) -> None:
+    """Point a domain at a target, with its URL as an output."""
+    zone = route53.HostedZone.from_hosted_zone_attributes(
+        stack, f"{name}Zone", hosted_zone_id=stage.hosted_zone_id, zone_name=stage.domain
+    )
+    alias = route53.RecordTarget.from_alias(target)
+    route53.ARecord(stack, f"{name}Record", zone=zone, record_name=f"{domain}.", target=alias)
+    cdk.CfnOutput(stack, f"{name}Url", value=f"https://{domain}")

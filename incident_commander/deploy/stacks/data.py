@@ -1,0 +1,163 @@
+"""What outlives the tasks: Aurora, redis, the ledger's mirror, the secrets and the log."""
+
+from dataclasses import dataclass
+
+import aws_cdk as cdk
+from aws_cdk import aws_dynamodb as dynamodb
+from aws_cdk import aws_ec2 as ec2
+from aws_cdk import aws_ecs as ecs
+from aws_cdk import aws_elasticache as elasticache
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_logs as logs
+from aws_cdk import aws_rds as rds
+from aws_cdk import aws_secretsmanager as secretsmanager
+
+from ...operating.cloudwatch.definitions import Source
+from ..stages import Stage
+from .common import accept
+from .network import Network
+
+_NAME = "commander"
+_POSTGRES_PORT, _REDIS_PORT = 5432, 6379
+_KEEP = cdk.RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE
+_NOT_ROTATED = "Tasks read secrets only when they start, and the ledger's key must never change."
+
+
+@dataclass(frozen=True, slots=True)
+class Data:
+    """What the tasks need to use the data."""
+
+    environment: dict[str, str]
+    secrets: dict[str, ecs.Secret]
+    mirror_arn: str
+    log: logs.LogGroup
+    database_metrics: Source
+
+
+def data(stack: cdk.Stack, stage: Stage, net: Network) -> Data:
+    """Define them all."""
+    generated = {
+        "PGPASSWORD": _secret(stack, "DatabasePassword"),  # libpq reads it, so the URL is no secret
+        "IC_SECRET_KEY": _secret(stack, "SecretKey"),
+        "IC_OPERATOR_TOKEN": _secret(stack, "OperatorToken"),
+        "IC_ALERT_SECRETS": _secret(stack, "AlertSecrets", secret_string_template="{}", generate_string_key="default"),
+        "REFLEX_REDIS_URL": _redis(stack, stage, net),
+    }
+    database, mirror = _database(stack, stage, net, generated["PGPASSWORD"]), _mirror(stack)
+    log = logs.LogGroup(stack, "TaskLog", retention=logs.RetentionDays.THREE_MONTHS, removal_policy=_KEEP)
+    cdk.CfnOutput(stack, "OperatorTokenArn", value=generated["IC_OPERATOR_TOKEN"].secret_arn)
+    cdk.CfnOutput(stack, "AlertSecretsArn", value=generated["IC_ALERT_SECRETS"].secret_arn)
+    cdk.CfnOutput(stack, "LogGroup", value=log.log_group_name)
+    host = database.cluster_endpoint.hostname
+    return Data(
+        environment={
+            "IC_DATABASE_URL": f"postgresql://{_NAME}@{host}:{_POSTGRES_PORT}/{_NAME}",
+            "PGSSLMODE": "require",
+            # After a failover, the name points at the old writer for some seconds.
+            "PGTARGETSESSIONATTRS": "read-write",
+            "IC_LEDGER_MIRROR_TABLE": mirror.table_name,
+            # ElastiCache has no CONFIG SET; the parameter group sets what Reflex would.
+            "REFLEX_IGNORE_REDIS_CONFIG_ERROR": "true",
+        },
+        secrets={name: ecs.Secret.from_secrets_manager(secret) for name, secret in generated.items()},
+        mirror_arn=mirror.table_arn,
+        log=log,
+        database_metrics=Source("AWS/RDS", {"DBClusterIdentifier": database.cluster_identifier}),
+    )
+
+
+def _secret(stack: cdk.Stack, name: str, **as_json: str) -> secretsmanager.Secret:
+    # CloudFormation generates a new value whenever these options change.
+    generator = secretsmanager.SecretStringGenerator(password_length=48, exclude_punctuation=True, **as_json)
+    secret = secretsmanager.Secret(stack, name, generate_secret_string=generator, removal_policy=_KEEP)
+    accept(secret, "SMG4", _NOT_ROTATED)
+    stack.export_value(secret.secret_arn)  # stays exported if a stage gives its own secret
+    return secret
+
+
+def _for_tasks(stack: cdk.Stack, name: str, net: Network, port: int) -> ec2.SecurityGroup:
+    group = ec2.SecurityGroup(stack, name, vpc=net.vpc, allow_all_outbound=False)
+    group.add_ingress_rule(net.tasks, ec2.Port.tcp(port), "From the tasks")
+    return group
+
+
+def _database(stack: cdk.Stack, stage: Stage, net: Network, password: secretsmanager.Secret) -> rds.DatabaseCluster:
+    version = rds.AuroraPostgresEngineVersion.of(stage.postgres_version, stage.postgres_version.partition(".")[0])
+    cluster = rds.DatabaseCluster(
+        stack,
+        "Database",
+        engine=rds.DatabaseClusterEngine.aurora_postgres(version=version),
+        credentials=rds.Credentials.from_password(_NAME, password.secret_value),
+        default_database_name=_NAME,
+        writer=rds.ClusterInstance.serverless_v2("Writer"),
+        readers=[rds.ClusterInstance.serverless_v2("Standby", scale_with_writer=True)] if stage.standby else [],
+        serverless_v2_min_capacity=float(stage.min_acu),
+        serverless_v2_max_capacity=float(stage.max_acu),
+        vpc=net.vpc,
+        vpc_subnets=ec2.SubnetSelection(subnet_group_name="Data"),
+        security_groups=[_for_tasks(stack, "DatabaseGroup", net, _POSTGRES_PORT)],
+        parameters={"rds.force_ssl": "1"},
+        storage_encrypted=True,
+        backup=rds.BackupProps(retention=cdk.Duration.days(14)),
+        deletion_protection=True,
+    )
+    accept(cluster, "RDS6", "The workflow engine takes a fixed URL, so it cannot renew IAM tokens.")
+    return cluster
+
+
+def _redis(stack: cdk.Stack, stage: Stage, net: Network) -> secretsmanager.Secret:
+    """Define redis, which holds only the state of open tabs; returns the secret with its URL."""
+    password = _secret(stack, "RedisPassword").secret_value.unsafe_unwrap()  # a reference, not the value
+    subnet_ids = [subnet.subnet_id for subnet in net.vpc.isolated_subnets]
+    subnets = elasticache.CfnSubnetGroup(stack, "RedisSubnets", description=stage.prefix, subnet_ids=subnet_ids)
+    parameters = elasticache.CfnParameterGroup(
+        stack,
+        "RedisParameters",
+        description="The notifications that Reflex waits for",
+        cache_parameter_group_family="redis7",
+        properties={"notify-keyspace-events": "K$sgxe"},
+    )
+    group = elasticache.CfnReplicationGroup(
+        stack,
+        "Redis",
+        replication_group_description=stage.prefix,
+        engine="redis",
+        engine_version="7.1",
+        cache_node_type="cache.t4g.micro",
+        num_cache_clusters=stage.copies,
+        automatic_failover_enabled=stage.standby,
+        multi_az_enabled=stage.standby,
+        cache_subnet_group_name=subnets.ref,
+        cache_parameter_group_name=parameters.ref,
+        security_group_ids=[_for_tasks(stack, "RedisGroup", net, _REDIS_PORT).security_group_id],
+        at_rest_encryption_enabled=True,
+        transit_encryption_enabled=True,
+        auth_token=password,
+    )
+    accept(group, "AEC5", "Only the tasks reach it, so another port would hide nothing.")
+    if not stage.standby:
+        accept(group, "AEC4", "The stage has standby = false.")
+    url = f"rediss://:{password}@{group.attr_primary_end_point_address}:{_REDIS_PORT}"
+    secret = secretsmanager.Secret(stack, "RedisUrl", secret_string_value=cdk.SecretValue.unsafe_plain_text(url))
+    accept(secret, "SMG4", _NOT_ROTATED)
+    return secret
+
+
+def _mirror(stack: cdk.Stack) -> dynamodb.Table:
+    changes = ("UpdateItem", "DeleteItem", "BatchWriteItem", "PartiQLUpdate", "PartiQLDelete")
+    unchangeable = iam.PolicyStatement(
+        effect=iam.Effect.DENY,
+        principals=[iam.AnyPrincipal()],
+        actions=[f"dynamodb:{each}" for each in changes],
+        resources=["*"],
+    )
+    return dynamodb.Table(
+        stack,
+        "LedgerMirror",
+        partition_key=dynamodb.Attribute(name="series", type=dynamodb.AttributeType.NUMBER),
+        sort_key=dynamodb.Attribute(name="sequence", type=dynamodb.AttributeType.NUMBER),
+        billing_mode=dynamodb.BillingMode.PAY_PER_REQUEST,
+        point_in_time_recovery_specification={"point_in_time_recovery_enabled": True},
+        resource_policy=iam.PolicyDocument(statements=[unchangeable]),
+        deletion_protection=True,
+    )

@@ -1,0 +1,45 @@
+"""The queue of alarms and changes, fed by EventBridge and SNS, with its dead-letter queue."""
+
+import aws_cdk as cdk
+from aws_cdk import aws_events as events
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_sns_subscriptions as subscriptions
+from aws_cdk import aws_sqs as sqs
+
+from ...ingest.sources.aws_changes import change_kinds
+from ...ingest.sources.eventbridge import ALARMS
+from ...operating.cloudwatch.definitions import Source
+from ..stages import Stage
+from .common import alarm_topic
+
+
+def intake(stack: cdk.Stack, stage: Stage) -> dict[str, Source]:
+    """Define them; returns where their metrics are."""
+    common = {"encryption": sqs.QueueEncryption.SQS_MANAGED, "enforce_ssl": True}
+    dead = sqs.Queue(stack, "DeadLetters", retention_period=cdk.Duration.days(14), **common)
+    redrive = sqs.DeadLetterQueue(queue=dead, max_receive_count=5)
+    queue = sqs.Queue(stack, "Queue", queue_name=stage.prefix, dead_letter_queue=redrive, **common)
+    topic = alarm_topic(stack, "AlertTopic", stage)
+    topic.add_subscription(subscriptions.SqsSubscription(queue, dead_letter_queue=dead))
+
+    # The alarms of autoscaling fire whenever a service is idle, and our own go straight to people.
+    ignored = {"alarmName": [{"anything-but": {"prefix": ["TargetTracking-", f"{stage.prefix}-"]}}]}
+    patterns = {
+        "AlarmRule": {"detail-type": list(ALARMS), "detail": ignored},
+        "ChangeRule": {"detail-type": list(change_kinds())},
+    }
+    target = events.CfnRule.TargetProperty(id="queue", arn=queue.queue_arn, dead_letter_config={"arn": dead.queue_arn})
+    rules = [events.CfnRule(stack, name, event_pattern=pattern, targets=[target]) for name, pattern in patterns.items()]
+    for each in (queue, dead):
+        each.add_to_resource_policy(
+            iam.PolicyStatement(
+                principals=[iam.ServicePrincipal("events.amazonaws.com")],
+                actions=["sqs:SendMessage"],
+                resources=[each.queue_arn],
+                conditions={"ArnEquals": {"aws:SourceArn": [rule.attr_arn for rule in rules]}},
+            )
+        )
+    return {
+        "queue": Source("AWS/SQS", {"QueueName": stage.prefix}),
+        "dead_letters": Source("AWS/SQS", {"QueueName": dead.queue_name}),
+    }

@@ -1,0 +1,49 @@
+"""The dashboard, the alarms on the installation itself, and the budget."""
+
+from collections.abc import Mapping
+
+import aws_cdk as cdk
+from aws_cdk import aws_budgets as budgets
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_sns_subscriptions as subscriptions
+
+from ...operating.cloudwatch.definitions import Source, alarms, dashboard, own_sources
+from ..stages import COST_TAG, Stage
+from .common import alarm_topic
+
+
+def monitoring(stack: cdk.Stack, stage: Stage, of_stack: Mapping[str, Source]) -> None:
+    """Define them. The alarms reach people through a topic of their own, since the product may be down."""
+    sources = {**own_sources(stage.name), **of_stack}
+    body = stack.to_json_string(dashboard(sources, stage.region))
+    cloudwatch.CfnDashboard(stack, "Dashboard", dashboard_name=stage.prefix, dashboard_body=body)
+    topic = alarm_topic(stack, "OwnAlarmTopic", stage)
+    topic.add_subscription(subscriptions.EmailSubscription(stage.email))
+    actions = {"AlarmActions": [topic.topic_arn], "OKActions": [topic.topic_arn]}
+    for name, alarm in alarms(sources).items():
+        properties = {"AlarmName": f"{stage.prefix}-{name}", **alarm, **actions}
+        cdk.CfnResource(stack, f"{name}Alarm", type="AWS::CloudWatch::Alarm", properties=properties)
+    _budget(stack, stage)
+
+
+def _budget(stack: cdk.Stack, stage: Stage) -> None:
+    budget = budgets.CfnBudget
+    budget(
+        stack,
+        "Budget",
+        budget=budget.BudgetDataProperty(
+            budget_type="COST",
+            time_unit="MONTHLY",
+            budget_limit=budget.SpendProperty(amount=stage.budget_usd, unit="USD"),
+            cost_filters={"TagKeyValue": [f"user:{COST_TAG}${stage.name}"]},
+        ),
+        notifications_with_subscribers=[
+            budget.NotificationWithSubscribersProperty(
+                notification=budget.NotificationProperty(
+                    notification_type=kind, comparison_operator="GREATER_THAN", threshold=100
+                ),
+                subscribers=[budget.SubscriberProperty(subscription_type="EMAIL", address=stage.email)],
+            )
+            for kind in ("FORECASTED", "ACTUAL")
+        ],
+    )

@@ -1,0 +1,75 @@
+"""The private bucket of the exported pages, with CloudFront in front of it."""
+
+from pathlib import Path
+
+import aws_cdk as cdk
+from aws_cdk import aws_certificatemanager as acm
+from aws_cdk import aws_cloudfront as cloudfront
+from aws_cdk import aws_cloudfront_origins as origins
+from aws_cdk import aws_route53_targets as aliases
+from aws_cdk import aws_s3 as s3
+
+from ..stages import Stage
+from .common import accept, publish
+
+
+def access_logs(stack: cdk.Stack) -> s3.Bucket:
+    """The bucket for the access logs of the load balancer, CloudFront and the pages' bucket."""
+    return _bucket(
+        stack,
+        "AccessLogs",
+        object_ownership=s3.ObjectOwnership.BUCKET_OWNER_PREFERRED,  # CloudFront delivers logs by ACL
+        lifecycle_rules=[s3.LifecycleRule(expiration=cdk.Duration.days(90))],
+    )
+
+
+def pages(stack: cdk.Stack, stage: Stage, logs: s3.Bucket) -> None:
+    """Define them. The pages call the load balancer directly, so no alert or action depends on CloudFront."""
+    bucket = _bucket(stack, "Pages", server_access_logs_bucket=logs, server_access_logs_prefix="bucket/")
+    routing = cloudfront.Function(
+        stack,
+        "Routing",
+        code=cloudfront.FunctionCode.from_inline(Path(__file__).with_suffix(".js").read_text("utf-8")),
+        runtime=cloudfront.FunctionRuntime.JS_2_0,
+    )
+    on_request = cloudfront.FunctionEventType.VIEWER_REQUEST
+    distribution = cloudfront.Distribution(
+        stack,
+        "Distribution",
+        domain_names=[stage.domain],
+        certificate=acm.Certificate.from_certificate_arn(stack, "PagesCertificate", stage.pages_certificate),
+        minimum_protocol_version=cloudfront.SecurityPolicyProtocol.TLS_V1_2_2021,
+        default_behavior=cloudfront.BehaviorOptions(
+            origin=origins.S3BucketOrigin.with_origin_access_control(bucket),
+            viewer_protocol_policy=cloudfront.ViewerProtocolPolicy.REDIRECT_TO_HTTPS,
+            response_headers_policy=_headers(stack),
+            function_associations=[cloudfront.FunctionAssociation(function=routing, event_type=on_request)],
+        ),
+        # S3 answers 403 for a missing file, since CloudFront may not list the bucket.
+        error_responses=[
+            cloudfront.ErrorResponse(http_status=403, response_http_status=404, response_page_path="/404.html")
+        ],
+        log_bucket=logs,
+        log_file_prefix="cloudfront/",
+    )
+    accept(distribution, "CFR1", "People are on call in any country.")
+    accept(distribution, "CFR2", "It serves only static files, which are the same for every installation.")
+    publish(stack, "Pages", stage, stage.domain, aliases.CloudFrontTarget(distribution))
+    cdk.CfnOutput(stack, "PagesBucket", value=bucket.bucket_name)
+    cdk.CfnOutput(stack, "DistributionId", value=distribution.distribution_id)
+
+
+def _bucket(stack: cdk.Stack, name: str, **options: object) -> s3.Bucket:
+    closed, encrypted = s3.BlockPublicAccess.BLOCK_ALL, s3.BucketEncryption.S3_MANAGED
+    return s3.Bucket(stack, name, block_public_access=closed, encryption=encrypted, enforce_ssl=True, **options)
+
+
+def _headers(stack: cdk.Stack) -> cloudfront.ResponseHeadersPolicy:
+    headers = cloudfront.ResponseSecurityHeadersBehavior(
+        content_security_policy={"content_security_policy": "frame-ancestors 'none'", "override": True},
+        content_type_options={"override": True},
+        frame_options={"frame_option": cloudfront.HeadersFrameOption.DENY, "override": True},
+        referrer_policy={"referrer_policy": cloudfront.HeadersReferrerPolicy.SAME_ORIGIN, "override": True},
+        strict_transport_security={"access_control_max_age": cdk.Duration.days(365), "override": True},
+    )
+    return cloudfront.ResponseHeadersPolicy(stack, "Headers", security_headers_behavior=headers)

@@ -1,0 +1,46 @@
+"""Runs the CDK app, which needs neither credentials nor the network, and returns its templates."""
+
+import json
+import os
+import subprocess
+import sys
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+from ..domain.base import Value
+from ..domain.permission import Statement
+from ..ui.hosting.node import node_environment
+from . import DeployFailed
+from .stages import Stage
+
+Template = dict[str, Any]
+
+
+class Blueprint(Value):
+    """The input of the CDK app: a stage, and the permissions that its settings need."""
+
+    stage: Stage
+    permissions: tuple[Statement, ...]
+
+
+def synthesise(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Template]:
+    """Write the cloud assembly to `folder`; returns the templates by stack name, in the order of deployment.
+
+    Raises:
+        DeployFailed: CDK is missing or refuses the stage, or cdk-nag has a finding.
+    """
+    if not (find_spec("aws_cdk") and find_spec("cdk_nag")):
+        raise DeployFailed("CDK is missing; install incident-commander[deploy], or run `scripts/setup server deploy`")
+    variables = {"CDK_DISABLE_CLI_TELEMETRY": "true", "CDK_DISABLE_STACK_TRACE": "1"}
+    done = subprocess.run(
+        [sys.executable, "-P", "-m", f"{__package__}.stacks", str(folder.resolve())],
+        input=blueprint.model_dump_json(),
+        env=os.environ | node_environment(cache) | variables,
+        capture_output=True,
+        text=True,
+    )
+    if done.returncode:
+        raise DeployFailed(f"{done.stdout}{done.stderr}the stacks could not be synthesised; nothing was changed")
+    names = (f"{blueprint.stage.prefix}-{part}" for part in ("data", "app"))
+    return {name: json.loads((folder / f"{name}.template.json").read_bytes()) for name in names}

@@ -1,0 +1,1 @@
+"""This installation in CloudWatch: its metrics, dashboard and alarms."""

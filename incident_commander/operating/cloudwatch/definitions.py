@@ -1,0 +1,98 @@
+"""Turns definitions.toml into a dashboard and alarms, in the form that CloudWatch and CloudFormation share."""
+
+import tomllib
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+from pydantic import BeforeValidator
+
+from ...domain.base import Value
+
+NAMESPACE = "IncidentCommander"
+PERIOD_SECONDS = 300
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """The namespace and dimensions that some metrics share."""
+
+    namespace: str
+    dimensions: Mapping[str, str]
+
+    def listed(self) -> list[dict[str, str]]:
+        """The dimensions as the API takes them."""
+        return [{"Name": name, "Value": value} for name, value in sorted(self.dimensions.items())]
+
+
+def own_sources(installation: str) -> dict[str, Source]:
+    """The sources of the metrics that the leader publishes. Real and practice incidents never share a series."""
+    named = {"Installation": installation}
+    by_environment = {each: Source(NAMESPACE, named | {"Environment": each}) for each in ("live", "practice")}
+    return {"own": Source(NAMESPACE, named), **by_environment}
+
+
+def dashboard(sources: Mapping[str, Source], region: str) -> dict[str, object]:
+    """The body of the dashboard, with the charts whose sources are given."""
+
+    def line(metric: _Metric) -> list[object]:
+        source = sources[metric.source]
+        dimensions = [part for pair in source.dimensions.items() for part in pair]
+        return [source.namespace, metric.name, *dimensions, {"stat": metric.statistic}]
+
+    charts = (
+        {"title": title, "region": region, "period": PERIOD_SECONDS, "metrics": [line(each) for each in metrics]}
+        for title, metrics in _definitions().charts.items()
+        if all(each.source in sources for each in metrics)
+    )
+    return {"widgets": [{"type": "metric", "width": 8, "height": 6, "properties": chart} for chart in charts]}
+
+
+def alarms(sources: Mapping[str, Source]) -> dict[str, dict[str, object]]:
+    """The properties of the alarms whose sources are given, by a short name."""
+    return {
+        name: {
+            "AlarmDescription": alarm.description,
+            "Namespace": source.namespace,
+            "MetricName": alarm.metric.name,
+            "Dimensions": source.listed(),
+            "Statistic": alarm.metric.statistic,
+            "Period": PERIOD_SECONDS,
+            "EvaluationPeriods": alarm.periods,
+            "Threshold": alarm.threshold,
+            "ComparisonOperator": "LessThanThreshold" if alarm.below else "GreaterThanThreshold",
+            # What has stopped reports nothing.
+            "TreatMissingData": "breaching" if alarm.below else "notBreaching",
+        }
+        for name, alarm in _definitions().alarms.items()
+        if (source := sources.get(alarm.metric.source))
+    }
+
+
+class _Metric(NamedTuple):
+    source: str
+    name: str
+    statistic: str
+
+
+_Written = Annotated[_Metric, BeforeValidator(lambda text: text.split())]
+
+
+class _Alarm(Value):
+    metric: _Written
+    description: str
+    threshold: float = 0
+    below: bool = False
+    periods: int = 1
+
+
+class _Definitions(Value):
+    charts: dict[str, tuple[_Written, ...]]
+    alarms: dict[str, _Alarm]
+
+
+@cache
+def _definitions() -> _Definitions:
+    return _Definitions.model_validate(tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8")))

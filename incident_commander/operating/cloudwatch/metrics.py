@@ -1,0 +1,78 @@
+"""Publishes this installation's figures as CloudWatch metrics. A figure that is not known is left out, never 0."""
+
+from datetime import UTC, datetime, timedelta
+from statistics import fmean
+from typing import NamedTuple
+
+from ...aws import Aws
+from ...domain.event import AgentRun
+from ...views.operations import Operations
+from .definitions import NAMESPACE, PERIOD_SECONDS, own_sources
+
+MIRROR_ROW = "ledger mirror"
+"""The name of the mirror's row in /health."""
+
+_FIGURES = {"MTTR": ("MTTR", "Seconds"), "cost avoided": ("CostSavings", "None")}
+_NEWEST_RUNS = 1000
+
+
+class _Point(NamedTuple):
+    source: str
+    name: str
+    value: float | None
+    unit: str = "Count"
+
+
+async def publish(aws: Aws, operations: Operations, installation: str) -> None:
+    """Send the present values in one call; raises AwsError."""
+    sources, now = own_sources(installation), datetime.now(UTC)
+    points = [*await _backend(operations, now), *await _incidents(operations), *await _agents(operations, now)]
+    data = [
+        {"MetricName": name, "Dimensions": sources[source].listed(), "Value": float(value), "Unit": unit}
+        for source, name, value, unit in points
+        if value is not None
+    ]
+    await aws.write("cloudwatch", "PutMetricData", {"Namespace": NAMESPACE, "MetricData": data})
+
+
+async def _backend(operations: Operations, now: datetime) -> list[_Point]:
+    failing = {row.name: row.state in ("degraded", "down") for row in await operations.health()}
+    async with operations.database.read() as unit:
+        ages = [(now - each.created_at).total_seconds() for each in (await unit.outbox.waiting()).values()]
+        spent = await unit.usage.spent(since=now.replace(hour=0, minute=0, second=0, microsecond=0))
+    return [
+        _Point("own", "Leader", 1),
+        _Point("own", "DependenciesFailing", sum(failing.values())),
+        _Point("own", "MirrorFailing", failing.get(MIRROR_ROW)),
+        _Point("own", "NotificationAge", max(ages, default=0), "Seconds"),
+        _Point("own", "AISpend", float(spent), "None"),
+    ]
+
+
+async def _incidents(operations: Operations) -> list[_Point]:
+    async with operations.database.read() as unit:
+        active = await unit.incidents.unfinished(practice=False)
+    points = [
+        _Point("live", "ActiveIncidents", len(active)),
+        _Point("live", "AwaitingApproval", sum(each.status == "awaiting_approval" for each in active)),
+    ]
+    for figure in await operations.results():
+        if figure.name in _FIGURES:
+            name, measured_in = _FIGURES[figure.name]
+            source = "live" if figure.provenance.kind == "live" else "practice"
+            points.append(_Point(source, name, figure.value, measured_in))
+    return points
+
+
+async def _agents(operations: Operations, now: datetime) -> list[_Point]:
+    since = now - timedelta(seconds=PERIOD_SECONDS)
+    async with operations.database.read() as unit:
+        events = await unit.ledger.recent("agent.ran", _NEWEST_RUNS)
+    live = (each for each in events if each.clock == "wall" and each.recorded_at >= since)
+    runs = [AgentRun.model_validate(each.payload) for each in live]
+    return [
+        _Point("live", "AgentRuns", len(runs)),
+        _Point("live", "AgentFailures", sum(bool(each.error) for each in runs)),
+        _Point("live", "AgentDuration", fmean(each.duration_ms for each in runs) if runs else None, "Milliseconds"),
+        _Point("live", "AgentsQuarantined", len(await operations.quarantine.held())),
+    ]

@@ -1,0 +1,91 @@
+"""The part of `setup aws` that creates the dashboard and the alarms of an installation without the stack."""
+
+import json
+from dataclasses import dataclass
+from typing import Any
+
+from pydantic import Json
+
+from ...aws import Aws, NotFound, Pascal
+from ...reasoning.setup.parts import Step, step_of
+from .definitions import NAMESPACE, alarms, dashboard, own_sources
+
+
+@dataclass(frozen=True, slots=True)
+class Monitoring:
+    """See Part.
+
+    Attributes:
+        installation: Empty if the part was not asked for.
+        topic: The ARN of the SNS topic that the alarms notify; empty: each keeps the actions that it has.
+    """
+
+    aws: Aws
+    installation: str
+    topic: str
+    name = "cloudwatch"
+    service = None
+
+    async def step(self, *, apply: bool) -> Step:
+        """See Part. Only what is missing or differs is written."""
+        if not self.installation:
+            return step_of(self, "cannot", "a dashboard and alarms are billed monthly; ask with --only cloudwatch")
+        title = f"{NAMESPACE}-{self.installation}"
+        body = dashboard(own_sources(self.installation), (await self.aws.place("cloudwatch")).region)
+        new_dashboard = body != await self._dashboard(title)
+        new_alarms = await self._outdated_alarms(title)
+        setting = {"IC_CLOUDWATCH_INSTALLATION": self.installation}
+        if not new_dashboard and not new_alarms:
+            return step_of(self, "there", f"the dashboard {title} and its alarms", **setting)
+        details = [f"the dashboard {title}"] if new_dashboard else []
+        if new_alarms:
+            silent = not all(each["AlarmActions"] for each in new_alarms)
+            details.append(f"{len(new_alarms)} alarm(s){', which notify nobody without --alarm-topic' * silent}")
+        if not apply:
+            return step_of(self, "missing", "; ".join(details))
+        for alarm in new_alarms:
+            await self.aws.write("cloudwatch", "PutMetricAlarm", alarm)
+        if new_dashboard:
+            # `read` returns the answer, and this call may be repeated.
+            request = {"DashboardName": title, "DashboardBody": json.dumps(body)}
+            put = await self.aws.read(_Put, "cloudwatch", "PutDashboard", request)
+            details += [f"CloudWatch warns of {it.data_path}: {it.message}" for it in put.dashboard_validation_messages]
+        return step_of(self, "made", "; ".join(details), **setting)
+
+    async def _dashboard(self, title: str) -> object:
+        try:
+            found = await self.aws.read(_Dashboard, "cloudwatch", "GetDashboard", {"DashboardName": title})
+        except NotFound:
+            return None
+        return found.dashboard_body
+
+    async def _outdated_alarms(self, title: str) -> list[dict[str, object]]:
+        wanted = {f"{title}-{name}": each for name, each in alarms(own_sources(self.installation)).items()}
+        found = await self.aws.read_all(_Alarms, "cloudwatch", "DescribeAlarms", {"AlarmNames": list(wanted)})
+        existing = {each["AlarmName"]: each for each in found.metric_alarms}
+        outdated = []
+        for name, properties in wanted.items():
+            old = existing.get(name, {})
+            old["Dimensions"] = sorted(old.get("Dimensions", ()), key=lambda each: each["Name"])
+            actions = {key: [self.topic] if self.topic else old.get(key, []) for key in ("AlarmActions", "OKActions")}
+            new = {"AlarmName": name, **properties, **actions}
+            if any(old.get(key, []) != value for key, value in new.items()):
+                outdated.append(new)
+        return outdated
+
+
+class _Dashboard(Pascal):
+    dashboard_body: Json[object]
+
+
+class _Alarms(Pascal):
+    metric_alarms: tuple[dict[str, Any], ...] = ()
+
+
+class _Message(Pascal):
+    data_path: str = "the dashboard"
+    message: str = ""
+
+
+class _Put(Pascal):
+    dashboard_validation_messages: tuple[_Message, ...] = ()

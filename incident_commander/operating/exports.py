@@ -1,0 +1,46 @@
+"""What the leader writes to AWS about this installation: the ledger's mirror and the CloudWatch metrics."""
+
+import contextlib
+from collections.abc import AsyncIterator
+from functools import partial
+
+from ..aws import Aws, AwsError
+from ..domain.health import HealthRow
+from ..domain.settings import Settings
+from ..views.operations import Operations
+from .cloudwatch.metrics import MIRROR_ROW, publish
+from .jobs import Job, every, in_background
+from .mirror import Mirror, MirrorDiffers
+
+MIRROR_SECONDS = 10.0
+METRICS_SECONDS = 60.0
+
+
+@contextlib.asynccontextmanager
+async def exporting(settings: Settings, operations: Operations, rows: dict[str, HealthRow]) -> AsyncIterator[None]:
+    """Run the configured exports until the block ends. Meanwhile `rows` has the last outcome of each."""
+
+    def reported(name: str, target: str, export: Job) -> Job:
+        async def run() -> None:
+            try:
+                await export()
+            except (AwsError, MirrorDiffers) as error:
+                rows[name] = HealthRow(name=name, state="down", detail=str(error))
+                raise
+            rows[name] = HealthRow(name=name, state="ok", detail=target)
+
+        return run
+
+    aws, jobs = Aws(), []
+    if table := settings.ledger_mirror_table:
+        mirror = Mirror(aws, operations.database, table, settings.ledger_mirror_series)
+        jobs.append(every(MIRROR_SECONDS, reported(MIRROR_ROW, f"DynamoDB table {table}", mirror.copy)))
+    if name := settings.cloudwatch_installation:
+        metrics = partial(publish, aws, operations, name)
+        jobs.append(every(METRICS_SECONDS, reported("own metrics", f"in CloudWatch as {name}", metrics)))
+    try:
+        async with in_background(*jobs):
+            yield
+    finally:
+        aws.close()
+        rows.clear()

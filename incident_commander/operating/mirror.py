@@ -1,0 +1,110 @@
+"""Copies the ledger to a DynamoDB table, each event once, and compares the two.
+
+The table's keys are the numbers `series` and `sequence`. The copy reveals what the database alone cannot: that it was
+replaced by an older one, or rewritten by somebody with the ledger key.
+"""
+
+import gzip
+from collections.abc import Mapping, Sequence
+
+from pydantic import AliasPath, BaseModel, Field
+
+from ..aws import Aws, Pascal
+from ..domain.base import canonical_json
+from ..domain.event import Event
+from ..store import Database
+
+PERMISSIONS = ("dynamodb:PutItem", "dynamodb:Query")
+PAGE = 500
+LARGEST_BYTES = 390_000
+"""DynamoDB refuses items over 400 KB. Of a larger compressed event, only the hash is copied."""
+
+
+class MirrorDiffers(Exception):
+    """The ledger and its mirror have different histories."""
+
+    def __init__(self, sequence: int, difference: str) -> None:
+        super().__init__(
+            f"event {sequence} {difference}; if the database was restored on purpose, raise IC_LEDGER_MIRROR_SERIES"
+        )
+        self.sequence = sequence
+
+
+class _Copy(BaseModel):
+    sequence: int = Field(validation_alias=AliasPath("sequence", "N"))
+    hash: str = Field(validation_alias=AliasPath("hash", "S"))
+
+
+class _Copies(Pascal):
+    items: tuple[_Copy, ...]
+
+
+class Mirror:
+    """One series of a table. Its methods raise AwsError and MirrorDiffers."""
+
+    def __init__(self, aws: Aws, database: Database, table: str, series: int) -> None:
+        self._aws, self._database, self._table = aws, database, table
+        self._series = {"N": str(series)}
+
+    async def copy(self) -> None:
+        """Copy the new events in order, so that any worker can continue after the last item."""
+        newest = await self._query(0, ScanIndexForward=False, Limit=1)
+        last = newest[0].sequence if newest else 0
+        if newest:
+            await self._compare(newest, last - 1)
+        while True:
+            async with self._database.read() as unit:
+                events = await unit.ledger.after(last, PAGE)
+            for event in events:
+                await self._put(event)
+                last = event.sequence
+            if len(events) < PAGE:
+                return
+
+    async def verify(self) -> int:
+        """Compare the hashes of all copies with the ledger; returns the number of the last copied event."""
+        last = 0
+        while copies := await self._query(last, Limit=PAGE):
+            await self._compare(copies, last)
+            last = copies[-1].sequence
+        return last
+
+    async def _compare(self, copies: Sequence[_Copy], after: int) -> None:
+        async with self._database.read() as unit:
+            events = await unit.ledger.after(after, len(copies))
+            gaps = [gap for archived in await unit.ledger.archives() for gap in archived.gaps]
+        stored = {event.sequence: event.hash for event in events if event.sequence <= copies[-1].sequence}
+        copied = {each.sequence: each.hash for each in copies}
+        for sequence in sorted(stored.keys() | copied.keys()):
+            if sequence not in copied:
+                raise MirrorDiffers(sequence, "is missing from the mirror")
+            if sequence not in stored:
+                if not any(gap.first <= sequence <= gap.last for gap in gaps):
+                    raise MirrorDiffers(sequence, "is in the mirror, but not in the database")
+            elif stored[sequence] != copied[sequence]:
+                raise MirrorDiffers(sequence, "differs from its copy in the mirror")
+
+    async def _query(self, after: int, **options: object) -> tuple[_Copy, ...]:
+        query = {
+            "TableName": self._table,
+            "ConsistentRead": True,
+            "KeyConditionExpression": "#series = :series AND #sequence > :after",
+            "ProjectionExpression": "#sequence, #hash",
+            "ExpressionAttributeNames": {"#series": "series", "#sequence": "sequence", "#hash": "hash"},
+            "ExpressionAttributeValues": {":series": self._series, ":after": {"N": str(after)}},
+        }
+        return (await self._aws.read(_Copies, "dynamodb", "Query", query | options)).items
+
+    async def _put(self, event: Event) -> None:
+        item: dict[str, Mapping[str, object]] = {
+            "series": self._series,
+            "sequence": {"N": str(event.sequence)},
+            "hash": {"S": event.hash},
+            "incident_id": {"S": event.incident_id},
+            "kind": {"S": event.kind},
+        }
+        content = gzip.compress(canonical_json(event.model_dump(mode="json", exclude={"hash"})), 6)
+        if len(content) <= LARGEST_BYTES:
+            item["event"] = {"B": content}
+        once = {"ConditionExpression": "attribute_not_exists(#hash)", "ExpressionAttributeNames": {"#hash": "hash"}}
+        await self._aws.write("dynamodb", "PutItem", {"TableName": self._table, "Item": item, **once})
