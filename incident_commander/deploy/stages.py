@@ -1,6 +1,7 @@
 """Reads a stage from the file of stages, and derives the settings of its tasks."""
 
 import json
+import re
 import tomllib
 from decimal import Decimal
 from pathlib import Path
@@ -133,8 +134,8 @@ def load_stage(path: Path, name: str) -> Stage:
             problem = f"unknown key{nearest(str(first['loc'][0]), list(Stage.model_fields))}"
         raise mistake(problem, *first["loc"]) from None  # the cause may quote a secret
     for table, variables in (("settings", stage.settings), ("secrets", stage.secrets)):
-        for variable in variables:
-            if problem := _refusal(table, variable):
+        for variable, value in variables.items():
+            if problem := _refusal(table, variable, str(value)):
                 raise mistake(problem, table, variable)
     try:
         settings = stage.task_settings(path.parent)
@@ -152,14 +153,15 @@ def load_stage(path: Path, name: str) -> Stage:
     return stage
 
 
-def _refusal(table: str, variable: str) -> str:
+def _refusal(table: str, variable: str, value: str) -> str:
     if variable not in _TYPES:
         return f"unknown setting{nearest(variable, list(_TYPES))}"
     if variable in SET_BY_STACK:
         return "the stack sets it; remove it"
     if variable in ("IC_RETENTION_DAYS", "IC_ARCHIVE_DIR"):
         return "archives would be lost with a task's disk; remove it"
-    if table == "settings" and ("SecretStr" in _TYPES[variable] or variable == "IC_NOTIFY_URLS"):
+    is_secret = "SecretStr" in _TYPES[variable] or variable == "IC_NOTIFY_URLS" or re.search(r"://[^/]*:[^/]*@", value)
+    if table == "settings" and is_secret:
         return "it would be readable in the template; store it in Secrets Manager and give its ARN under secrets"
     if table == "secrets" and variable in _LISTS:
         return "the stack adds to it; move it to settings"

@@ -1,6 +1,7 @@
 """The steps of a deployment, in their order. They raise DeployFailed and AwsError."""
 
 import asyncio
+import contextlib
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
@@ -62,7 +63,12 @@ async def _require_account(aws: Aws, stage: Stage) -> None:
 
 async def _require_image(aws: Aws, stage: Stage) -> None:
     repository, _, tag = stage.image.partition(":")
-    try:
-        await aws.read(Camel, "ecr", "DescribeImages", {"repositoryName": repository, "imageIds": [{"imageTag": tag}]})
-    except NotFound as error:
-        raise DeployFailed(f"ECR in {stage.region} has no image {stage.image}; push it first") from error
+    wanted = {"repositoryName": repository, "imageIds": [{"imageTag": tag}]}
+    with contextlib.suppress(NotFound):
+        if (await aws.read(_Images, "ecr", "DescribeImages", wanted)).image_details:
+            return
+    raise DeployFailed(f"ECR in {stage.region} has no image {stage.image}; push it first")
+
+
+class _Images(Camel):
+    image_details: tuple[object, ...] = ()

@@ -32,7 +32,8 @@ def synthesise(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Tem
     """
     if not (find_spec("aws_cdk") and find_spec("cdk_nag")):
         raise DeployFailed("CDK is missing; install incident-commander[deploy], or run `scripts/setup server deploy`")
-    variables = {"CDK_DISABLE_CLI_TELEMETRY": "true", "CDK_DISABLE_STACK_TRACE": "1"}
+    # Filling the cache of jsii takes longer than several runs without it.
+    variables = {"JSII_RUNTIME_PACKAGE_CACHE": "disabled", "CDK_DISABLE_STACK_TRACE": "1"}
     done = subprocess.run(
         [sys.executable, "-P", "-m", f"{__package__}.stacks", str(folder.resolve())],
         input=blueprint.model_dump_json(),

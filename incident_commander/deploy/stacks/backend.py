@@ -129,6 +129,11 @@ def _balancer(stack: cdk.Stack, stage: Stage, net: Network, service: ecs.Fargate
             unhealthy_threshold_count=8,
         ),
     )
+    # CDK's own list repeats the target group, which cfn-lint reports, and lacks the right to pull the image.
+    roles = (service.task_definition.task_role, service.task_definition.execution_role)
+    first = (listener, *(role.node.find_child("DefaultPolicy") for role in roles))
+    names = [stack.get_logical_id(each.node.default_child) for each in first]
+    service.node.default_child.add_override("DependsOn", names)
     publish(stack, "Api", stage, stage.api_domain, aliases.LoadBalancerTarget(balancer))
     dimensions = {"LoadBalancer": balancer.load_balancer_full_name, "TargetGroup": targets.target_group_full_name}
     return Source("AWS/ApplicationELB", dimensions)

@@ -1,0 +1,71 @@
+"""An account in ministack, and what it can deploy of our templates."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from incident_commander.deploy.synthesis import Template
+
+from ..loopback.aws.client import REGION, client_of
+from ..loopback.ministack import ministack
+from ..running import REPOSITORY
+
+EXAMPLE = REPOSITORY / "packaging/stages.toml"
+ACCOUNT = "111122223333"
+UNSUPPORTED = (
+    "AWS::EC2::EIP", "AWS::EC2::NatGateway", "AWS::EC2::FlowLog", "AWS::EC2::SecurityGroupIngress",
+    "AWS::EC2::SecurityGroupEgress", "AWS::ApplicationAutoScaling::", "AWS::Budgets::",
+)  # fmt: skip
+
+
+@contextmanager
+def only_aws(**variables: str) -> Iterator[None]:
+    """An environment with no other AWS settings than these."""
+    closed = {"AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "BOTO_CONFIG": os.devnull}
+    quiet = {"AWS_EC2_METADATA_DISABLED": "true", "CDK_DISABLE_CLI_TELEMETRY": "true", "CDK_NOTICES": "false"}
+    with pytest.MonkeyPatch.context() as patch:
+        for name in [name for name in os.environ if name.startswith("AWS_")]:
+            patch.delenv(name)
+        for name, value in (closed | quiet | variables).items():
+            patch.setenv(name, value)
+        yield
+
+
+@contextmanager
+def account(folder: Path) -> Iterator[Path]:
+    """Start the account with a hosted zone and the image; yields the example's stages with that zone."""
+    with (
+        only_aws(MINISTACK_ACCOUNT_ID=ACCOUNT),
+        ministack(folder / "ministack") as url,
+        only_aws(AWS_ENDPOINT_URL=url, AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="test", AWS_REGION=REGION),
+    ):
+        zone = client("route53").create_hosted_zone(Name="example.com", CallerReference="test")["HostedZone"]["Id"]
+        client("ecr").create_repository(repositoryName="incident-commander")
+        client("ecr").put_image(repositoryName="incident-commander", imageTag="0.1.0", imageManifest="{}")
+        file = folder / "stages.toml"
+        file.write_text(EXAMPLE.read_text().replace("Z0123456789ABCDEFGHIJ", zone.rpartition("/")[2]))
+        yield file
+
+
+def client(service: str):
+    return client_of(service, os.environ["AWS_ENDPOINT_URL"])
+
+
+def supported(templates: dict[str, Template]) -> dict[str, Template]:
+    """The templates without the resources that ministack does not have."""
+
+    def kept(resource: Template) -> bool:
+        return not resource["Type"].startswith(UNSUPPORTED) and "NatGatewayId" not in resource.get("Properties", {})
+
+    return {
+        stack: template | {"Resources": {name: each for name, each in template["Resources"].items() if kept(each)}}
+        for stack, template in templates.items()
+    }
+
+
+def outputs() -> dict[str, str]:
+    stacks = client("cloudformation").describe_stacks()["Stacks"]
+    return {each["OutputKey"]: each["OutputValue"] for stack in stacks for each in stack.get("Outputs", ())}

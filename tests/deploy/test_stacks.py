@@ -1,0 +1,306 @@
+"""The stacks keep what docs/deploy.md promises. One file, so that one worker synthesises them once."""
+
+import contextlib
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from reflex.istate.manager.redis import NOTIFY_KEYSPACE_EVENTS
+from typer.testing import CliRunner
+
+from incident_commander.aws import Aws
+from incident_commander.cli import command_line
+from incident_commander.deploy import DeployFailed, cloudformation, frontend, steps
+from incident_commander.deploy.smoke import Outcome, smoke_tests
+from incident_commander.deploy.stages import SET_BY_STACK, load_stage
+from incident_commander.deploy.synthesis import Blueprint, synthesise
+from incident_commander.domain.settings import Settings
+from incident_commander.ingest.sources.aws_changes import change_kinds
+from incident_commander.telemetry.aws.permissions import READING
+
+from ..running import REPOSITORY
+from .account import EXAMPLE, account, client, only_aws, outputs, supported
+
+pytestmark = pytest.mark.loopback
+
+PREFIX = "incident-commander-production"
+TOOLS = Path(sys.executable).parent
+
+
+def deploy(file: Path, *options: str, **variables: str):
+    arguments = ["deploy", "production", "--file", str(file), *options]
+    return CliRunner().invoke(command_line(["deploy"]), arguments, env=variables, catch_exceptions=False)
+
+
+@pytest.fixture(scope="module")
+def stages(tmp_path_factory):
+    with account(tmp_path_factory.mktemp("account")) as file, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(cloudformation, "POLL_SECONDS", 0.1)
+        yield file
+
+
+@pytest.fixture(scope="module")
+def plan(stages) -> str:
+    """The only synthesis, with cdk-nag. CDK's own validation would repeat cfn-lint's."""
+    before = client("cloudformation").describe_stacks()["Stacks"]
+    done = deploy(stages, "--plan", "--output", str(stages.parent), CDK_VALIDATION="false")
+    assert done.exit_code == 0, done.output
+    assert client("cloudformation").describe_stacks()["Stacks"] == before
+    return done.output
+
+
+@pytest.fixture(scope="module")
+def templates(stages, plan):
+    names = (f"{PREFIX}-data", f"{PREFIX}-app")
+    return {name: json.loads((stages.parent / f"{name}.template.json").read_text()) for name in names}
+
+
+@pytest.fixture(scope="module")
+def find(templates):
+    """The properties of the resources of a type whose names start so."""
+    resources = [item for template in templates.values() for item in template["Resources"].items()]
+    return lambda kind, start="": [
+        each.get("Properties", {})
+        for name, each in resources
+        if each["Type"] == f"AWS::{kind}" and name.startswith(start)
+    ]
+
+
+def lint(folder: Path) -> tuple[int, str]:
+    data, app = folder.glob("*.template.json")
+    done = subprocess.run([TOOLS / "cfn-lint", "-r", "eu-west-1", "-t", data, app], capture_output=True, text=True)
+    return done.returncode, done.stdout.strip()
+
+
+def pairs(entries, key="Key"):
+    return {each[key]: each["Value"] for each in entries}
+
+
+def actions(policy) -> set[str]:
+    return set(re.findall(r"[\w*:-]+", str([each["Action"] for each in policy["PolicyDocument"]["Statement"]])))
+
+
+def test_a_plan_shows_every_resource_and_the_documented_cost(plan, templates):
+    assert plan.count("  + AWS::") == sum(len(each["Resources"]) for each in templates.values())
+    assert plan[plan.index("Estimated") :].strip() in (REPOSITORY / "docs/deploy.md").read_text()
+
+
+def test_cdk_nag_and_cfn_lint_find_nothing(stages, plan):
+    assert json.loads((stages.parent / "validation-report.json").read_text())["pluginReports"] == []
+    assert lint(stages.parent) == (0, "")
+
+
+def test_the_network_spans_two_zones_and_only_the_load_balancer_is_open(find):
+    for kind in ("Public", "Tasks", "Data"):
+        assert [each["AvailabilityZone"]["Fn::Select"][0] for each in find("EC2::Subnet", f"Vpc{kind}")] == [0, 1]
+    assert (len(find("EC2::NatGateway")), find("EC2::Route", "VpcData")) == (2, [])
+    public = [rule["ToPort"] for each in find("EC2::SecurityGroup") for rule in each.get("SecurityGroupIngress", ())]
+    assert public == [80, 443]
+    inner = {
+        (
+            *(each[side]["Fn::GetAtt"][0].partition("Group")[0] for side in ("SourceSecurityGroupId", "GroupId")),
+            each["ToPort"],
+        )
+        for each in find("EC2::SecurityGroupIngress")
+    }
+    assert inner == {("Balancer", "Task", 8000), ("Task", "Database", 5432), ("Task", "Redis", 6379)}
+
+
+def test_two_private_tasks_run_scale_and_roll_back(find):
+    (service,), (limits,) = find("ECS::Service"), find("ApplicationAutoScaling::ScalableTarget")
+    assert (service["LaunchType"], service["DesiredCount"]) == ("FARGATE", 2)
+    assert service["DeploymentConfiguration"]["DeploymentCircuitBreaker"] == {"Enable": True, "Rollback": True}
+    assert service["NetworkConfiguration"]["AwsvpcConfiguration"]["AssignPublicIp"] == "DISABLED"
+    assert (limits["MinCapacity"], limits["MaxCapacity"]) == (2, 4)
+    assert [each["PolicyType"] for each in find("ApplicationAutoScaling::ScalingPolicy")] == ["TargetTrackingScaling"]
+
+
+def test_the_container_fits_the_image_and_the_settings(find):
+    (container,) = find("ECS::TaskDefinition")[0]["ContainerDefinitions"]
+    image, plain = (REPOSITORY / "packaging/Dockerfile").read_text(), pairs(container["Environment"], "Name")
+    secret = {each["Name"] for each in container["Secrets"]}
+    assert container["ReadonlyRootFilesystem"]
+    assert f"EXPOSE {container['PortMappings'][0]['ContainerPort']}\n" in image
+    assert [each["ContainerPath"] for each in container["MountPoints"]] == re.findall("VOLUME (.*)", image)
+    assert secret == {
+        "IC_SECRET_KEY",
+        "IC_OPERATOR_TOKEN",
+        "IC_ALERT_SECRETS",
+        "IC_NOTIFY_URLS",
+        "PGPASSWORD",
+        "REFLEX_REDIS_URL",
+    }
+    named = {name for name in (*plain, *secret, *SET_BY_STACK) if name.startswith("IC_")}
+    assert named <= {f"IC_{name.upper()}" for name in Settings.model_fields}
+    assert (plain["IC_ANONYMOUS"], plain["IC_PUBLIC_URL"]) == ("none", "https://incidents.example.com")
+    assert json.loads(plain["IC_TRUSTED_PROXIES"]) == [each["CidrBlock"] for each in find("EC2::Subnet", "VpcPublic")]
+    assert "resolve:" not in str(plain)
+
+
+def test_the_load_balancer_has_tls_sticky_sessions_and_time_for_websockets(find):
+    listeners = {each["Port"]: each for each in find("ElasticLoadBalancingV2::Listener")}
+    assert listeners[80]["DefaultActions"][0]["RedirectConfig"]["Protocol"] == listeners[443]["Protocol"] == "HTTPS"
+    assert "TLS13-1-2" in listeners[443]["SslPolicy"]
+    (targets,), (balancer,) = find("ElasticLoadBalancingV2::TargetGroup"), find("ElasticLoadBalancingV2::LoadBalancer")
+    assert targets["HealthCheckPath"] == "/health/ready"
+    assert pairs(targets["TargetGroupAttributes"])["stickiness.enabled"] == "true"
+    assert pairs(balancer["LoadBalancerAttributes"])["idle_timeout.timeout_seconds"] == "300"
+
+
+def test_aurora_and_redis_are_encrypted_and_have_a_standby(find):
+    (database,), (redis,) = find("RDS::DBCluster"), find("ElastiCache::ReplicationGroup")
+    assert (
+        database.items()
+        >= {"Engine": "aurora-postgresql", "StorageEncrypted": True, "DeletionProtection": True}.items()
+    )
+    assert [each["DBInstanceClass"] for each in find("RDS::DBInstance")] == ["db.serverless"] * 2
+    assert all(redis[key] for key in ("MultiAZEnabled", "TransitEncryptionEnabled", "AtRestEncryptionEnabled"))
+    assert find("ElastiCache::ParameterGroup")[0]["Properties"] == {"notify-keyspace-events": NOTIFY_KEYSPACE_EVENTS}
+
+
+def test_the_mirror_refuses_updates_and_deletions_from_everybody(find):
+    (table,) = find("DynamoDB::Table")
+    (statement,) = table["ResourcePolicy"]["PolicyDocument"]["Statement"]
+    assert (statement["Effect"], statement["Principal"]) == ("Deny", {"AWS": "*"})
+    assert {"dynamodb:UpdateItem", "dynamodb:DeleteItem", "dynamodb:BatchWriteItem"} <= set(statement["Action"])
+    assert [each["AttributeName"] for each in table["KeySchema"]] == ["series", "sequence"]
+    assert table["DeletionProtectionEnabled"]
+
+
+def test_each_role_has_only_what_its_part_needs(find):
+    assert actions(*find("IAM::Policy", "TaskTask")) - set(READING.actions) == {
+        "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "sqs:GetQueueAttributes",
+        "dynamodb:PutItem", "dynamodb:Query", "cloudwatch:PutMetricData",
+    }  # fmt: skip
+    starting = actions(*find("IAM::Policy", "TaskExecution"))
+    assert {each.partition(":")[0] for each in starting} == {"ecr", "logs", "secretsmanager"}
+    assert [each.get("ManagedPolicyArns") for each in find("IAM::Role")] == [None] * 3
+
+
+def test_cloudfront_serves_each_page_from_a_private_bucket(find):
+    assert [all(each["PublicAccessBlockConfiguration"].values()) for each in find("S3::Bucket")] == [True, True]
+    config = find("CloudFront::Distribution")[0]["DistributionConfig"]
+    assert "OriginAccessControlId" in config["Origins"][0]
+    assert config["DefaultCacheBehavior"]["ViewerProtocolPolicy"] == "redirect-to-https"
+    files = {"/": "/index.html", "/ops/": "/ops/index.html", "/ops/incidents/a.b": "/404.html", "/a/b.js": "/a/b.js"}
+    calls = f"{list(files)}.map(uri => handler({{request: {{uri}}}}).uri).join()"
+    script = find("CloudFront::Function")[0]["FunctionCode"] + calls
+    assert subprocess.check_output([TOOLS / "node", "-p", script], text=True).strip() == ",".join(files.values())
+
+
+def test_own_alarms_and_the_budget_reach_people_directly(find):
+    alarms, (budget,) = find("CloudWatch::Alarm"), find("Budgets::Budget")
+    (email,) = find("SNS::Subscription", "OwnAlarm")
+    assert [each["AlarmActions"] for each in alarms] == [[email["TopicArn"]]] * 11
+    on_silence = {each["MetricName"] for each in alarms if each["TreatMissingData"] == "breaching"}
+    assert on_silence == {"Leader", "HealthyHostCount"}
+    assert budget["Budget"]["BudgetLimit"] == {"Amount": 600, "Unit": "USD"}
+    assert {each["Subscribers"][0]["Address"] for each in budget["NotificationsWithSubscribers"]} == {email["Endpoint"]}
+
+
+@pytest.fixture
+def again(stages, templates, monkeypatch):
+    """Deploys the templates with one page. tests/e2e/hosting/test_aws_stack.py has real pages and smoke tests."""
+    monkeypatch.setattr("incident_commander.cli.deploy.synthesise", lambda *_: supported(templates))
+    monkeypatch.setattr(frontend, "export", lambda *_: {"index.html": b"page"})
+    monkeypatch.setattr(steps, "smoke_tests", lambda *_: [Outcome("health", True, "ready")])
+    return lambda *options: deploy(stages, *options)
+
+
+def test_a_deployment_publishes_the_pages_and_the_dashboard_and_can_be_repeated(again):
+    first, second = again(), again()
+    assert (first.exit_code, second.exit_code) == (0, 0), first.output[-2000:] + second.output[-2000:]
+    assert second.output.count("no change") == 2
+    page = client("s3").head_object(Bucket=outputs()["PagesBucket"], Key="index.html")
+    assert page["ContentType"] == "text/html; charset=utf-8"
+    done = client("cloudfront").list_invalidations(DistributionId=outputs()["DistributionId"])
+    assert done["InvalidationList"]["Quantity"] >= 2
+    widgets = json.loads(client("cloudwatch").get_dashboard(DashboardName=PREFIX)["DashboardBody"])["widgets"]
+    assert len(widgets) == 12
+    policy = json.loads(client("cloudformation").get_stack_policy(StackName=f"{PREFIX}-data")["StackPolicyBody"])
+    assert all(name in str(policy["Statement"][1]) for name in ("Deny", "/Database", "/LedgerMirror", "/SecretKey"))
+
+
+def test_the_queue_gets_alarms_and_changes_but_not_our_own_alarms(again, find):
+    assert again().exit_code == 0
+    alarm = "CloudWatch Alarm State Change"
+    sent = {"checkout": alarm, f"{PREFIX}-NoLeader": alarm, "TargetTracking-low": alarm, "change": change_kinds()[0]}
+    entries = [
+        {"Source": "test", "DetailType": kind, "Detail": json.dumps({"alarmName": name})} for name, kind in sent.items()
+    ]
+    client("events").put_events(Entries=entries)
+    client("sns").publish(TopicArn=outputs()["AlertTopicArn"], Message="by SNS")
+    url, bodies = client("sqs").get_queue_url(QueueName=PREFIX)["QueueUrl"], []
+    while len(bodies) < 3:
+        received = client("sqs").receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=20)
+        bodies += [json.loads(each["Body"]) for each in received["Messages"]]
+    assert {each.get("Message") or each["detail"]["alarmName"] for each in bodies} == {"checkout", "change", "by SNS"}
+    assert find("SQS::Queue", "Queue")[0]["RedrivePolicy"]["maxReceiveCount"] == 5
+
+
+def test_a_deployment_fails_if_its_smoke_tests_reach_nothing(again, monkeypatch, port):
+    url = f"http://127.0.0.1:{port}"
+    monkeypatch.setattr(steps, "smoke_tests", lambda _pages, _api, token: smoke_tests(url, url, token))
+    done = again()
+    assert done.exit_code == 1
+    assert re.findall("FAILED ([^:]+)", done.output) == ["health", "pages", "WebSocket", "practice incident"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"), [('"111122223333"', '"999999999999"', "not of 9999"), (":0.1.0", ":9", "push it first")]
+)
+def test_nothing_is_applied_to_another_account_or_without_the_image(again, stages, tmp_path, old, new, message):
+    (tmp_path / "other.toml").write_text(stages.read_text().replace(old, new))
+    done = deploy(tmp_path / "other.toml")
+    assert (done.exit_code, message in done.output, "up to date" in done.output) == (1, True, False)
+
+
+def test_without_credentials_a_plan_is_shown_but_not_applied(again, port):
+    with only_aws(AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}"):
+        shown, applied = again("--plan"), again()
+    assert (shown.exit_code, applied.exit_code) == (0, 1)
+    assert "Not compared with the account" in shown.output
+
+
+async def test_a_failed_first_creation_names_the_resource_and_can_be_corrected_and_updated(stages):
+    def queue(**properties):
+        return {"Resources": {"One": {"Type": "AWS::SQS::Queue", "Properties": properties}}}
+
+    record = {"HostedZoneId": "ZNONE", "Name": "a.test", "Type": "A", "TTL": 1, "ResourceRecords": ["127.0.0.1"]}
+    with contextlib.closing(Aws()) as aws:
+        stack = cloudformation.Stack(aws, "small", print)
+        with pytest.raises(DeployFailed, match=r"Wrong: .*ZNONE"):
+            await stack.apply(
+                {"Resources": {"Wrong": {"Type": "AWS::Route53::RecordSet", "Properties": record}}}, {"a": "b"}
+            )
+        assert await stack.deployed() == {}
+        await stack.apply(queue(), {"a": "b"})
+        assert cloudformation.changes(await stack.deployed(), queue(DelaySeconds=1)) == [
+            "~ AWS::SQS::Queue One: DelaySeconds"
+        ]
+        await stack.apply(queue(DelaySeconds=1), {"a": "b"})
+        assert await stack.deployed() == queue(DelaySeconds=1)
+
+
+@pytest.mark.full
+def test_a_stage_with_ai_actions_and_no_standby_is_clean_too(stages, tmp_path):
+    resources = re.findall(r"```toml\n(.*?)```", (REPOSITORY / "docs/actions.md").read_text(), re.DOTALL)[0]
+    (tmp_path / "resources.toml").write_text(re.sub(r"(?m)^(role|external_id) .*", "", resources))
+    more = 'standby = false\n[production.settings]\nIC_AI = "aws"\nIC_RESOURCES_FILE = "resources.toml"'
+    (tmp_path / "stages.toml").write_text(stages.read_text().replace("[production.settings]", more))
+    done = deploy(tmp_path / "stages.toml", "--plan", "--output", str(tmp_path))
+    assert done.exit_code == 0, done.output
+    assert lint(tmp_path) == (0, "")
+    template = (tmp_path / f"{PREFIX}-app.template.json").read_text()
+    assert all(each in template for each in ("bedrock:InvokeModel", "ecs:UpdateService", "/config/resources.toml"))
+
+
+@pytest.mark.full
+def test_a_finding_of_cdk_nag_stops_the_synthesis(tmp_path):
+    any_secret = {"IC_LOKI_TOKEN": "arn:aws:secretsmanager:eu-west-1:111122223333:secret:*-AbCdEf"}
+    stage = load_stage(EXAMPLE, "staging").model_copy(update={"secrets": any_secret})
+    with pytest.raises(DeployFailed, match="AwsSolutions-IAM5"):
+        synthesise(Blueprint(stage=stage, permissions=()), tmp_path, tmp_path)

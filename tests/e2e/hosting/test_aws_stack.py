@@ -1,0 +1,138 @@
+"""`deploy` against ministack, with the product started here as the deployed task definition says."""
+
+import json
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from uuid import uuid4
+
+import httpx
+import pytest
+from sqlalchemy import make_url
+
+from incident_commander.cli import deploy as command
+from incident_commander.deploy import frontend, steps
+from incident_commander.deploy.frontend import export
+from incident_commander.deploy.smoke import smoke_tests
+from incident_commander.deploy.synthesis import synthesise
+from incident_commander.domain.settings import Settings
+from incident_commander.ui.hosting.build import built_pages
+from incident_commander.ui.hosting.cache import cache_folder
+from tests.deploy.account import account, client, outputs, supported
+from tests.e2e.hosting.conftest import TOOLS, run, visit_all_pages
+from tests.e2e.operators import sign_in
+from tests.postgres import PASSWORD
+from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
+
+pytestmark = [pytest.mark.e2e, pytest.mark.full]
+
+
+class CloudFront(BaseHTTPRequestHandler):
+    """Answers from the bucket, through the distribution's function."""
+
+    def do_GET(self) -> None:
+        found = client("s3").get_object(Bucket=outputs()["PagesBucket"], Key=key_of(self.path.partition("?")[0]))
+        self.send_response(200)
+        self.send_header("Content-Type", found["ContentType"])
+        self.end_headers()
+        self.wfile.write(found["Body"].read())
+
+    def log_message(self, *arguments: object) -> None:
+        """Keeps the output of `deploy` readable."""
+
+
+@cache
+def key_of(path: str) -> str:
+    function = (REPOSITORY / "incident_commander/deploy/stacks/pages.js").read_text()
+    script = f"{function}handler({json.dumps({'request': {'uri': path}})}).uri"
+    return subprocess.check_output([TOOLS / "node", "-p", script], text=True).strip("/\n")
+
+
+@pytest.fixture
+def pages():
+    with ThreadingHTTPServer(("127.0.0.1", 0), CloudFront) as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.fixture
+def elasticache(tmp_path):
+    """The URL of a redis that refuses CONFIG, as ElastiCache does."""
+    port = free_port()
+    options = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--notify-keyspace-events", "K$sgxe"]
+    program = [require_program("redis-server"), *options, "--rename-command", "CONFIG", ""]
+    with ProcessGroup(program, log=tmp_path / "redis.log", cwd=tmp_path):
+        yield f"redis://127.0.0.1:{port}"
+
+
+@pytest.fixture
+def stages(tmp_path):
+    with account(tmp_path) as file:
+        yield file
+
+
+def task_variables() -> dict[str, str]:
+    (arn,) = client("ecs").list_task_definitions()["taskDefinitionArns"]
+    (container,) = client("ecs").describe_task_definition(taskDefinition=arn)["taskDefinition"]["containerDefinitions"]
+    read = client("secretsmanager").get_secret_value
+    secrets = {each["name"]: read(SecretId=each["valueFrom"])["SecretString"] for each in container["secrets"]}
+    return {each["name"]: each["value"] for each in container["environment"]} | secrets
+
+
+def raise_alarm(_api: str) -> str:
+    """Open an incident through the stack's topic and queue, and return its name."""
+    name, cloudwatch = f"Hosted{uuid4()}", client("cloudwatch")
+    cloudwatch.put_metric_alarm(
+        AlarmName=name, Namespace="Shop", MetricName="Errors", Statistic="Sum", Period=60, EvaluationPeriods=1,
+        Threshold=1, ComparisonOperator="GreaterThanThreshold", AlarmActions=[outputs()["AlertTopicArn"]],
+    )  # fmt: skip
+    cloudwatch.set_alarm_state(AlarmName=name, StateValue="ALARM", StateReason="test")
+    return name
+
+
+@pytest.mark.timeout(1200)
+def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
+    browser, stages, pages, elasticache, postgres, start, tmp_path, port, monkeypatch
+):
+    api, variables = f"http://127.0.0.1:{port}", {}
+    database = make_url(postgres.database("template0"))._replace(password=None)
+    local = {
+        "IC_PUBLIC_URL": pages, "IC_PORT": port, "IC_DATABASE_URL": database, "PGPASSWORD": PASSWORD,
+        "PGSSLMODE": "disable", "REFLEX_REDIS_URL": elasticache, "HOME": tmp_path, "TMPDIR": tmp_path,
+        "IC_CACHE_DIR": cache_folder(Settings()), "PYTHONPATH": REPOSITORY,
+    }  # fmt: skip
+    built_pages(local["IC_CACHE_DIR"])  # as the image has them
+
+    def start_and_test(_pages: str, _api: str, token: str):
+        variables.update(task_variables() | local)
+        start(tmp_path / "task", TOOLS / "incident-commander", "up", ready=f"{api}/health/ready", **variables)
+        monkeypatch.setattr("tests.e2e.operators.TOKEN", token)
+        monkeypatch.setattr("tests.e2e.hosting.conftest.sign_in", lambda page: sign_in(page, token=token))
+        return smoke_tests(pages, api, token)
+
+    monkeypatch.setattr(command, "synthesise", lambda *given: supported(synthesise(*given)))
+    monkeypatch.setattr(frontend, "export", lambda folder, _url: export(folder, api))
+    monkeypatch.setattr(steps, "smoke_tests", start_and_test)
+    monkeypatch.setattr("tests.e2e.hosting.conftest.send_alert", raise_alarm)
+    with ThreadPoolExecutor(1) as thread:  # Playwright has this thread's event loop
+        thread.submit(command.deploy, "staging", stages).result()
+
+    visit_all_pages(browser, pages, api)
+    assert httpx.get(f"{api}/api/incidents").status_code == 401
+    assert httpx.post(f"{api}/api/alerts/alertmanager", json={}).status_code == 401
+    foreign = smoke_tests(f"http://127.0.0.1:{free_port()}", api, variables["IC_OPERATOR_TOKEN"])
+    assert [each.passed for each in foreign] == [False] * 4
+
+    def published() -> set[str]:
+        return {
+            each["MetricName"] for each in client("cloudwatch").list_metrics(Namespace="IncidentCommander")["Metrics"]
+        }
+
+    wait_until(lambda: {"ActiveIncidents", "MTTR", "CostSavings"} <= published(), 180, "the metrics")
+    wait_until(
+        lambda: client("dynamodb").scan(TableName=variables["IC_LEDGER_MIRROR_TABLE"])["Count"], 180, "the mirror"
+    )
+    assert run(tmp_path, TOOLS / "incident-commander", "ledger", "verify", "--mirror", **variables).startswith("valid")
