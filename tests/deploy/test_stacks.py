@@ -3,6 +3,7 @@
 import contextlib
 import json
 import re
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -241,9 +242,16 @@ def test_the_queue_gets_alarms_and_changes_but_not_our_own_alarms(again, find):
     assert find("SQS::Queue", "Queue")[0]["RedrivePolicy"]["maxReceiveCount"] == 5
 
 
-def test_a_deployment_fails_if_its_smoke_tests_reach_nothing(again, monkeypatch, port):
-    url = f"http://127.0.0.1:{port}"
-    monkeypatch.setattr(steps, "smoke_tests", lambda _pages, _api, token: smoke_tests(url, url, token))
+@pytest.fixture
+def refusing():
+    """The URL of a port that is reserved, but takes no connection."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+def test_a_deployment_fails_if_its_smoke_tests_reach_nothing(again, monkeypatch, refusing):
+    monkeypatch.setattr(steps, "smoke_tests", lambda _pages, _api, token: smoke_tests(refusing, refusing, token))
     done = again()
     assert done.exit_code == 1
     assert re.findall("FAILED ([^:]+)", done.output) == ["health", "pages", "WebSocket", "practice incident"]
@@ -258,8 +266,8 @@ def test_nothing_is_applied_to_another_account_or_without_the_image(again, stage
     assert (done.exit_code, message in done.output, "up to date" in done.output) == (1, True, False)
 
 
-def test_without_credentials_a_plan_is_shown_but_not_applied(again, port):
-    with only_aws(AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}"):
+def test_without_credentials_a_plan_is_shown_but_not_applied(again, refusing):
+    with only_aws(AWS_ENDPOINT_URL=refusing):
         shown, applied = again("--plan"), again()
     assert (shown.exit_code, applied.exit_code) == (0, 1)
     assert "Not compared with the account" in shown.output
@@ -288,6 +296,7 @@ async def test_a_failed_first_creation_names_the_resource_and_can_be_corrected_a
 @pytest.mark.full
 def test_a_stage_with_ai_actions_and_no_standby_is_clean_too(stages, tmp_path):
     resources = re.findall(r"```toml\n(.*?)```", (REPOSITORY / "docs/actions.md").read_text(), re.DOTALL)[0]
+    resources = resources.replace("live = []", 'live = ["scale_out"]')
     (tmp_path / "resources.toml").write_text(re.sub(r"(?m)^(role|external_id) .*", "", resources))
     more = 'standby = false\n[production.settings]\nIC_AI = "aws"\nIC_RESOURCES_FILE = "resources.toml"'
     (tmp_path / "stages.toml").write_text(stages.read_text().replace("[production.settings]", more))

@@ -72,11 +72,12 @@ def send_alert(api: str) -> str:
     return name
 
 
-def visit_all_pages(browser: Browser, url: str, api: str = "") -> None:
+def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: bool = True) -> None:
     """Assert that each page gets its data, that signing in works, and that no link or request leaves `url` or `api`."""
     api = api or url
     with contextlib.closing(Viewer(browser, url)) as viewer:
-        page, addresses = viewer.open("/ops"), []
+        page, addresses = viewer.open("/ops", hydrated=open_to_read), []
+        page.wait_for_selector("#connection[data-state=live]")
         page.on("request", lambda request: addresses.append(request.url))
 
         def visit(path: str, selector: str, text: str) -> None:

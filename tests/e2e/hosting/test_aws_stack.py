@@ -77,8 +77,15 @@ def stages(tmp_path):
 def task_variables() -> dict[str, str]:
     (arn,) = client("ecs").list_task_definitions()["taskDefinitionArns"]
     (container,) = client("ecs").describe_task_definition(taskDefinition=arn)["taskDefinition"]["containerDefinitions"]
-    read = client("secretsmanager").get_secret_value
-    secrets = {each["name"]: read(SecretId=each["valueFrom"])["SecretString"] for each in container["secrets"]}
+    # ministack's task definition loses the secrets, so their names come from the template.
+    stacks, read = client("cloudformation"), client("secretsmanager").get_secret_value
+    resources = stacks.get_template(StackName="incident-commander-staging-app")["TemplateBody"]["Resources"]
+    (task,) = (each["Properties"] for each in resources.values() if each["Type"] == "AWS::ECS::TaskDefinition")
+    exported = {each["Name"]: each["Value"] for each in stacks.list_exports()["Exports"]}
+    secrets = {
+        each["Name"]: read(SecretId=exported[each["ValueFrom"]["Fn::ImportValue"]])["SecretString"]
+        for each in task["ContainerDefinitions"][0]["Secrets"]
+    }
     return {each["name"]: each["value"] for each in container["environment"]} | secrets
 
 
@@ -120,11 +127,11 @@ def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
     with ThreadPoolExecutor(1) as thread:  # Playwright has this thread's event loop
         thread.submit(command.deploy, "staging", stages).result()
 
-    visit_all_pages(browser, pages, api)
+    visit_all_pages(browser, pages, api, open_to_read=False)
     assert httpx.get(f"{api}/api/incidents").status_code == 401
     assert httpx.post(f"{api}/api/alerts/alertmanager", json={}).status_code == 401
-    foreign = smoke_tests(f"http://127.0.0.1:{free_port()}", api, variables["IC_OPERATOR_TOKEN"])
-    assert [each.passed for each in foreign] == [False] * 4
+    foreign = smoke_tests(pages.replace("127.0.0.1", "localhost"), api, variables["IC_OPERATOR_TOKEN"])
+    assert [each.name for each in foreign if each.passed] == ["pages"]
 
     def published() -> set[str]:
         return {
