@@ -52,7 +52,9 @@ def up(
     _require_free(host, port)
     server = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.server"], env=environment)
     _forward_signals(server)
-    threading.Thread(target=_announce, args=(server, host, port, settings.public_url), daemon=True).start()
+    threading.Thread(
+        target=_announce, args=(server, host, port, settings.backend_url or settings.public_url), daemon=True
+    ).start()
     raise typer.Exit(server.wait())
 
 

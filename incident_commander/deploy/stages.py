@@ -21,7 +21,7 @@ CONFIG_FOLDER = "/config"
 """Where the image has the files that settings name."""
 SET_BY_STACK = frozenset((
     "IC_DATABASE_URL", "IC_WORKFLOW_DATABASE_URL", "IC_HOST", "IC_PORT", "IC_DATA_DIR", "IC_CACHE_DIR", "IC_PUBLIC_URL",
-    "IC_TRUSTED_PROXIES", "IC_OPERATOR_TOKEN", "IC_LEDGER_MIRROR_TABLE", "IC_CLOUDWATCH_INSTALLATION",
+    "IC_TRUSTED_PROXIES", "IC_OPERATOR_TOKEN", "IC_LEDGER_MIRROR_TABLE", "IC_CLOUDWATCH_INSTALLATION", "IC_BACKEND_URL",
 ))  # fmt: skip
 
 _TYPES = {f"IC_{name.upper()}": str(field.annotation) for name, field in Settings.model_fields.items()}
@@ -98,6 +98,7 @@ class Stage(Value):
             "IC_ANONYMOUS": "none",
             "IC_LOG_FORMAT": "json",
             "IC_PUBLIC_URL": f"https://{self.domain}",
+            "IC_BACKEND_URL": f"https://{self.api_domain}",
             "IC_CLOUDWATCH_INSTALLATION": self.name,
         }
         for name, value in self.settings.items():

@@ -328,6 +328,9 @@ class Settings(BaseSettings):
     public_url: PublicUrl = Field(
         default="", description="URL of the pages in the browser, with port and sub-path; empty: this machine"
     )
+    backend_url: PublicUrl = Field(
+        default="", description="URL that is shown for alerts and the API, if another host serves the pages"
+    )
     allowed_origins: list[Origin] = Field(
         default=[], description="origins besides that of public_url whose pages may use this server"
     )

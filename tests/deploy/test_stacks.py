@@ -138,6 +138,7 @@ def test_the_container_fits_the_image_and_the_settings(find):
     assert named <= {f"IC_{name.upper()}" for name in Settings.model_fields}
     assert (plain["IC_ANONYMOUS"], plain["IC_PUBLIC_URL"]) == ("none", "https://incidents.example.com")
     assert json.loads(plain["IC_TRUSTED_PROXIES"]) == [each["CidrBlock"] for each in find("EC2::Subnet", "VpcPublic")]
+    assert plain["IC_BACKEND_URL"] == "https://api.incidents.example.com"
     assert "resolve:" not in str(plain)
 
 

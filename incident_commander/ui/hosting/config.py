@@ -76,6 +76,11 @@ def separate_backend() -> str:
     return "" if is_prod_mode() and not os.environ.get("REFLEX_API_URL") else get_config().api_url.rstrip("/")
 
 
+def configured_backend() -> str:
+    """The backend's URL, if one is set. Unlike REFLEX_API_URL, IC_BACKEND_URL needs no other build of the pages."""
+    return (_settings().backend_url or os.environ.get("REFLEX_API_URL", "")).rstrip("/")
+
+
 class AnyAddress(Plugin):
     """Makes built pages work at every host, port and sub-path."""
 

@@ -1,6 +1,5 @@
 """Addresses that the pages' router does not make: of files and of the API. Links between pages need nothing."""
 
-import os
 from urllib.parse import urlsplit
 
 import reflex as rx
@@ -8,7 +7,7 @@ from reflex.config import get_config
 from reflex.environment import environment
 from reflex.istate.data import RouterData
 
-from .config import separate_backend
+from .config import configured_backend, separate_backend
 
 
 def asset_url(path: str) -> str:
@@ -23,8 +22,8 @@ def server_link(text: str, path: str, class_name: str | None = None) -> rx.Compo
 
 def server_url(router: RouterData) -> str:
     """The URL at which a viewer reaches the API, without a slash at the end."""
-    if configured := os.environ.get("REFLEX_API_URL"):
-        return configured.rstrip("/")
+    if configured := configured_backend():
+        return configured
     if environment.REFLEX_MOUNT_FRONTEND_COMPILED_APP.get() or router.headers.host in ("", router.url.netloc):
         return router.url.origin + urlsplit(get_config().deploy_url or "").path
     return f"{router.url.scheme}://{router.headers.host}"

@@ -109,7 +109,7 @@ def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
     local = {
         "IC_PUBLIC_URL": pages, "IC_PORT": port, "IC_DATABASE_URL": database, "PGPASSWORD": PASSWORD,
         "PGSSLMODE": "disable", "REFLEX_REDIS_URL": elasticache, "HOME": tmp_path, "TMPDIR": tmp_path,
-        "IC_CACHE_DIR": cache_folder(Settings()), "PYTHONPATH": REPOSITORY,
+        "IC_CACHE_DIR": cache_folder(Settings()), "PYTHONPATH": REPOSITORY, "IC_BACKEND_URL": api,
     }  # fmt: skip
     built_pages(local["IC_CACHE_DIR"])  # as the image has them
 
