@@ -7,6 +7,7 @@ from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.second_opinion import agreement
 from ..analysis.changes.effects import flags_read
 from ..analysis.learning.calibration import LogOdds
+from ..analysis.logs.database_findings import lock_question, with_database_findings
 from ..analysis.root_cause.ranking import Ranking, rank_causes
 from ..analysis.root_cause.remedies import remedy_for
 from ..domain.ballot import Judgement
@@ -109,11 +110,13 @@ def diagnose(
         verdict = "inconclusive"
     diagnosis = Diagnosis(
         verdict=verdict,
-        hypotheses=_with_second_detector(ranking, observations)[:_REPORTED],
+        hypotheses=with_database_findings(
+            _with_second_detector(ranking, observations)[:_REPORTED], observations, alerting
+        ),
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=_next_question(ranking, verdict, gaps),
+        next_question=lock_question(lead, observations) or _next_question(ranking, verdict, gaps),
         location=_location(ranking, blind, gaps),
     )
     cited = (*lead.evidence, *lead.against) if lead else ()
