@@ -78,6 +78,19 @@ class Settings(BaseSettings):
         validation_alias=AliasChoices("IC_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"),
         description="URL that receives this product's own traces by OTLP over HTTP; empty: no traces",
     )
+    cloudwatch_installation: str = Field(
+        default="",
+        pattern=r"^[A-Za-z0-9_-]{0,64}$",
+        description="name of this installation in its own CloudWatch metrics; empty: none are published",
+    )
+    ledger_mirror_table: str = Field(
+        default="",
+        pattern=r"^([A-Za-z0-9_.-]{3,255})?$",
+        description="name of the DynamoDB table that gets a copy of each ledger event; empty: none",
+    )
+    ledger_mirror_series: int = Field(
+        default=1, ge=1, description="number of the copy in that table; raise it after restoring a backup"
+    )
     retention_days: int | None = Field(
         default=None, ge=1, le=36_500, description="days after which ended incidents move to the archive; none: never"
     )
@@ -320,6 +333,9 @@ class Settings(BaseSettings):
     practice_runs: int = Field(default=20, ge=1, description="how many practice runs visitors may have running at once")
     public_url: PublicUrl = Field(
         default="", description="URL of the pages in the browser, with port and sub-path; empty: this machine"
+    )
+    backend_url: PublicUrl = Field(
+        default="", description="URL that is shown for alerts and the API, if another host serves the pages"
     )
     allowed_origins: list[Origin] = Field(
         default=[], description="origins besides that of public_url whose pages may use this server"
