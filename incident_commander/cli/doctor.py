@@ -66,12 +66,12 @@ def doctor(
         raise typer.BadParameter("--kubernetes prints roles; give it without --iam, --aws, --services and --json")
     settings = read_settings()
     if kubernetes:
-        from .clusters import print_roles
+        from .checks.clusters import print_roles
 
         print_roles(settings, cluster, service_account)
         return
     if services:
-        from .coverage import print_coverage
+        from .checks.coverage import print_coverage
 
         raise typer.Exit(0 if print_coverage(settings, as_json=json) else 1)
     if iam:

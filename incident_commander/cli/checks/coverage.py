@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 
 import typer
 
-from ..actions.policy import DenyAll
-from ..connections import sources_of
-from ..domain.settings import Settings
-from ..domain.telemetry import Observations
-from ..response.observe import observe
-from ..telemetry.unconfigured import NoTelemetry
-from ..views.coverage import coverage_of, coverage_text
+from ...actions.policy import DenyAll
+from ...connections import sources_of
+from ...domain.settings import Settings
+from ...domain.telemetry import Observations
+from ...response.observe import observe
+from ...telemetry.unconfigured import NoTelemetry
+from ...views.coverage import coverage_of, coverage_text
 
 
 def print_coverage(settings: Settings, *, as_json: bool) -> bool:

@@ -1,0 +1,1 @@
+"""Parts of `incident-commander doctor`."""
