@@ -33,7 +33,7 @@ def restore(file: Annotated[Path, typer.Argument(help="A file that `backup` wrot
     typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC")
     if foreign := sorted(made.rows.keys() - loaded.rows.keys()):
         typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
-    verify(json=False, archive=False)
+    verify()
 
 
 @contextlib.contextmanager

@@ -1,6 +1,7 @@
 """`incident-commander ledger`: verifies the ledger, and archives its old incidents."""
 
 from functools import partial
+from typing import Annotated
 
 import typer
 
@@ -19,9 +20,13 @@ def _ledger() -> None:
 
 @app.command()
 def verify(
-    json: bool = typer.Option(False, "--json", help="Print one JSON object."),
-    archive: bool = typer.Option(False, "--archive", help="Also check that every archive file is there and unchanged."),
-    mirror: bool = typer.Option(False, "--mirror", help="Also compare the ledger with IC_LEDGER_MIRROR_TABLE."),
+    json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    archive: Annotated[
+        bool, typer.Option("--archive", help="Also check that every archive file is there and unchanged.")
+    ] = False,
+    mirror: Annotated[
+        bool, typer.Option("--mirror", help="Also compare the ledger with IC_LEDGER_MIRROR_TABLE.")
+    ] = False,
 ) -> None:
     """Check every event's hash and seal, and the chain. Exits with 1 and names the first bad event if one is wrong."""
     report = on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
