@@ -43,6 +43,7 @@ def pytest_xdist_make_scheduler(config, log) -> ByFile:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Begin with the long tests, so that the workers finish together."""
+    assert len({item.nodeid for item in items}) == len(items), "of tests that share an id, only one would run"
     items.sort(key=lambda item: (not item.get_closest_marker("e2e"), not item.nodeid.startswith(LONG)))
 
 

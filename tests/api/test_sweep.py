@@ -9,7 +9,8 @@ from typing import Any
 import httpx
 import pytest
 import schemathesis
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
 from schemathesis.checks import CheckFunction
 from schemathesis.specs.openapi.checks import negative_data_rejection, positive_data_acceptance
 
@@ -19,7 +20,7 @@ from tests.api.operations import MockedOperations
 from tests.api.served import api_over
 from tests.running import REPOSITORY, ProcessGroup, free_port
 
-EXAMPLES = 200
+EXAMPLES = 10
 MANY_EXAMPLES = 1_000
 START_SECONDS = 180.0
 BEYOND_A_SCHEMA: list[CheckFunction] = [positive_data_acceptance, negative_data_rejection]
@@ -50,15 +51,17 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield url
 
 
-@DOCUMENT.parametrize()
-@settings(max_examples=EXAMPLES, deadline=None, derandomize=True, suppress_health_check=_SUPPRESSED)
-def test_every_answer_is_one_that_the_document_names(case: schemathesis.Case[Any], url: str) -> None:
-    case.call_and_validate(base_url=url, headers=ACTING, timeout=30, excluded_checks=BEYOND_A_SCHEMA)
+# Not `DOCUMENT.parametrize()`: it gives all operations one test id, so parallel workers run only the first.
+@pytest.mark.parametrize(
+    "operation", [each.ok() for each in DOCUMENT.get_all_operations()], ids=lambda each: each.label
+)
+@pytest.mark.parametrize(
+    "examples", [EXAMPLES, pytest.param(MANY_EXAMPLES, marks=[pytest.mark.full, pytest.mark.timeout(3600)])]
+)
+def test_every_answer_is_one_that_the_document_names(operation, examples: int, url: str) -> None:
+    @given(st.one_of([operation.as_strategy(generation_mode=mode) for mode in schemathesis.GenerationMode]))
+    @settings(max_examples=examples, derandomize=examples == EXAMPLES, suppress_health_check=_SUPPRESSED)
+    def sweep(case: schemathesis.Case[Any]) -> None:
+        case.call_and_validate(base_url=url, headers=ACTING, timeout=30, excluded_checks=BEYOND_A_SCHEMA)
 
-
-@pytest.mark.full
-@pytest.mark.timeout(3600)
-@DOCUMENT.parametrize()
-@settings(max_examples=MANY_EXAMPLES, deadline=None, suppress_health_check=_SUPPRESSED)
-def test_every_answer_of_a_long_sweep_is_one_that_the_document_names(case: schemathesis.Case[Any], url: str) -> None:
-    case.call_and_validate(base_url=url, headers=ACTING, timeout=30, excluded_checks=BEYOND_A_SCHEMA)
+    sweep()

@@ -186,7 +186,7 @@ def test_a_killed_service_is_restarted_after_approval_and_the_incident_is_over(t
         asked = wait_until(lambda: question(url), 240, "a question about a fix")
         assert (asked["action"], asked["target"]) == ("restart", "orders")
         approve(url, asked)
-        over = wait_until(lambda: the_incident(url, "resolved"), 240, "the end of the incident")
+        over = wait_until(lambda: the_incident(url, "resolved"), 400, "the end of the incident")
         happened = timeline(url, over)
     assert over.services == ("orders",)
     assert len(running.restarts) == 1

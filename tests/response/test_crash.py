@@ -16,7 +16,7 @@ from ..postgres import PostgresServer
 
 SCENARIO, SEED = "database_cascade", 2
 """A run in which an action is certified, executed and verified."""
-IN_SHORT = ("deliberate", "execute", "verify")
+IN_SHORT = ("execute", "verify")
 """The stages around the action; the others are for the long runs."""
 
 

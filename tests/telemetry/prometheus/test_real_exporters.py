@@ -48,6 +48,7 @@ async def test_a_machine_and_its_databases_are_read(postgres: PostgresServer, tm
         found: dict[str, set[str]] = {}
         async with asyncio.timeout(120):
             while not {"accounts-db", "cache", "127.0.0.1"} <= found.keys():  # a busy machine may have missed a scrape
+                await asyncio.sleep(1)
                 now = datetime.now(UTC)
                 for each in await source.metrics(Window(start=now - timedelta(minutes=1), end=now)):
                     found.setdefault(each.service, set()).add(each.metric)
