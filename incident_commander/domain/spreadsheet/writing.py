@@ -1,0 +1,31 @@
+"""Writes CSV in which no text becomes a formula."""
+
+import csv
+import io
+import re
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
+from decimal import Decimal
+
+Cell = str | int | float | Decimal | datetime | None
+
+FORMULA = re.compile(r"'*\s*[=+\-@\uff1d\uff0b\uff0d\uff20]")
+"""Matches text that a spreadsheet would compute, also behind the apostrophes that prevent this."""
+
+
+def write_sheet(header: Sequence[str], rows: Iterable[Sequence[Cell]]) -> bytes:
+    """Return CSV in UTF-8, with the byte order mark that Excel needs. Times are written in UTC.
+
+    Text that begins like a formula gets an apostrophe, which `read_sheet` removes. All text is quoted, so that a
+    spreadsheet that splits at semicolons does not start a new cell inside it.
+    """
+    out = io.StringIO()
+    writer = csv.writer(out, quoting=csv.QUOTE_NONNUMERIC)
+    writer.writerows([_written(cell) for cell in row] for row in (header, *rows))
+    return out.getvalue().encode("utf-8-sig", "replace")
+
+
+def _written(cell: Cell) -> Cell:
+    if isinstance(cell, datetime):
+        return cell.astimezone(UTC).isoformat().replace("+00:00", "Z")
+    return f"'{cell}" if isinstance(cell, str) and FORMULA.match(cell) else cell
