@@ -123,6 +123,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText("Old incidents were archived", _string(payload, "file"))
         case "postmortem.edited":
             return EventText(f"{event.actor} edited the postmortem")
+        case "report.edited":
+            return EventText(f"{event.actor} edited a report", _string(payload, "report"))
 
         case "alert.grouped":
             return _alert(payload, "grouped here", "plain")

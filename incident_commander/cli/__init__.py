@@ -30,6 +30,7 @@ COMMANDS = (
     "mcp",
     "record-scenarios",
     "scenario",
+    "report",
     "ledger",
     "certificate",
     "bench",
@@ -152,6 +153,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import scenario
 
             app.add_typer(scenario.app, name=command, help="Practice runs.")
+        case "report":
+            from . import reports
+
+            app.add_typer(reports.app, name=command, help="Reports from the ledger, as Markdown or PDF.")
         case "ledger":
             from . import ledger
 

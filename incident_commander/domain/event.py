@@ -23,6 +23,7 @@ EventKind = Literal[
     "silence.set",
     "silence.ended",
     "postmortem.edited",
+    "report.edited",
     "investigation.requested",
     "alert.grouped",
     "alert.resent",

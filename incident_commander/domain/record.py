@@ -7,7 +7,8 @@ Payloads, by event kind:
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
 - `incident.taken` and `incident.released`: `{by, before, reason}`: who is assigned now, or was until now
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
-  `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`
+  `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`;
+  `report.edited`: `{report, markdown}`, the same for any other report, also of the installation
 - `anomalies.detected`: `{anomalies: [Anomaly], evidence: [Evidence]}`; `diagnosis.made`: Diagnosis;
   `predictions.made`: `{predictions: [Prediction], impact: Impact | null}`; `plans.proposed`: `{plans: [Plan]}`;
   `counsel.given`: AiAnswers, the AI answers of that stage

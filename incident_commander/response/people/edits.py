@@ -5,6 +5,7 @@ from ...domain.record import IncidentRecord
 from ...store import Database
 from .events import NotPossible, append, real, unfinished
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
+from .versions import POSTMORTEM, save_version
 
 
 async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
@@ -42,7 +43,4 @@ async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, 
         record = IncidentRecord(await real(unit, incident_id), await unit.ledger.of_incident(incident_id))
         if not record.postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident is over")
-        edits = record.of_kind("postmortem.edited")
-        if edits and asked.revision not in (None, len(edits)):
-            raise NotPossible(f"{edits[-1].actor} has edited it meanwhile; copy your text and reload")
-        await append(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})
+        await save_version(unit, POSTMORTEM, by, asked, incident_id)

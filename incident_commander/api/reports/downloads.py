@@ -1,0 +1,29 @@
+"""Answers a request with a report as a file."""
+
+import asyncio
+import re
+from concurrent.futures import ThreadPoolExecutor
+from typing import Literal
+
+from fastapi import Response
+
+from ...views.reports.pdf import TooLong, markdown_as_pdf
+from ..problems import Refused
+
+FileFormat = Literal["md", "pdf"]
+FILES: dict[int | str, dict[str, object]] = {200: {"content": {"text/markdown": {}, "application/pdf": {}}}}
+"""What a route that calls `download` returns, for OpenAPI."""
+_TYPESETTER = ThreadPoolExecutor(1, "typesetter")
+"""One PDF at a time, so that many downloads take neither the memory nor the threads of the response."""
+
+
+async def download(markdown: str, name: str, file_format: FileFormat) -> Response:
+    """The report as a file to save; `name` is without the ending."""
+    headers = {"Content-Disposition": f'attachment; filename="{re.sub(r"[^A-Za-z0-9.-]+", "-", name)}.{file_format}"'}
+    if file_format == "md":
+        return Response(markdown, media_type="text/markdown", headers=headers)
+    try:
+        pdf = await asyncio.get_running_loop().run_in_executor(_TYPESETTER, markdown_as_pdf, markdown)
+    except TooLong as error:
+        raise Refused(409, "format", file_format, str(error), "download it as Markdown") from error
+    return Response(pdf, media_type="application/pdf", headers=headers)

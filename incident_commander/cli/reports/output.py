@@ -1,0 +1,46 @@
+"""The options that all reports have, and writing a report to the terminal or a file."""
+
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ...views.reports.pdf import TooLong, markdown_as_pdf
+
+Out = Annotated[
+    Path | None,
+    typer.Option(help="The file to write: PDF if it ends in .pdf, else Markdown. [default: print Markdown]"),
+]
+VersionNumber = Annotated[
+    int | None, typer.Option("--version", min=0, help="An edited version; 0 is the generated text. [default: newest]")
+]
+
+
+def write_report(markdown: str, out: Path | None) -> None:
+    """Print a report, or write it to a file in the format of the file's name."""
+    if out is None:
+        sys.stdout.buffer.write(markdown.encode())
+        return
+    try:
+        write_file(out, markdown_as_pdf(markdown) if out.suffix.lower() == ".pdf" else markdown.encode())
+    except TooLong as error:
+        typer.echo(f"{error}; write it as Markdown", err=True)
+        raise typer.Exit(2) from error
+    typer.echo(f"wrote {out}", err=True)
+
+
+def write_file(path: Path, content: bytes) -> None:
+    """Replace a file in one step, so that no reader sees half of it. If that fails, print why and exit with 2."""
+    try:
+        if path.exists() and not path.is_file():  # such as /dev/stdout
+            path.write_bytes(content)
+            return
+        target = path.resolve()
+        target.parent.mkdir(parents=True, exist_ok=True)
+        partial = target.with_name(f".{target.name}.partial")
+        partial.write_bytes(content)
+        partial.replace(target)
+    except OSError as error:
+        typer.echo(f"{path} cannot be written: {error.strerror}", err=True)
+        raise typer.Exit(2) from error

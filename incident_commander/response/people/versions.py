@@ -1,0 +1,65 @@
+"""The edited versions of a report. Each edit is a ledger event, so every version can be read again."""
+
+from collections.abc import Iterable, Sequence
+
+from ...domain.base import IncidentId, UtcDatetime, Value
+from ...domain.event import INSTALLATION, Event
+from ...store import Unit
+from .events import NotPossible, append
+from .requests import PostmortemAsked
+
+POSTMORTEM = "postmortem"
+"""The name of an incident's internal postmortem. Other names are free, such as `executive/2026-11`."""
+
+
+class Version(Value):
+    """One edit of a report.
+
+    Attributes:
+        number: 1, 2, 3, ...; 0 stands for the generated text.
+        markdown: Empty if the edit restored the generated text.
+    """
+
+    number: int
+    by: str
+    at: UtcDatetime
+    markdown: str
+
+
+def versions_in(events: Iterable[Event], report: str) -> tuple[Version, ...]:
+    """The edits of a report among the events of one incident, or of the installation; oldest first."""
+    edits = (
+        event
+        for event in events
+        if event.kind in ("postmortem.edited", "report.edited") and event.payload.get("report", POSTMORTEM) == report
+    )
+    return tuple(
+        Version(number=number, by=event.actor, at=event.occurred_at, markdown=str(event.payload["markdown"]))
+        for number, event in enumerate(edits, 1)
+    )
+
+
+async def versions_of(unit: Unit, report: str, incident_id: IncidentId = INSTALLATION) -> tuple[Version, ...]:
+    """The edits of a report, oldest first."""
+    return versions_in(await unit.ledger.of_incident(incident_id), report)
+
+
+def text_of(generated: str, versions: Sequence[Version], number: int | None = None) -> str:
+    """The text of one version, by default the newest. Raises NotPossible if there is no such version."""
+    number = len(versions) if number is None else number
+    if not 0 <= number <= len(versions):
+        raise NotPossible(f"there is no version {number}; the newest is {len(versions)}, and 0 is the generated text")
+    return (versions[number - 1].markdown if number else "") or generated
+
+
+async def save_version(
+    unit: Unit, report: str, by: str, asked: PostmortemAsked, incident_id: IncidentId = INSTALLATION
+) -> None:
+    """Add a version. Raises NotPossible if `asked.revision` shows that somebody has edited the report meanwhile."""
+    earlier = await versions_of(unit, report, incident_id)
+    if earlier and asked.revision not in (None, len(earlier)):
+        raise NotPossible(f"{earlier[-1].by} has edited it meanwhile; copy your text and reload")
+    if report == POSTMORTEM:
+        await append(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})
+    else:
+        await append(unit, incident_id, "report.edited", by, {"report": report, "markdown": asked.markdown})
