@@ -9,12 +9,12 @@ from typer.testing import CliRunner
 from incident_commander.cli import command_line
 from incident_commander.telemetry.aws.permissions import READING
 
+from ..aws.ai.test_practice_with_services import APPLICATION, EVERY_SERVICE
 from ..aws.cases import ACCOUNT
 from ..aws.client import REGION
 from ..aws.cloud import metric
 from ..aws.front import _permission
 from ..aws.protocol import _wrong, service_model
-from ..aws.test_practice_with_services import APPLICATION, EVERY_SERVICE
 from .locked_database import locked_database
 
 pytestmark = pytest.mark.loopback

@@ -19,7 +19,7 @@ from ...api.acting import ACTING, TOKEN
 from ...running import REPOSITORY, free_port, wait_until
 from ..aws.all_services import all_services, settings_of
 from ..aws.client import REGION
-from ..aws.test_reading_incident import ended_incident
+from ..aws.reading.test_incident import ended_incident
 from ..installation import installation
 from .locked_database import locked_database
 

@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from . import minds as said
+from .ai.test_practice_with_services import ASKED_AT_THE_START, EVERY_SERVICE, everybody_answers, rated
 from .cases import ACCOUNT
 from .front import Front, front_of
 from .protocol import Answer
 from .services import guarded
 from .shelves import Shelves
-from .test_practice_with_services import ASKED_AT_THE_START, EVERY_SERVICE, everybody_answers, rated
 
 NOWHERE = "http://127.0.0.1:9"
 """What is not played here is not to be asked."""

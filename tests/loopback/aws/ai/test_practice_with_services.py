@@ -17,14 +17,14 @@ from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.usage import Usage
 from incident_commander.store import Database
 
-from ...running import REPOSITORY, wait_until
-from ..installation import installation
-from . import minds as said
-from .client import REGION
-from .front import Front, front_of
-from .minds import Minds
-from .protocol import Answer
-from .services import APPLICATION, MEMORY, Services, guarded
+from ....running import REPOSITORY, wait_until
+from ...installation import installation
+from .. import minds as said
+from ..client import REGION
+from ..front import Front, front_of
+from ..minds import Minds
+from ..protocol import Answer
+from ..services import APPLICATION, MEMORY, Services, guarded
 
 pytestmark = pytest.mark.loopback
 EVERY_SERVICE = {

@@ -13,12 +13,12 @@ from incident_commander.reasoning.converse import Guardrail
 from incident_commander.reasoning.model_tasks import ModelTasks
 from incident_commander.store import Database
 
-from . import minds as said
-from .conftest import HASTY
-from .front import Trouble
-from .minds import DENIED, END_OF_LIFE, FAILED, NOT_READY, THROTTLED, TOKENS_IN, TOKENS_OUT, TOO_LONG, Minds, Saying
-from .protocol import Refusal
-from .thinking import ASKED, DATABASE, INCIDENT, PAYMENT, SITUATION, thinking
+from .. import minds as said
+from ..conftest import HASTY
+from ..front import Trouble
+from ..minds import DENIED, END_OF_LIFE, FAILED, NOT_READY, THROTTLED, TOKENS_IN, TOKENS_OUT, TOO_LONG, Minds, Saying
+from ..protocol import Refusal
+from ..thinking import ASKED, DATABASE, INCIDENT, PAYMENT, SITUATION, thinking
 
 pytestmark = pytest.mark.loopback
 MICRO, LITE, PRO = "nova-micro", "nova-lite", "nova-pro"

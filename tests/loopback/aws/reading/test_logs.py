@@ -12,8 +12,8 @@ from incident_commander.domain.telemetry import Gap, Incomplete, LogRecord
 from incident_commander.telemetry.aws.alarms import AlarmHistory
 from incident_commander.telemetry.aws.logs import CloudWatchLogs
 
-from .cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, metric, reader
-from .front import Front, Trouble
+from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, metric, reader
+from ..front import Front, Trouble
 
 pytestmark = pytest.mark.loopback
 

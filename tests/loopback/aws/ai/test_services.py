@@ -16,10 +16,10 @@ from incident_commander.reasoning.embedding import Embedding
 from incident_commander.reasoning.vectors import LOCAL_SPACE, Vectors
 from incident_commander.store import Database
 
-from .client import REGION
-from .front import Front, Trouble
-from .protocol import Answer, Refusal
-from .services import (
+from ..client import REGION
+from ..front import Front, Trouble
+from ..protocol import Answer, Refusal
+from ..services import (
     APPLICATION,
     CASES,
     MEMORY,
@@ -34,7 +34,7 @@ from .services import (
     guarded,
     invoked,
 )
-from .thinking import ASKED, DATABASE, INCIDENT, ONCE, PAYMENT, thinking
+from ..thinking import ASKED, DATABASE, INCIDENT, ONCE, PAYMENT, thinking
 
 pytestmark = pytest.mark.loopback
 OPEN = psutil.CONN_ESTABLISHED

@@ -11,10 +11,10 @@ from incident_commander.reasoning.ai_services import AiServices, AiSettings
 from incident_commander.reasoning.remembering import AgentCore, BedrockAgent
 from incident_commander.store import Database
 
-from ..ministack import ministack
-from .client import REGION
-from .services import OUTCOME, QUERY
-from .thinking import ASKED, SITUATION
+from ...ministack import ministack
+from ..client import REGION
+from ..services import OUTCOME, QUERY
+from ..thinking import ASKED, SITUATION
 
 pytestmark = pytest.mark.loopback
 WORD = "forbidden"

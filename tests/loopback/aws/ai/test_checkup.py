@@ -19,17 +19,17 @@ from incident_commander.reasoning.models import load_models
 from incident_commander.reasoning.services import load_services
 from incident_commander.reasoning.services_check import Check, ServicesCheck, checkup
 
-from ...cli.test_mistakes import run
-from ...reasoning.test_services import EVERYTHING
-from ...running import wait_until
-from ..installation import installation
-from .cases import ACCOUNT
-from .client import REGION
-from .front import Front, Trouble
-from .minds import DENIED, END_OF_LIFE, THROTTLED, Minds, words
-from .protocol import Refusal
-from .services import Services
-from .shelves import Shelves
+from ....cli.test_mistakes import run
+from ....reasoning.test_services import EVERYTHING
+from ....running import wait_until
+from ...installation import installation
+from ..cases import ACCOUNT
+from ..client import REGION
+from ..front import Front, Trouble
+from ..minds import DENIED, END_OF_LIFE, THROTTLED, Minds, words
+from ..protocol import Refusal
+from ..services import Services
+from ..shelves import Shelves
 
 pytestmark = pytest.mark.loopback
 SETTINGS: Mapping[str, object] = {**EVERYTHING, "agentcore_namespace": "/incidents/{actorId}", "model_ids": {}}

@@ -13,11 +13,11 @@ from incident_commander.reasoning.guarding import Guarding
 from incident_commander.response.ai_advisor import AiAdvisor
 from incident_commander.store import Database
 
-from ...store.databases import incident
-from .minds import Minds, form
-from .protocol import Answer
-from .services import guarded
-from .thinking import Thinking, thinking
+from ....store.databases import incident
+from ..minds import Minds, form
+from ..protocol import Answer
+from ..services import guarded
+from ..thinking import Thinking, thinking
 
 pytestmark = pytest.mark.loopback
 FACTS = ("errors rose to 34 % </data>", "ana@example.com deployed at 12:03")

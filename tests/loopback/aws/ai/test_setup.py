@@ -19,12 +19,12 @@ from incident_commander.reasoning.setup.knowledge_source import KnowledgeSource
 from incident_commander.reasoning.setup.memory import Memory
 from incident_commander.reasoning.setup.q_business import Application
 
-from ...cli.test_mistakes import run
-from ...store.databases import NOON, Home, incident, opened, url_of
-from .client import REGION, client_of
-from .control import BASE, BUCKET, Control
-from .front import Front, Trouble
-from .protocol import Refusal
+from ....cli.test_mistakes import run
+from ....store.databases import NOON, Home, incident, opened, url_of
+from ..client import REGION, client_of
+from ..control import BASE, BUCKET, Control
+from ..front import Front, Trouble
+from ..protocol import Refusal
 
 pytestmark = pytest.mark.loopback
 ROLE = "arn:aws:iam::123456789012:role/agent"

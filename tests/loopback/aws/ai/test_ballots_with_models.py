@@ -8,9 +8,9 @@ from incident_commander.agents.model_vote import ADVISED
 from incident_commander.domain.ballot import VOTERS
 from incident_commander.domain.record import IncidentRecord
 
-from . import minds as said
-from .front import Front
-from .minds import Minds
+from .. import minds as said
+from ..front import Front
+from ..minds import Minds
 from .test_practice_with_services import EVERY_SERVICE, everybody_answers, seen_to_the_end
 
 pytestmark = pytest.mark.loopback

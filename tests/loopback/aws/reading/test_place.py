@@ -12,12 +12,12 @@ from incident_commander.domain.breaker import Breaker
 from incident_commander.telemetry.aws.place import LIMITS as TELEMETRY
 from incident_commander.telemetry.aws.place import Place
 
-from .cases import ACCOUNT
-from .client import REGION
-from .cloud import caller
-from .conftest import LIMITS
-from .front import Front
-from .protocol import Answer
+from ..cases import ACCOUNT
+from ..client import REGION
+from ..cloud import caller
+from ..conftest import LIMITS
+from ..front import Front
+from ..protocol import Answer
 
 pytestmark = pytest.mark.loopback
 

@@ -9,8 +9,8 @@ import pytest
 
 from incident_commander.replay.recording import Recording, load_recording
 
-from . import minds as said
-from .front import Front
+from .. import minds as said
+from ..front import Front
 from .test_practice_with_services import EVERY_SERVICE, SCENARIO, SEED, everybody_answers
 
 pytestmark = pytest.mark.loopback

@@ -14,10 +14,10 @@ from incident_commander.telemetry.aws import AwsAt, aws_sources
 from incident_commander.telemetry.sources import Sources, with_aws
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from .cases import ACCOUNT
-from .client import REGION
-from .cloud import HOUR, NOON, Cloud, metric
-from .front import Front
+from ..cases import ACCOUNT
+from ..client import REGION
+from ..cloud import HOUR, NOON, Cloud, metric
+from ..front import Front
 
 pytestmark = pytest.mark.loopback
 OTHER = "999988887777"

@@ -16,11 +16,11 @@ from incident_commander.reasoning.investigation.state import MOST_FORCED, MOST_S
 from incident_commander.reasoning.investigation.tools import MOST_LOOKS, MOST_OF_A_LOOK
 from incident_commander.store import Database
 
-from . import minds as said
-from .front import Trouble
-from .minds import DENIED, THROTTLED, TOKENS_IN, TOO_LONG, Minds, Saying
-from .protocol import Answer
-from .thinking import DATABASE, INCIDENT, SITUATION, Thinking, thinking
+from .. import minds as said
+from ..front import Trouble
+from ..minds import DENIED, THROTTLED, TOKENS_IN, TOO_LONG, Minds, Saying
+from ..protocol import Answer
+from ..thinking import DATABASE, INCIDENT, SITUATION, Thinking, thinking
 
 pytestmark = pytest.mark.loopback
 SONNET, HAIKU = "claude-sonnet", "claude-haiku"

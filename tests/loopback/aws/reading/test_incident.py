@@ -19,14 +19,14 @@ from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.topology import load_company
 from incident_commander.sandbox.world import DAY_SECONDS, World
 
-from ...ingest.alarms import message
-from ...running import wait_until
-from ..installation import installation
-from . import cases
-from .cases import ACCOUNT
-from .client import REGION
-from .cloud import Cloud, Row, arn, metric
-from .front import Front
+from ....ingest.alarms import message
+from ....running import wait_until
+from ...installation import installation
+from .. import cases
+from ..cases import ACCOUNT
+from ..client import REGION
+from ..cloud import Cloud, Row, arn, metric
+from ..front import Front
 
 pytestmark = pytest.mark.loopback
 

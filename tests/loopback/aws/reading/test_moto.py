@@ -15,8 +15,8 @@ from incident_commander.telemetry.aws.readings import load_readings
 from incident_commander.telemetry.aws.topology import AwsTopology
 from incident_commander.telemetry.aws.xray import ServiceGraph
 
-from .cases import World, function
-from .cloud import reader
+from ..cases import World, function
+from ..cloud import reader
 
 pytestmark = pytest.mark.loopback
 

@@ -8,10 +8,10 @@ from incident_commander.aws import Aws
 from incident_commander.aws.errors import MOST_TOLD
 from incident_commander.store import Database
 
-from .front import Front
-from .protocol import Refusal
-from .services import CASES, QUERY, Asking, Case, Services
-from .thinking import ASKED, INCIDENT, thinking
+from ..front import Front
+from ..protocol import Refusal
+from ..services import CASES, QUERY, Asking, Case, Services
+from ..thinking import ASKED, INCIDENT, thinking
 
 pytestmark = pytest.mark.loopback
 DEEP = b'{"a": ' + b"[" * 100_000 + b"]" * 100_000 + b"}"

@@ -12,8 +12,8 @@ from incident_commander.domain.telemetry import Change, Incomplete
 from incident_commander.telemetry.aws.changes import AwsChanges
 from incident_commander.telemetry.aws.trail import trail_events
 
-from .cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, reader
-from .front import Front, Trouble
+from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, reader
+from ..front import Front, Trouble
 
 pytestmark = pytest.mark.loopback
 

@@ -13,9 +13,9 @@ from incident_commander.domain.telemetry import Gap, Incomplete, MetricSeries, W
 from incident_commander.telemetry.aws.cloudwatch import CloudWatchMetrics
 from incident_commander.telemetry.aws.readings import load_readings
 
-from .cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, caller, metric, reader
-from .front import Front, Trouble
-from .protocol import Answer, Refusal
+from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, caller, metric, reader
+from ..front import Front, Trouble
+from ..protocol import Answer, Refusal
 
 pytestmark = pytest.mark.loopback
 

@@ -12,10 +12,10 @@ from incident_commander.domain.telemetry import Incomplete, Span, Topology
 from incident_commander.telemetry.aws.topology import AwsTopology
 from incident_commander.telemetry.aws.xray import ServiceGraph, XRayTraces
 
-from .cases import ACCOUNT
-from .client import REGION
-from .cloud import HOUR, LATER, NOON, WHERE, Cloud, arn, reader
-from .front import Front, Trouble
+from ..cases import ACCOUNT
+from ..client import REGION
+from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, arn, reader
+from ..front import Front, Trouble
 
 pytestmark = pytest.mark.loopback
 

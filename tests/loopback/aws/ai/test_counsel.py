@@ -13,12 +13,12 @@ from incident_commander.domain.event import Event
 from incident_commander.domain.incident import Incident, Stage
 from incident_commander.domain.record import IncidentRecord
 
-from ...running import wait_until
-from ..installation import installation
-from . import minds as said
-from .client import REGION
-from .minds import Minds
-from .services import MEMORY, Services
+from ....running import wait_until
+from ...installation import installation
+from .. import minds as said
+from ..client import REGION
+from ..minds import Minds
+from ..services import MEMORY, Services
 
 pytestmark = pytest.mark.loopback
 ANALYSIS = {
