@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import secrets
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
 from typing import TYPE_CHECKING
@@ -15,7 +15,7 @@ from fastapi import FastAPI
 from .access import Attempts, Authenticator, TokenSource, token_source
 from .access.identity import Identity
 from .access.slack_signature import SlackSignatures
-from .actions.catalogue import Catalogue, load_catalogue
+from .actions.catalogue import load_catalogue
 from .actions.gate import Gate
 from .actions.irreversible import PersonForIrreversible
 from .actions.policy import DenyAll
@@ -23,10 +23,12 @@ from .actions.policy_file import load_policy
 from .actions.register import StoredRegister
 from .api import ApiServices, LostAlerts, SlackApp, build_api
 from .api.guards.gate import in_process
+from .backtest import shadow
+from .backtest.service import Backtesting
 from .connections import (
     consumers,
-    executor_of,
     faculties_of,
+    live_environment_of,
     outlook_of,
     routing_of,
     service_names,
@@ -183,8 +185,7 @@ def build(
     judges = Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited)
     reported = RecordedChanges(database)
     sources = sources_of(settings, reported, reported.deploys_before)
-    live = sources.live(load_policy(settings.policy_file) if settings.policy_file else DenyAll())
-    live, executor = _with_executor(settings, live, catalogue, database)
+    live, executor = live_environment_of(settings, sources, catalogue, database, DenyAll())
     own_endpoint = _OwnEndpoint()
     practice_policy = PersonForIrreversible(load_policy(POLICY_FILE), catalogue)
     hindsight = Hindsight(judges, cache_folder(settings) / "practice")
@@ -264,6 +265,7 @@ def build(
         stored_votes=StoredVotes(stages, environments, judges),
         faults=faults,
         trust=trust,
+        backtesting=Backtesting(database, ladder, settings.data_dir),
         quarantine=quarantine,
         memory=remembered,
         usage=usage_of(settings, database),
@@ -392,6 +394,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
         every(TIDY_SECONDS, intake.expire, lifecycle.take_up, lambda: follow_up.look(storm=intake.in_storm)),
         every(RESUME_SECONDS, lifecycle.engine.resume_idle),
         commander.notifications.run,
+        every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         lambda: follow_up.watch(commander.sources),
     ]
     if commander.asking is not None:
@@ -425,17 +428,6 @@ def _exporting(commander: Commander) -> contextlib.AbstractAsyncContextManager[N
 async def _retire(commander: Commander, days: int) -> None:
     await retention.archive(commander.settings, commander.database, retention.cutoff(days))
     await commander.lifecycle.engine.forget(retention.cutoff(days))
-
-
-def _with_executor(
-    settings: Settings, live: Environment, catalogue: Catalogue, database: Database
-) -> "tuple[Environment, JournalExecutor | RoutingExecutor | None]":
-    """The live environment with the executor of real actions; unchanged if there is none."""
-    executor = executor_of(settings, catalogue, database, live.clock)
-    if executor is None:
-        return live, None
-    policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
-    return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 
 
 def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:

@@ -4,11 +4,14 @@ The AWS client is imported only if an AWS service is configured, since that is s
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from .actions.catalogue import Catalogue
+from .actions.irreversible import PersonForIrreversible
+from .actions.policy_file import load_policy
 from .domain.base import ServiceName
-from .domain.ports import ChangesPort, Clock
+from .domain.ports import ChangesPort, Clock, Environment, Policy
 from .domain.settings import Settings
 from .ingest import Intake
 from .notify import Slack, SlackOverHttps, channels_of
@@ -48,6 +51,22 @@ def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys
     """
     sources = with_aws(connected_sources(settings, changes, earlier), aws_sources_of(settings))
     return with_kubernetes(sources, _clusters(settings))
+
+
+def live_environment_of(
+    settings: Settings, sources: Sources, catalogue: Catalogue, database: Database, without_file: Policy
+) -> "tuple[Environment, JournalExecutor | RoutingExecutor | None]":
+    """The environment of real incidents, and its executor if it has one.
+
+    Args:
+        without_file: The policy if IC_POLICY_FILE is not set.
+    """
+    live = sources.live(load_policy(settings.policy_file) if settings.policy_file else without_file)
+    executor = executor_of(settings, catalogue, database, live.clock)
+    if executor is None:
+        return live, None
+    policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
+    return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 
 
 def executor_of(

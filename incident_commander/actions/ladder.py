@@ -100,6 +100,23 @@ class Ladder:
         await self._store(unit, f"trust/set/{world}/{action}/{uuid4().hex}", after, change)
         return change
 
+    async def backtested(
+        self, unit: Unit, action: ActionName, world: World, agreements: int, harmed: bool, by: str, evidence: str
+    ) -> TrustChange | None:
+        """Start a class from a confirmed backtest, or demote it if it would have done harm. None: nothing changes."""
+        rules, before = self._rules[world], await self.standing(unit, action, world)
+        if harmed:
+            after = before.failed(rules, evidence)
+            cause: Cause = "disagreed" if after.level == before.level else "demoted"
+        else:
+            after = before.started(agreements, rules, highest_level(action, self._catalogue), evidence)
+            cause = "agreed" if after.level == before.level else "promoted"
+        if after == before:
+            return None
+        change = _change(action, world, cause, before, after, by, evidence, None)
+        await self._store(unit, f"trust/backtest/{world}/{action}/{uuid4().hex}", after, change)
+        return change
+
     async def rows(self, unit: Unit) -> tuple[TrustRow, ...]:
         """Every class of actions in live and practice incidents, with its recent changes."""
         recent = await unit.ledger.recent("trust.changed", SHOWN_CHANGES)

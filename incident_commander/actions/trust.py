@@ -76,6 +76,15 @@ class TrustState(Value):
             return self.model_copy(update={"agreements": min(counted, rules.agreements)})
         return TrustState(level=above, reason=f"promoted from {self.level!r} by {counted} verified agreements")
 
+    def started(self, agreements: int, rules: TrustRules, highest: TrustLevel, evidence: str) -> "TrustState":
+        """The state with the agreements of a backtest as its count, unless that is higher: at most one step up."""
+        if agreements <= self.agreements:
+            return self
+        after = self.model_copy(update={"agreements": agreements - 1}).agreed(rules, highest)
+        if after.level == self.level:
+            return after
+        return TrustState(level=after.level, reason=f"promoted from {self.level!r} by {evidence}")
+
     def disagreed(self) -> "TrustState":
         """The state after a person found an action wrong: the count is reset."""
         return self.model_copy(update={"agreements": 0})

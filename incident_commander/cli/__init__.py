@@ -16,6 +16,8 @@ COMMANDS = (
     "kill-switch",
     "people",
     "trust",
+    "backtest",
+    "shadow",
     "memory",
     "knowledge",
     "setup",
@@ -101,6 +103,14 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import trust
 
             app.add_typer(trust.app, name=command, help="Trust levels of action classes.")
+        case "backtest":
+            from . import backtest
+
+            app.add_typer(backtest.app, name=command, help="What the agents would have done in your past incidents.")
+        case "shadow":
+            from .backtest.shadow import shadow
+
+            app.command(command)(shadow)
         case "memory":
             from . import memory
 

@@ -20,6 +20,11 @@ JsonObject = dict[str, JsonValue]
 _MAX_EXACT_INTEGER = 2**53 - 1
 
 
+def utc_now() -> datetime:
+    """The wall clock."""
+    return datetime.now(UTC)
+
+
 def _as_utc(value: datetime) -> datetime:
     if value.tzinfo is None:
         raise ValueError(f"the time {value.isoformat()!r} has no time zone; write it with an offset, such as Z")

@@ -70,6 +70,7 @@ EventKind = Literal[
     "action_item.refused",
     "kill_switch.thrown",
     "trust.changed",
+    "backtest.confirmed",
     "fault.injected",
     "agent.quarantined",
     "agent.released",

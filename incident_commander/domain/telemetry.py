@@ -159,6 +159,14 @@ class Change(Value):
     failure: str = Field(default="", exclude_if=lambda text: not text)
 
 
+class Firing(Value):
+    """A time during which an alert with these labels fired, from a source's history."""
+
+    labels: dict[str, str]
+    start: UtcDatetime
+    end: UtcDatetime
+
+
 class Gap(Value):
     """Telemetry that could not be read, why, and how to fix that."""
 

@@ -15,6 +15,9 @@ from .relations import RELATIONS, Subject, relation_by
 _MOST_PAIRS = 100
 """The most pairs of rules that one decision is learnt for: more than ten rules on each side are an alert storm."""
 
+MERGED = " merged it into "
+"""Part of the reason for which a merged incident was closed."""
+
 
 class CannotRegroup(Exception):
     """The requested grouping is not possible; the message says why."""
@@ -56,7 +59,7 @@ async def merge(
             for stored in batch:
                 await _move_to(unit, context, stored, into, why)
             if not batch:
-                await _close(unit, context, other, f"{by} merged it into {into}: {reason}", by)
+                await _close(unit, context, other, f"{by}{MERGED}{into}: {reason}", by)
                 return await unit.incidents.get(into)
 
 

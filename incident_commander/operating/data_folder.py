@@ -9,7 +9,7 @@ from ..domain.settings import Settings
 from ..store.upkeep.private_files import private_folder
 
 _OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
-        "on-call/*", "archive", "home")  # fmt: skip
+        "on-call/*", "archive", "home", "backtests")  # fmt: skip
 """What earlier versions may have left readable. Private keys are not listed: a readable one is refused."""
 
 _log = structlog.get_logger(__name__)

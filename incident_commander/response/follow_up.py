@@ -88,9 +88,11 @@ class FollowUp:
 
     Args:
         respond: Starts an investigation by its first round; starting the same one again has no effect.
+        longest: After this time an incident is investigated again only when something happens.
     """
 
-    def __init__(self, database: Database, respond: Respond) -> None:
+    def __init__(self, database: Database, respond: Respond, longest: timedelta = timedelta.max) -> None:
+        self._longest = longest
         self._database = database
         self._respond = respond
         self._changed: set[IncidentId] = set()
@@ -108,9 +110,14 @@ class FollowUp:
         """Unsubscribe."""
         self._unsubscribe()
 
+    @property
+    def due_at(self) -> datetime | None:
+        """When the next investigation is due if nothing changes until then."""
+        return min(self._due.values(), default=None)
+
     async def look(self, *, storm: bool = False) -> None:
         """Start the investigations that are due; in an alert storm only first ones, and the longest overdue."""
-        now = datetime.now(UTC)
+        now = self._database.now()
         if not now < self._all_due <= now + LOOK_AT_ALL_EVERY:  # due, or the clock was set back
             async with self._database.read() as unit:
                 unfinished = await unit.incidents.unfinished(practice=False)
@@ -147,7 +154,7 @@ class FollowUp:
             await asyncio.sleep(ASK_SOURCES_EVERY.total_seconds())
 
     async def _request(self, incident_id: IncidentId, reason: str) -> None:
-        now = datetime.now(UTC)
+        now = self._database.now()
         async with self._database.write() as unit:
             await unit.ledger.append(
                 NewEvent(
@@ -168,7 +175,7 @@ class FollowUp:
                 return
             newest = await _newest(unit, incident_id)
             if newest.finished:
-                reason, at = await _why_again(unit, incident, newest, now)
+                reason, at = await _why_again(unit, incident, newest, now, self._longest)
         if not newest.finished:
             await self._ensure(incident_id, newest.round)
         elif at is None:
@@ -189,7 +196,7 @@ class FollowUp:
                     kind="round.opened",
                     actor="response",
                     clock="wall",
-                    occurred_at=datetime.now(UTC),
+                    occurred_at=self._database.now(),
                     payload=Round(round=round, why="renewed", reason=reason).model_dump(mode="json"),
                 )
             )
@@ -226,7 +233,9 @@ async def _newest(unit: Unit, incident_id: IncidentId) -> Investigation:
     )
 
 
-async def _why_again(unit: Unit, incident: Incident, last: Investigation, now: datetime) -> tuple[str, datetime | None]:
+async def _why_again(
+    unit: Unit, incident: Incident, last: Investigation, now: datetime, longest: timedelta
+) -> tuple[str, datetime | None]:
     """Why and when an incident is to be investigated again; None: not again."""
     since = last.began_at or now
     if incident.ended_at is not None:
@@ -245,11 +254,12 @@ async def _why_again(unit: Unit, incident: Incident, last: Investigation, now: d
     opened_at = await _opened_last(unit, incident)
     scheduled = next_at(opened_at, since)
     lasted = text.duration((scheduled - opened_at).total_seconds())
-    reasons = [
-        *(each for each in found if each),
-        (f"{'it is still open' if incident.held_open else 'alerts still fire'} after {lasted}", scheduled),
-    ]
-    return min(reasons, key=lambda each: each[1])
+    reasons = [each for each in found if each]
+    if scheduled - opened_at <= longest:
+        reasons.append(
+            (f"{'it is still open' if incident.held_open else 'alerts still fire'} after {lasted}", scheduled)
+        )
+    return min(reasons, key=lambda each: each[1]) if reasons else ("", None)
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:

@@ -120,18 +120,21 @@ class Lifecycle:
     def _respond_durably(self) -> Callable[[str, int], Coroutine[None, None, None]]:
         async def respond(incident_id: str, round: int) -> None:
             with self.engine.supervised(), investigating(self.tracer, incident_id, round):
-                await self._respond(IncidentId(incident_id), round)
+                await self.investigate(IncidentId(incident_id), round)
 
         return respond
 
     def _practise_durably(self) -> Callable[[str], Coroutine[None, None, None]]:
         async def practise(run: str) -> None:
             with self.engine.supervised():
-                await _durably({**_RETRIES, "name": self._practise.__qualname__}, partial(self._practise, RunId(run)))
+                await self._durably(
+                    {**_RETRIES, "name": self._practise.__qualname__}, partial(self._practise, RunId(run))
+                )
 
         return practise
 
-    async def _respond(self, incident_id: IncidentId, first_round: int) -> None:
+    async def investigate(self, incident_id: IncidentId, first_round: int) -> None:
+        """Run the stages of one investigation in their order: the body of its workflow."""
         last_update: StageWork = self._stages.communicate
         try:
             await self._decide_and_act(incident_id, first_round)
@@ -183,13 +186,13 @@ class Lifecycle:
 
     async def _await_answer(self, incident_id: IncidentId, round: int) -> ApprovalAnswer:
         """Wait durably for a person's answer about this round's plan, or until none is needed any more."""
-        asked = await _durably({"name": f"approval asked/{round}"}, partial(self._asked, incident_id))
+        asked = await self._durably({"name": f"approval asked/{round}"}, partial(self._asked, incident_id))
         while True:
             message = await DBOS.recv_async("approval", timeout_seconds=_LISTEN.total_seconds())
             answer = ApprovalAnswer.model_validate_json(message) if message is not None else None
             if answer is None:
                 # Compare with the clock instead of counting waits: nothing is counted while the process is down.
-                not_needed = await _durably({"name": "approval due"}, partial(self._why_not_needed, incident_id))
+                not_needed = await self._durably({"name": "approval due"}, partial(self._why_not_needed, incident_id))
                 if not_needed:
                     break
             elif answer.plan in (None, asked):
@@ -259,7 +262,7 @@ class Lifecycle:
             return following
 
         name = f"{stage}/{round}{part}" if round > 1 else stage + part
-        return await _durably({**options, "name": name}, run)
+        return await self._durably({**options, "name": name}, run)
 
     async def _is_reset(self, incident: Incident) -> bool:
         """Whether its practice run has already ended, which normally happens only after its incidents have."""
@@ -268,14 +271,13 @@ class Lifecycle:
         async with self._database.read() as unit:
             return (await unit.practice.get(incident.practice_run)).ended
 
+    async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
+        """Run a step and record its result. An outage of the database uses up none of its attempts."""
 
-async def _durably(options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
-    """Run a step and record its result. An outage of the database uses up none of its attempts."""
+        async def step() -> T:
+            return await despite_outages(work)
 
-    async def step() -> T:
-        return await despite_outages(work)
-
-    return await DBOS.run_step_async(options, step)
+        return await DBOS.run_step_async(options, step)
 
 
 def _why(error: dbos_error.DBOSMaxStepRetriesExceeded) -> str:

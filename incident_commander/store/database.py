@@ -6,6 +6,7 @@ import secrets
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from datetime import datetime
 from pathlib import Path
 
 import structlog
@@ -21,7 +22,7 @@ from sqlalchemy.exc import (
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
-from ..domain.base import IncidentId
+from ..domain.base import IncidentId, utc_now
 from .accounts import StoredAccounts
 from .alerts import Alerts
 from .certificates import Certificates
@@ -66,10 +67,10 @@ class SchemaMissing(Exception):
 class Unit:
     """One transaction, with all repositories."""
 
-    def __init__(self, session: AsyncSession, key: LedgerKey) -> None:
-        self._session, self._key = session, key
+    def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
+        self._session, self._key, self._now = session, key, now
         self._touched: set[IncidentId] = set()
-        self.ledger = Ledger(session, key, self._touched.add)
+        self.ledger = Ledger(session, key, self._touched.add, self._now)
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touched.add, self.flush)
         self.incident_list = IncidentList(session)
@@ -91,10 +92,10 @@ class Unit:
 
     async def resumed(self) -> "Unit":
         """The unit for the next transaction of this session: this one, unless another process has appended events."""
-        ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add)
+        ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add, self._now)
         if not await self.ledger.continues(ledger):
             self._session.expunge_all()
-            return Unit(self._session, self._key)
+            return Unit(self._session, self._key, self._now)
         self._touched.clear()
         # An alert that is sent again changes without an event.
         self.alerts = Alerts(self._session, self._touched.add, self.flush)
@@ -117,12 +118,14 @@ class Database:
     Args:
         url: `sqlite:///...` or `postgresql://...`.
         ledger_key: The key that seals the ledger, or its file, which is created with a new ledger, with mode 0600.
+        now: The time at which events are recorded. A backtest sets it back.
 
     Attributes:
         failed_at: When a write last failed because of an outage, on the monotonic clock.
     """
 
-    def __init__(self, url: str, ledger_key: Path | LedgerKey) -> None:
+    def __init__(self, url: str, ledger_key: Path | LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
+        self.now = now
         self._url = url
         self._key_source = ledger_key
         self.failed_at = -math.inf
@@ -178,7 +181,7 @@ class Database:
             session = last[1] if last else AsyncSession(engine, expire_on_commit=False)
             try:
                 await session.connection(execution_options={WRITES: True})
-                unit = await last[0].resumed() if last else Unit(session, key)
+                unit = await last[0].resumed() if last else Unit(session, key, self.now)
                 yield unit
                 await unit.flush()
                 await unit.ledger.sign_head()

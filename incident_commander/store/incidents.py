@@ -9,6 +9,7 @@ from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident, IncidentStatus
+from ..domain.telemetry import Window
 from .incident_list import of_services
 from .tables import IncidentRow
 
@@ -149,6 +150,12 @@ class Incidents:
             .where(*_filters(statuses, practice, practice_run), of_services(within))
         )
         return (await self._session.execute(query)).scalar_one()
+
+    async def real_between(self, window: Window) -> tuple[Incident, ...]:
+        """The real incidents that were open at some time in a window."""
+        ended_at = col(IncidentRow.ended_at)
+        query = select(IncidentRow).where(*_filters((), False, None), col(IncidentRow.opened_at) < window.end)
+        return await self._read(query.where(ended_at.is_(None) | (ended_at >= window.start)))
 
     async def unfinished(self, practice: bool | None = None) -> tuple[Incident, ...]:
         """The incidents that have not ended (`ended_at` is None), the oldest first; `practice` as in `page`."""

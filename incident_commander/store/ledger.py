@@ -7,7 +7,7 @@ current one is detected only by the mirror (operating/mirror.py).
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import lru_cache
 from typing import get_args
 
@@ -18,7 +18,7 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.base import Digest, IncidentId
+from ..domain.base import Digest, IncidentId, utc_now
 from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
 from ..domain.manual import Order
 from .chain import (
@@ -95,7 +95,14 @@ class LedgerReport(BaseModel):
 class Ledger:
     """The ledger within one transaction."""
 
-    def __init__(self, session: AsyncSession, key: LedgerKey, touch: Callable[[IncidentId], None]) -> None:
+    def __init__(
+        self,
+        session: AsyncSession,
+        key: LedgerKey,
+        touch: Callable[[IncidentId], None],
+        now: Callable[[], datetime] = utc_now,
+    ) -> None:
+        self._now = now
         self._session = session
         self._key = key
         self._touch = touch
@@ -294,7 +301,7 @@ class Ledger:
             stored = read_fields(rows[event.key]) if event.key in rows else known.get(event.key)
             if stored is None:
                 events, last_hash = head or await self.signed_head()
-                fields = rows[event.key] = chained_fields(event, events + 1, datetime.now(UTC), last_hash)
+                fields = rows[event.key] = chained_fields(event, events + 1, self._now(), last_hash)
                 head = events + 1, Digest(str(fields["hash"]))
                 self._touch(event.incident_id)
             elif differing := [name for name in compared if getattr(stored, name) != getattr(event, name)]:

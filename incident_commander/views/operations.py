@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from ..backtest.service import Backtesting
 from ..business.figures import READ, figures
 from ..consensus.certificate import InvalidCertificate, verify_certificate
 from ..domain.ballot import QuorumRule, Voter
@@ -57,6 +58,7 @@ class Operations:
     stored_votes: StoredVotes
     faults: Faults
     trust: Trust
+    backtesting: Backtesting
     quarantine: Quarantine
     memory: LocalMemory
     usage: UsageReports

@@ -9,6 +9,7 @@ from ..domain.health import HealthRow
 from ..response.people.action_items import ActionItem
 from .ai import AiView
 from .alerts import AlertRow
+from .backtest import BacktestView, ReportView
 from .board import AgentRow, FigureRow
 from .charts import ChartView
 from .decision import (
@@ -37,7 +38,7 @@ from .timeline import TimelineRow
 
 
 class AboutView(Value):
-    """What kind of incident is shown, `real`, `practice` or `recording`, and where its metrics come from."""
+    """What kind of incident is shown, `real`, `practice`, `recording` or `backtest`, and the source of its metrics."""
 
     name: str = ""
     kind: str = ""
@@ -114,6 +115,8 @@ class OpsView(Value):
     quarantined: tuple[QuarantineRow, ...] = ()
     memory: tuple[MemoryView, ...] = ()
     ai: AiView = AiView()
+    backtest: BacktestView = BacktestView()
+    report: ReportView = ReportView()
 
     missing: str = ""
     head: IncidentRow = IncidentRow()

@@ -1,7 +1,7 @@
 """Runs the notifications of one process: watches real incidents, queues messages about them and sends them."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 
 import structlog
@@ -12,7 +12,7 @@ from ...domain.health import HealthRow
 from ...domain.notification import Delivery, Notification
 from ...notify.on_call import REFRESH_SECONDS
 from ...notify.routing import RouteCriteria, Routing
-from ...store import Database
+from ...store import Database, Unit
 from .courier import TOGETHER, Courier
 from .publishing import publish
 from .state import notification_rows
@@ -41,6 +41,7 @@ class Notifications:
     ) -> None:
         self._database = database
         self._routing = routing
+        self.page = page
         self._courier = Courier(database, routing.channels, self._readdress, together)
         self._watcher = Watcher(database, routing, page, self._courier.wake, pause_seconds)
 
@@ -78,17 +79,7 @@ class Notifications:
         """Queue a message that belongs to no incident, for example that alerts were lost. Stored when this returns."""
         now = datetime.now(UTC)
         channels = self._routing.recipients(RouteCriteria(severity), now).first
-        notification = Notification(
-            incident_id=INSTALLATION,
-            audience="on_call",
-            severity=severity,
-            urgent=severity in ("critical", "high"),
-            subject=f"{severity.upper()}: {subject}",
-            body=body,
-            line=body,
-            created_at=now,
-            deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
-        )
+        notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
         async with self._database.write() as unit:
             if channels:
                 await unit.outbox.add(notification)
@@ -96,5 +87,33 @@ class Notifications:
                 await publish(unit, notification)
         self._courier.wake()
 
+    async def report(self, unit: Unit, subject: str, body: str) -> bool:
+        """Queue a report in the caller's transaction, for the channels of the lowest severity. False: there is none.
+
+        A pager gets no report: it would open an incident.
+        """
+        now = datetime.now(UTC)
+        names = self._routing.recipients(RouteCriteria("low"), now).first
+        channels = [name for name in names if not self._routing.channels[name].keeps_incidents]
+        if channels:
+            await unit.outbox.add(_of_installation(subject, body, "low", channels, now))
+        return bool(channels)
+
     def _readdress(self, notification: Notification) -> tuple[str, ...]:
         return self._routing.recipients(RouteCriteria(notification.severity), datetime.now(UTC)).first
+
+
+def _of_installation(
+    subject: str, body: str, severity: Severity, channels: Sequence[str], now: datetime
+) -> Notification:
+    return Notification(
+        incident_id=INSTALLATION,
+        audience="on_call",
+        severity=severity,
+        urgent=severity in ("critical", "high"),
+        subject=subject,
+        body=body,
+        line=body,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
+    )

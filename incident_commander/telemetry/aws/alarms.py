@@ -1,21 +1,24 @@
-"""Reads the state changes of CloudWatch alarms as log lines."""
+"""Reads the state changes of CloudWatch alarms: as log lines, and as the messages that announced them."""
 
+import re
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 
 from ...aws import AwsError, Pascal
-from ...domain.base import ServiceName
+from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from .inventory import InventoryCache
-from .listing import Lister
+from .listing import Alarm, Lister
 from .minutes import WindowReader
 from .place import Place
 
 WRITER = ServiceName("cloudwatch")
 """The service name of these log lines; it is not one of your services."""
 MOST_CHANGES = 500
+
+_NEW_STATE = re.compile(r"\bto (ALARM|OK)\b")
 
 
 class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
@@ -35,14 +38,42 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
         """
         return await self._read_window(window)
 
+    async def messages(self, window: Window) -> tuple[JsonObject, ...]:
+        """The state changes of metric alarms in the form of their SNS messages, with the metrics of today.
+
+        Raises:
+            SourceUnavailable: the history cannot be read.
+        """
+        items: list[_Item] = []
+        asked = _asked(window.start, window.end) | {"MaxRecords": 100}
+        try:
+            account, listing = await self._place.account(), await self._lister.listing()
+            while True:
+                page = await self._place.read(_History, "cloudwatch", "DescribeAlarmHistory", asked)
+                items += page.alarm_history_items
+                if not page.next_token:
+                    break
+                asked["NextToken"] = page.next_token
+        except AwsError as error:
+            raise SourceUnavailable(self._place.gap("alerts", error, "the alarms' history")) from error
+        alarms = {alarm.name: alarm for alarm in listing.alarms}
+        prefix = f"arn:aws:cloudwatch:{self._place.region}:{account}:alarm:"
+        return tuple(
+            {
+                "AlarmName": item.alarm_name,
+                "AlarmArn": prefix + item.alarm_name,
+                "AWSAccountId": account,
+                "NewStateValue": state[1],
+                "StateChangeTime": item.timestamp.isoformat(),
+                "Trigger": _trigger(alarms.get(item.alarm_name)),
+            }
+            for item in items
+            if (state := _NEW_STATE.search(item.history_summary))
+        )
+
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
-        asked = {
-            "HistoryItemType": "StateUpdate",
-            "StartDate": datetime.fromtimestamp(start, UTC),
-            "EndDate": datetime.fromtimestamp(end, UTC),
-            "ScanBy": "TimestampDescending",
-            "PaginationConfig": {"MaxItems": MOST_CHANGES, "PageSize": 100},
-        }
+        asked = _asked(datetime.fromtimestamp(start, UTC), datetime.fromtimestamp(end, UTC))
+        asked["PaginationConfig"] = {"MaxItems": MOST_CHANGES, "PageSize": 100}
         try:
             source = await self._place.source("cloudwatch")
             listing = await self._lister.listing()
@@ -71,6 +102,28 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
             gap = Gap(signal="alerts", reason=reason, remedy="fix the flapping alarms")
             return Incomplete(records, (gap,))
         return tuple(records)
+
+
+def _asked(start: datetime, end: datetime) -> dict[str, object]:
+    return {"HistoryItemType": "StateUpdate", "StartDate": start, "EndDate": end, "ScanBy": "TimestampDescending"}
+
+
+def _trigger(alarm: Alarm | None) -> JsonObject:
+    """The metrics of an alarm; none if it was deleted since."""
+    return {
+        "Metrics": [
+            {
+                "MetricStat": {
+                    "Metric": {
+                        "Namespace": each.metric.namespace,
+                        "MetricName": each.metric.metric_name,
+                        "Dimensions": [{"name": name, "value": value} for name, value in each.metric.of.items()],
+                    }
+                }
+            }
+            for each in (alarm.metrics if alarm else ())
+        ]
+    }
 
 
 class _Item(Pascal):

@@ -35,6 +35,8 @@ SETTLED_SECONDS = 90.0
 KEPT_SECONDS = 60.0
 
 _PERIODS = (60, 300, 900, 3600, 21600, 86400)
+_KEPT_DAYS = {60: 15, 300: 63, 900: 63}
+"""For how long CloudWatch answers with each period; asked for older data, it returns none."""
 _NAMED = 3
 _MOST_REFUSED = 8
 """The most invalid queries that are isolated when AWS rejects a request; with more, the rest stays rejected."""
@@ -50,7 +52,9 @@ class _Span:
 
     @classmethod
     def of(cls, window: Window, now: float) -> "_Span":
-        period = next((each for each in _PERIODS if window.seconds / each <= MOST_POINTS), _PERIODS[-1])
+        days = (now - window.start.timestamp()) / 86400
+        kept = (each for each in _PERIODS if days < _KEPT_DAYS.get(each, math.inf))
+        period = next((each for each in kept if window.seconds / each <= MOST_POINTS), _PERIODS[-1])
         end = min(window.end.timestamp(), now - SETTLED_SECONDS)
         start = math.floor(window.start.timestamp() / period) * period
         return cls(start, max(start, math.floor(end / period) * period), period)

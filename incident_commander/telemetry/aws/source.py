@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from ...aws import Account, Aws, AwsError, Handlers
-from ...domain.base import ServiceName
+from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Signal, Span, Topology, Window
 from ..merging import MergedLogs
@@ -85,6 +85,7 @@ class AwsSource:
         self._metrics = metrics
         databases = RdsFindings(place, inventory_cache)
         self._logs = MergedLogs((logs, alarms, databases))
+        self._alarms = alarms
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
@@ -111,6 +112,10 @@ class AwsSource:
     async def topology(self) -> Topology:
         """See TopologyPort."""
         return await self._noted("topology", self._topology.topology())
+
+    async def alarm_messages(self, window: Window) -> tuple[JsonObject, ...]:
+        """The state changes of alarms in a window; see `AlarmHistory.messages`."""
+        return await self._alarms.messages(window)
 
     @property
     def place(self) -> str:

@@ -209,6 +209,8 @@ class PrometheusClient:
                 "set IC_PROMETHEUS_TOKEN, IC_PROMETHEUS_BASIC_AUTH or IC_PROMETHEUS_HEADERS",
                 down=True,
             )
+        if status == 429:
+            raise PrometheusError(f"{self.name} limits the number of requests (status 429)", "wait, or raise its limit")
         try:
             told = _Refusal.model_validate_json(body)
         except ValidationError:

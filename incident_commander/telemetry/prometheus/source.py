@@ -10,11 +10,12 @@ import httpx
 from ...domain.alert import PRACTICE_RUN_LABEL
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Incomplete, MetricSeries, Topology, Window
+from ...domain.telemetry import Firing, Incomplete, MetricSeries, Topology, Window
 from ..json_api import checked_secret
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from .client import PrometheusClient, PrometheusError
 from .cloudwatch import with_resource_names
+from .firings import read_firings
 from .metrics import PrometheusMetrics
 from .queries import load_queries
 from .sigv4 import Signing, SigV4
@@ -84,6 +85,7 @@ class PrometheusSource:
         auth = (user, password) if at.basic_auth else self._signer
         self._http = httpx.AsyncClient(headers=headers, auth=auth, timeout=None)
         self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch)
+        self._match = world
         self._metrics = PrometheusMetrics(self._client, queries, world)
         self._topology = PrometheusTopology(self._client, queries, world)
         self._last = LastSeen(self._client.name)
@@ -104,6 +106,10 @@ class PrometheusSource:
     async def topology(self) -> Topology:
         """See TopologyPort."""
         return await self._topology.topology()
+
+    async def firings(self, window: Window) -> tuple[Firing, ...]:
+        """When alerts fired in a window of a day at most; see `read_firings`."""
+        return await read_firings(self._client, self._match, window)
 
     def seen(self) -> SourceState:
         """See Source."""

@@ -10,7 +10,7 @@ from ..components.panels import empty, expandable, fact, panel, rows
 from ..components.votes import quorum_bar, rejected
 from ..live import by_row
 from .controls import advice
-from .people import IS_OPEN
+from .people import IS_OPEN, IS_STORED
 from .state import LiveState
 
 
@@ -81,7 +81,7 @@ def action() -> rx.Component:
             ),
             empty("No action yet. An action needs 4 of 5 votes, and the policy must allow it."),
         ),
-        rx.cond(done.told_only, advice(LiveState.head.id)),
+        rx.cond(done.told_only & IS_STORED, advice(LiveState.head.id)),
         rx.el.h3("Checks, set before the action"),
         rows(LiveState.checks, _check, empty("None, since no action has begun."), class_name="rows checks"),
         name="action",

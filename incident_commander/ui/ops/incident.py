@@ -12,7 +12,7 @@ from ..components.panels import empty, panel, rows
 from ..components.timeline import event
 from ..hosting.links import server_link
 from ..live import by_row
-from .people import IS_OPEN, IS_REAL, command
+from .people import IS_OPEN, IS_REAL, IS_STORED, command
 from .state import LiveState
 
 
@@ -184,7 +184,7 @@ def timeline() -> rx.Component:
             class_name="timeline",
         ),
         rx.cond(
-            LiveState.about.kind != "recording",
+            IS_STORED,
             rx.el.p(
                 "The newest events, in UTC. ",
                 server_link("All as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),

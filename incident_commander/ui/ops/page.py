@@ -17,11 +17,14 @@ from ..operator import OperatorState
 from . import board, controls, decision, incident, people, review
 from .ai import ai, ai_of_incident
 from .approvals import approvals
+from .backtest import backtest, shadow
 from .connection import connection
 from .incident_list import incident_list, when
 from .memory import memory
 from .now import now
 from .state import LiveState, OpsState
+
+_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest: nothing was done"}
 
 
 def ops() -> rx.Component:
@@ -72,6 +75,8 @@ def automation() -> rx.Component:
         tabs(TABS["automation"], LiveState.tab, "?tab=", "Parts of the automation"),
         rx.match(
             LiveState.tab,
+            ("backtest", backtest()),
+            ("shadow", shadow()),
             ("silences", board.silences()),
             ("agents", board.agents()),
             ("memory", memory()),
@@ -121,7 +126,7 @@ def _head() -> rx.Component:
             chip(rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state), head.group, "status"),
             rx.cond(
                 about.kind != "real",
-                chip(rx.cond(about.kind == "practice", "Practice", "Recorded practice"), "simulated", "clock"),
+                chip(rx.match(about.kind, *_NOT_REAL.items(), "Practice"), "simulated", "clock"),
             ),
             rx.cond(head.environment != "", chip(head.environment)),
             when(head),

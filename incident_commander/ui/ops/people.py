@@ -18,6 +18,7 @@ from .people_state import PeopleState
 from .state import LiveState
 
 IS_REAL = LiveState.about.kind == "real"
+IS_STORED = IS_REAL | (LiveState.about.kind == "practice")
 IS_OPEN = IS_REAL & (LiveState.head.group != "over")
 
 

@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import control_form, for_operators, hidden, outcome, submit
 from ..components.panels import empty, panel, rows
-from .people import IS_REAL, command
+from .people import IS_REAL, IS_STORED, command
 from .people_state import InquiryState, VariantRow
 from .state import LiveState
 
@@ -71,7 +71,7 @@ def what_if() -> rx.Component:
         rx.cond(
             about.kind == "recording",
             rx.el.p(rx.el.a("Try it on this recording", href=f"/transparency?recording={about.recording}&tab=what-if")),
-            for_operators(form, to="repeat the vote"),
+            rx.cond(IS_STORED, for_operators(form, to="repeat the vote"), empty("This is not possible in a backtest.")),
         ),
         outcome("what-if"),
         rx.cond(InquiryState.repeated == about.name, rows(InquiryState.variants, _variant, class_name="rows variants")),

@@ -18,6 +18,8 @@ PATHS: dict[Page, str] = {
 INCIDENTS = "/ops/incidents/"
 RECORDING = "recording-"
 """Precedes a recording's name in the place of an incident's id."""
+BACKTEST = "backtest-"
+"""Precedes a backtest's id and the name of one of its episodes, in the same place."""
 
 TABS: dict[Page, dict[str, str]] = {
     "incident": {
@@ -25,8 +27,8 @@ TABS: dict[Page, dict[str, str]] = {
         "postmortem": "Postmortem", "what-if": "What if",
     },
     "automation": {
-        "trust": "Trust", "silences": "Silences", "agents": "Agents", "memory": "Memory", "ai": "AI services",
-        "results": "Results",
+        "trust": "Trust", "backtest": "Backtest", "shadow": "Shadow", "silences": "Silences", "agents": "Agents",
+        "memory": "Memory", "ai": "AI services", "results": "Results",
     },
 }  # fmt: skip
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}

@@ -1,9 +1,11 @@
-"""The page of one incident, live, practice or recorded: its top, and one tab."""
+"""The page of one incident, live, practice, recorded or of a backtest: its top, and one tab."""
 
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Self
 
+from ...backtest.folder import Backtests, UnknownBacktest
+from ...backtest.rerun import seen_in
 from ...domain.alert import Alert
 from ...domain.ballot import QuorumRule
 from ...domain.provenance import Provenance
@@ -21,7 +23,7 @@ from ..incident import TIMELINE_ROWS, stage_rows
 from ..markdown import as_html
 from ..ops import AboutView, ChangeRow, HintRow, OpsView, PostmortemView
 from ..timeline import TimelineRow, timeline_row
-from .address import RECORDING
+from .address import BACKTEST, RECORDING
 from .incident_list import incident_row
 from .now import answers_view
 from .plots import plots
@@ -59,14 +61,31 @@ class IncidentData:
         )
         return cls(name, record, (), snapshot, "over")
 
+    @classmethod
+    async def of_backtest(cls, name: str, backtests: Backtests) -> Self:
+        """An episode of a backtest, up to the investigation that its row is about. Raises UnknownBacktest."""
+        id, _, wanted = name.removeprefix(BACKTEST).partition("-")
+        folder = backtests.folder(id)
+        episode = next((each for each in folder.backtest().episodes if each.name == wanted), None)
+        if episode is None:
+            raise UnknownBacktest(f"the backtest {id[:40]!r} has no incident {wanted!r}")
+        async with folder.database() as database, database.read() as unit:
+            seen = await seen_in(unit, episode.incident, episode.round)
+            events = await unit.ledger.of_incident(episode.incident)
+        ending = {"status": "closed", "began_at": episode.paged_at, "ended_at": episode.ended_at or episode.at}
+        incident = seen.incident.updated({**ending, "title": episode.title, "stage": None})
+        record = IncidentRecord(incident, tuple(each for each in events if each.sequence <= episode.through))
+        return cls(name, record, seen.alerts, seen.snapshot, "over")
+
 
 def top_view(data: IncidentData, now: datetime) -> OpsView:
     """What is above the tabs, and what its controls need."""
     incident, source = data.record.incident, data.snapshot.provenance
     until = incident.snoozed_until
+    named = (prefix.removesuffix("-") for prefix in (RECORDING, BACKTEST) if data.name.startswith(prefix))
     about = AboutView(
         name=data.name,
-        kind="recording" if data.name.startswith(RECORDING) else "practice" if incident.practice_run else "real",
+        kind=next(named, "practice" if incident.practice_run else "real"),
         recording=data.name.removeprefix(RECORDING),
         service=next(iter(incident.services), ""),
         verdict=incident.verdict or "",

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from ...actions.kill_switch import kill_switch
+from ...backtest.folder import UnknownBacktest
 from ...domain.ballot import AGENTS
 from ...domain.base import IncidentId
 from ...domain.event import AgentRun
@@ -16,6 +17,7 @@ from ...response.snapshots import load_snapshot
 from ...store import UnknownIncident
 from ...store.incident_list import GROUPS, Filters
 from ..ai import AiState, ai_view
+from ..backtest import backtest_views, shadow_view
 from ..board import agent_row, figure_row
 from ..insights import insights_view
 from ..memory import memory_views
@@ -23,7 +25,7 @@ from ..operations import Operations
 from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
 from ..ops import OpsView, SilenceRow
 from ..recording.folder import RecordingsFolder
-from .address import RECORDING, Address, is_within
+from .address import BACKTEST, RECORDING, Address, is_within
 from .attention import News, newest_news
 from .incident import IncidentData, tab_view, top_view
 from .incident_list import IncidentRow, incident_list, incident_row
@@ -73,9 +75,15 @@ class Pages:
                 return OpsView()
 
     async def incident(self, name: str) -> IncidentData:
-        """A stored incident, or that of a recording. Raises UnknownIncident or UnreadableRecording."""
+        """A stored incident, or that of a recording or a backtest.
+
+        Raises:
+            UnknownIncident, UnreadableRecording, UnknownBacktest: there is none with this name.
+        """
         if name.startswith(RECORDING):
             return IncidentData.of_recording(name, await self.recordings.open(name.removeprefix(RECORDING)))
+        if name.startswith(BACKTEST):
+            return await IncidentData.of_backtest(name, self.operations.backtesting.backtests)
         key = IncidentId(name)
         async with self.operations.database.read() as unit:
             record = IncidentRecord(await unit.incidents.get(key), await unit.ledger.of_incident(key))
@@ -96,7 +104,7 @@ class Pages:
     async def _incident(self, address: Address) -> OpsView:
         try:
             data = await self.incident(address.incident)
-        except (UnknownIncident, UnreadableRecording) as error:
+        except (UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             return OpsView(missing=str(error))
         operations, incident = self.operations, data.record.incident
         if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
@@ -115,6 +123,11 @@ class Pages:
     async def _automation(self, tab: str) -> OpsView:
         operations, now = self.operations, datetime.now(UTC)
         match tab:
+            case "backtest":
+                backtest, report = await backtest_views(operations.database, operations.backtesting.backtests)
+                return OpsView(backtest=backtest, report=report)
+            case "shadow":
+                return OpsView(report=await shadow_view(operations.database))
             case "silences":
                 async with operations.database.read() as unit:
                     return OpsView(silences=tuple(_silence_row(each, now) for each in await silences(unit, now)))

@@ -1,0 +1,1 @@
+"""Backtests: the response to the alerts of the past, run again without acting, and compared with what people did."""

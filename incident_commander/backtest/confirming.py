@@ -1,0 +1,141 @@
+"""Lets the trust ladder start from a backtest that a person has confirmed."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from ..actions.ladder import Ladder
+from ..domain.base import Digest, Value, utc_now
+from ..domain.event import INSTALLATION, NewEvent
+from ..domain.operator import TrustChange, World
+from ..domain.plan import ActionName
+from ..domain.telemetry import Window
+from ..domain.texts.wording import counted
+from ..store import Database, Unit
+from .folder import Backtest
+from .report import Report, Row
+
+
+class NotConfirmed(ValueError):
+    """A backtest cannot be confirmed; the message says why."""
+
+
+class ClassEvidence(Value):
+    """What a backtest says of one class of actions, counted in incidents.
+
+    Attributes:
+        agreed: Where people agreed, and had not acted already. Not counted: the period of a backtest that was confirmed
+            before, and the time before the class was last demoted.
+        open: Where it is not known whether the action would have done harm.
+    """
+
+    action: ActionName
+    agreed: int
+    harmful: int
+    open: int
+
+    @property
+    def words(self) -> str:
+        """What confirming does with it."""
+        if self.harmful:
+            return f"would have done harm in {counted(self.harmful, 'incident')}"
+        if self.open:
+            return (
+                f"counts nothing until {counted(self.open, 'more incident')} {'is' if self.open == 1 else 'are'} rated"
+            )
+        return f"{counted(self.agreed, 'agreement')} with people"
+
+
+class Confirmation(Value):
+    """Payload of `backtest.confirmed`; `report` is the digest of the report that the person saw."""
+
+    backtest: str
+    world: World
+    window: Window
+    report: Digest
+    by: str
+    reason: str
+    evidence: tuple[ClassEvidence, ...]
+    changes: tuple[TrustChange, ...]
+
+
+async def confirmations(unit: Unit) -> list[Confirmation]:
+    """All confirmations, oldest first."""
+    return [Confirmation.model_validate(each.payload) for each in await unit.ledger.of_kinds(("backtest.confirmed",))]
+
+
+async def evidence_of(unit: Unit, report: Report, world: World) -> tuple[ClassEvidence, ...]:
+    """The evidence for each class of actions that the agents would have used."""
+    counted_before = [each.window for each in await confirmations(unit) if each.world == world]
+    changes = (TrustChange.model_validate(each.payload) for each in await unit.ledger.of_kinds(("trust.changed",)))
+    demoted = {each.action: each.at for each in changes if (each.world, each.cause) == (world, "demoted")}
+    rows: dict[ActionName, list[Row]] = {}
+    for row in report.rows:
+        if row.episode.action is not None:
+            rows.setdefault(row.episode.action.name, []).append(row)
+    return tuple(
+        ClassEvidence(
+            action=action,
+            agreed=len({row.episode.incident for row in own if _counts(row, counted_before, demoted.get(action))}),
+            harmful=len({row.episode.incident for row in own if row.harm == "yes"}),
+            open=len({row.episode.incident for row in own if row.harm == "not known"}),
+        )
+        for action, own in sorted(rows.items())
+    )
+
+
+async def confirm(
+    database: Database, ladder: Ladder, backtest: Backtest, report: Report, seen: str, by: str, reason: str
+) -> Confirmation:
+    """Record that a person has checked a backtest, and move the trust levels by its evidence.
+
+    Args:
+        seen: The digest of the report that the person saw, or its first 12 characters.
+
+    Raises:
+        NotConfirmed: it has not finished, has changed since, or was confirmed before.
+    """
+    if backtest.finished_at is None:
+        raise NotConfirmed(f"the backtest {backtest.id} has not finished; run the same command again to continue it")
+    digest, key = report.content_digest(), f"backtest/{backtest.id}/confirmed"
+    if seen not in (digest, digest[:12]):
+        raise NotConfirmed("this is not the report as it is now; look at it again, and confirm that")
+    async with database.write() as unit:
+        if earlier := await unit.ledger.get(key):
+            raise NotConfirmed(f"{earlier.actor} confirmed this backtest on {earlier.occurred_at:%Y-%m-%d}")
+        evidence, changes = await evidence_of(unit, report, backtest.world), []
+        for each in evidence:
+            why, agreed = f"the backtest {backtest.id}: {each.words}", 0 if each.open else each.agreed
+            if change := await ladder.backtested(unit, each.action, backtest.world, agreed, each.harmful > 0, by, why):
+                changes.append(change)
+        confirmation = Confirmation(
+            backtest=backtest.id,
+            world=backtest.world,
+            window=backtest.window,
+            report=digest,
+            by=by,
+            reason=reason,
+            evidence=evidence,
+            changes=tuple(changes),
+        )
+        await unit.ledger.append(
+            NewEvent(
+                key=key,
+                incident_id=INSTALLATION,
+                kind="backtest.confirmed",
+                actor=by,
+                clock="wall",
+                occurred_at=utc_now(),
+                payload=confirmation.model_dump(mode="json"),
+            )
+        )
+    return confirmation
+
+
+def _counts(row: Row, counted_before: Sequence[Window], demoted_at: datetime | None) -> bool:
+    episode, fixed_at = row.episode, row.outcome.fixed_at if row.outcome else None
+    return (
+        row.agreed == "yes"
+        and (fixed_at is None or episode.at < fixed_at)
+        and (demoted_at is None or demoted_at < episode.paged_at)
+        and not any(each.start <= episode.paged_at < each.end for each in counted_before)
+    )

@@ -1,0 +1,162 @@
+"""Reads from an incident's record what the agents said and would have done, for each time that it paged."""
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+from ..actions.authority import TRUST_RULE
+from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
+from ..domain.event import Event
+from ..domain.findings import FaultKind, Verdict
+from ..domain.plan import Action
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..ingest.regrouping import MERGED
+
+
+class Cause(Value):
+    """A cause that the agents called likely or confirmed; `fault` None: they were sure of the service only."""
+
+    service: ServiceName
+    fault: FaultKind | None
+    verdict: Verdict
+
+    @property
+    def words(self) -> str:
+        """`bad deploy of orders`"""
+        return f"{text.words(self.fault)} of {self.service}" if self.fault else f"{self.service}, kind not known"
+
+
+class Episode(Value):
+    """An incident from a page until its alerts ended. One that was reopened has several.
+
+    Only its first action counts: after that, the past would have been another. Without an action, the first named cause
+    counts, since people would have been told that.
+
+    Attributes:
+        round: The first round of the investigation that counts; `through`: its last event; `at`: its time.
+        later: The last cause that was named, if it is another.
+        action: The action that only its trust level held back.
+        held: Why there is no such action.
+        unseen: The kinds of telemetry that were missing.
+    """
+
+    incident: IncidentId
+    number: int
+    title: str
+    services: tuple[ServiceName, ...]
+    paged_at: UtcDatetime
+    ended_at: UtcDatetime | None
+    round: int
+    through: int
+    at: UtcDatetime
+    cause: Cause | None = None
+    later: Cause | None = None
+    action: Action | None = None
+    held: str = ""
+    unseen: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The incident's id and the episode's number."""
+        return f"{self.incident}-{self.number}"
+
+
+def episodes_of(record: IncidentRecord) -> Iterator[Episode]:
+    """The episodes of an incident, oldest first. One that was merged into another incident is part of that."""
+    pages = [at for at, event in enumerate(record.events) if _is_page(event)]
+    for number, events in enumerate(_parts(record.events, pages), 1):
+        end = next((each for each in events if each.payload.get("to") in ("resolved", "closed")), None)
+        if end is not None and MERGED in str(end.payload["reason"]):
+            continue
+        starts = [at for at, event in enumerate(events) if _is_investigation(event)]
+        passes = [IncidentRecord(record.incident, part) for part in _parts(events, starts)]
+        passes = [each for each in passes if each.latest("diagnosis.made")]
+        named = [(each, cause) for each in passes if (cause := _cause(each))]
+        acting = next((each for each in passes if _held_back(each)), None)
+        sure = next((each for each, cause in named if cause.fault), None)
+        counted = acting or sure or next((each for each, _ in named), None) or next(reversed(passes), None)
+        shown = _until_told(counted.events) if counted else events
+        alerts = [each.payload for each in events if each.kind == "alert.grouped"]
+        cause, last = _cause(counted) if counted else None, named[-1][1] if named else None
+        yield Episode(
+            incident=record.incident.id,
+            number=number,
+            title=_title([(str(each["name"]), str(each["service"])) for each in alerts]) or record.incident.title,
+            services=tuple(dict.fromkeys(ServiceName(str(each["service"])) for each in alerts if each["service"])),
+            paged_at=events[0].occurred_at,
+            ended_at=end.occurred_at if end else None,
+            round=int(str(shown[0].payload.get("round", 1))),
+            through=shown[-1].sequence,
+            at=shown[-1].occurred_at,
+            cause=cause,
+            later=last if last and cause and last.words != cause.words else None,
+            action=_held_back(acting) if acting else None,
+            held="" if acting else _why_not(counted, events),
+            unseen=_unseen(counted),
+        )
+
+
+def _is_page(event: Event) -> bool:
+    return event.kind == "incident.opened" or (event.kind == "incident.status_changed" and "began_at" in event.payload)
+
+
+def _is_investigation(event: Event) -> bool:
+    return event.kind == "stage.started" and event.payload["stage"] == "detect"
+
+
+def _parts(events: Sequence[Event], starts: Sequence[int]) -> list[tuple[Event, ...]]:
+    return [tuple(events[start:end]) for start, end in pairwise((*starts, len(events)))]
+
+
+def _until_told(events: tuple[Event, ...]) -> tuple[Event, ...]:
+    """An investigation's events without those that followed it, such as alerts."""
+    finished = [at for at, event in enumerate(events) if event.kind == "stage.finished"]
+    return events[: finished[-1] + 1] if finished else events
+
+
+def _cause(investigation: IncidentRecord) -> Cause | None:
+    found = investigation.diagnosis
+    if found is None:
+        return None
+    if found.cause is not None:
+        fault = None if found.cause.fault == "unknown" else found.cause.fault
+        return Cause(service=found.cause.service, fault=fault, verdict=found.verdict)
+    if found.location is not None and found.location.verdict != "inconclusive":
+        return Cause(service=found.location.service, fault=None, verdict=found.location.verdict)
+    return None
+
+
+def _held_back(investigation: IncidentRecord) -> Action | None:
+    decided = investigation.authorisation
+    if decided is None or (decided.decision, decided.rule) != ("deny", TRUST_RULE) or investigation.chosen is None:
+        return None
+    return investigation.chosen.action
+
+
+def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> str:
+    if investigation is None:
+        return "it was not investigated" + (" before its end" if _ended(events) else " yet")
+    plan, decided = investigation.chosen, investigation.authorisation
+    if plan is None:
+        return "the agents did not agree"
+    if plan.action is None:
+        return "the agents chose to tell a person"
+    if decided is None:
+        return "the cause was too uncertain"
+    if decided.decision == "deny":
+        return f"{text.plan_text(plan)} is refused by {decided.rule!r}"
+    return f"{text.plan_text(plan)} was not only observed"
+
+
+def _ended(events: Sequence[Event]) -> bool:
+    return any(each.payload.get("to") in ("resolved", "closed") for each in events)
+
+
+def _unseen(investigation: IncidentRecord | None) -> tuple[str, ...]:
+    found = investigation.diagnosis if investigation else None
+    return tuple(dict.fromkeys(gap.signal for gap in found.gaps if gap.signal != "impact")) if found else ()
+
+
+def _title(alerts: Sequence[tuple[str, str]]) -> str:
+    names = [f"{name} of {service}" if service else name for name, service in dict.fromkeys(alerts)]
+    return f"{names[0]} and {len(names) - 1} more" if len(names) > 1 else "".join(names)

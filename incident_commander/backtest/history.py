@@ -1,0 +1,169 @@
+"""The alerts of the past. Each is one firing: an alert with its start and, unless it still fires, its end."""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime, timedelta
+from fnmatch import fnmatchcase
+from functools import partial
+from itertools import groupby, pairwise
+from typing import Protocol, runtime_checkable
+
+from ..domain.alert import Alert
+from ..domain.base import Fingerprint, JsonObject, Value
+from ..domain.ports import SourceUnavailable
+from ..domain.telemetry import Firing, Window
+from ..domain.texts.messages import some_of
+from ..domain.texts.wording import counted
+from ..ingest import parse_alertmanager
+from ..ingest.correlation import COMES_AND_GOES_WITHIN
+from ..ingest.heartbeats import meant_for_alerting
+from ..ingest.sources.cloudwatch import Origin, read_alarm_messages
+from ..telemetry.source import Source
+from .past import Patience, Stopped
+
+MOST_FIRINGS = 5000
+MOST_IN_A_ROW = 10
+"""How often an alert that comes and goes is replayed, until it has been quiet for half an hour."""
+ALWAYS_SKIPPED = ("TargetTracking-*",)
+"""The alarms by which AWS scales; they page nobody."""
+
+
+class History(Value):
+    """The firings of a period, oldest first, with what was left out."""
+
+    firings: tuple[Alert, ...]
+    notes: tuple[str, ...] = ()
+
+    def deliveries(self) -> list[Alert]:
+        """What the senders posted, in the order of `received_at`."""
+        sent: list[Alert] = []
+        for each in self.firings:
+            sent.append(each.updated({"ends_at": None, "received_at": each.starts_at, "said_at": None}))
+            if each.ends_at is not None:
+                sent.append(each.updated({"status": "resolved", "received_at": each.ends_at, "said_at": None}))
+        return sorted(sent, key=lambda alert: alert.received_at)
+
+
+@runtime_checkable
+class _HasFirings(Protocol):
+    async def firings(self, window: Window) -> tuple[Firing, ...]: ...
+
+
+@runtime_checkable
+class _HasAlarms(Protocol):
+    async def alarm_messages(self, window: Window) -> tuple[JsonObject, ...]: ...
+
+
+async def read_connected(
+    sources: Sequence[Source], window: Window, patience: Patience, progress: Callable[[float], None]
+) -> list[Alert]:
+    """The firings that Prometheus and CloudWatch still have, read a day at a time.
+
+    Raises:
+        Stopped: there is no such source, or one does not answer.
+    """
+    known = [each for each in sources if isinstance(each, _HasFirings | _HasAlarms)]
+    if not known:
+        raise Stopped(
+            "there is no history of alerts: set IC_PROMETHEUS_URL or IC_AWS_REGIONS, or give an export with --alerts"
+        )
+    days = _days(Window(start=window.start - timedelta(minutes=1), end=window.end))  # to see what fired before
+    firings, changes = list[Alert](), list[Alert]()
+    for number, day in enumerate(days):
+        progress(number / len(days))
+        for source in known:
+            try:
+                if isinstance(source, _HasFirings):
+                    for each in await patience.read(partial(source.firings, day)):
+                        firings += alerts_of(each)
+                else:
+                    for message in await patience.read(partial(source.alarm_messages, day)):
+                        changes += read_alarm_messages(message, Origin("", "", day.end, "sns", day.end)).alerts
+            except SourceUnavailable as error:
+                raise Stopped(f"{error.gap.reason}; {error.gap.remedy}") from error
+    return firings + _between(changes)
+
+
+def alerts_of(firing: Firing) -> list[Alert]:
+    """A firing as an Alertmanager would have sent it; nothing if that would have been refused."""
+    entry: JsonObject = {"status": "firing", "labels": {**firing.labels}, "startsAt": firing.start.isoformat()}
+    parsed = parse_alertmanager({"alerts": [entry]}, firing.start)
+    return [alert.updated({"ends_at": firing.end}) for alert in parsed.alerts]
+
+
+def history_of(firings: Iterable[Alert], window: Window, skip: Sequence[str] = ()) -> History:
+    """The firings to replay: those that began in the window, without duplicates, heartbeats and endless flapping.
+
+    Args:
+        skip: Patterns of the names of further alerts to leave out.
+
+    Raises:
+        Stopped: more than MOST_FIRINGS remain.
+    """
+    patterns = [pattern.casefold() for pattern in (*ALWAYS_SKIPPED, *skip)]
+    wanted = (
+        each
+        for each in firings
+        if not meant_for_alerting(each) and not any(fnmatchcase(each.name.casefold(), one) for one in patterns)
+    )
+    kept: list[Alert] = []
+    earlier, flapping = Counter[str](), Counter[str]()
+    for _, same in groupby(sorted(wanted, key=_by_condition), key=lambda each: each.fingerprint):
+        in_a_row, last_end = 0, None
+        for each in _joined(same):
+            in_a_row = in_a_row + 1 if last_end and each.starts_at - last_end <= COMES_AND_GOES_WITHIN else 1
+            last_end = each.ends_at
+            if each.starts_at <= window.start:
+                earlier[each.name] += 1
+            elif in_a_row > MOST_IN_A_ROW:
+                flapping[each.name] += 1
+            elif each.starts_at < window.end:
+                kept.append(each if last_end and last_end < window.end else each.updated({"ends_at": None}))
+    if len(kept) > MOST_FIRINGS:
+        loudest = ", ".join(f"{name} ({n:,})" for name, n in Counter(each.name for each in kept).most_common(3))
+        raise Stopped(
+            f"alerts fired {len(kept):,} times, and a backtest takes {MOST_FIRINGS:,}; choose fewer --days, or leave "
+            f"some out with --skip, such as {loudest}"
+        )
+    left_out = ((earlier, "began before the period"), (flapping, f"flapped more than {MOST_IN_A_ROW} times in a row"))
+    return History(
+        firings=tuple(sorted(kept, key=lambda each: each.starts_at)),
+        notes=tuple(
+            f"Left out: {counted(names.total(), 'firing')} that {why} ({some_of(sorted(names), 3)})."
+            for names, why in left_out
+            if names
+        ),
+    )
+
+
+def _days(window: Window) -> list[Window]:
+    starts = (window.start + timedelta(days=day) for day in range((window.end - window.start).days + 1))
+    return [Window(start=start, end=end) for start, end in pairwise((*starts, window.end)) if start < end]
+
+
+def _by_condition(alert: Alert) -> tuple[Fingerprint, datetime]:
+    return alert.fingerprint, alert.starts_at
+
+
+def _joined(firings: Iterable[Alert]) -> list[Alert]:
+    """The firings of one condition; those that touch or overlap become one, which has the latest known end."""
+    joined: list[Alert] = []
+    for each in firings:
+        last = joined[-1] if joined else None
+        if last is None or each.starts_at > (last.ends_at or last.starts_at):
+            joined.append(each)
+        else:
+            joined[-1] = last.updated({"ends_at": max(filter(None, (last.ends_at, each.ends_at)), default=None)})
+    return joined
+
+
+def _between(changes: Iterable[Alert]) -> list[Alert]:
+    """The firings between the state changes of alarms."""
+    firing: dict[Fingerprint, Alert] = {}
+    ended: list[Alert] = []
+    for each in sorted(changes, key=_by_condition):
+        if each.status == "firing":
+            firing.setdefault(each.fingerprint, each)
+        elif began := firing.pop(each.fingerprint, None):
+            ended.append(began.updated({"ends_at": each.starts_at}))
+    return [*ended, *firing.values()]

@@ -1,0 +1,154 @@
+"""The environment as it was at a past moment. It shows nothing later, and has nothing to act with."""
+
+import asyncio
+import re
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from functools import partial
+from typing import TypeVar
+
+from ..domain.base import RunId
+from ..domain.incident import ClockKind
+from ..domain.ports import Environment, NotConfigured, SourceUnavailable
+from ..domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Span, Topology, Window
+from ..telemetry.ttl_cache import TtlCache
+from ..telemetry.unconfigured import NoTelemetry
+
+T = TypeVar("T")
+
+_THROTTLED = re.compile(r"\b429\b|request a higher limit")
+"""How the sources word a refusal for too many requests."""
+
+
+class Stopped(Exception):
+    """A backtest cannot go on; the message says why, and what to do."""
+
+
+@dataclass(frozen=True, slots=True)
+class Patience:
+    """Spaces the reads of a backtest, and repeats one that a source throttled.
+
+    Attributes:
+        pause_seconds: The rest after each read.
+        waits_seconds: Before each repetition. Sources keep a partial answer for a minute, so the later ones are longer.
+    """
+
+    pause_seconds: float = 0.25
+    waits_seconds: tuple[float, ...] = (5, 20, 65, 130, 260)
+
+    async def read(self, ask: Callable[[], Awaitable[T]]) -> T:
+        """The answer of `ask`, once it is not throttled. Raises Stopped if it always is."""
+        for wait in (0, *self.waits_seconds):
+            await asyncio.sleep(wait)
+            try:
+                found = await ask()
+            except SourceUnavailable as error:
+                if (throttled := _throttled(error.gaps)) is None:
+                    raise
+            else:
+                if (throttled := _throttled(found.gaps if isinstance(found, Incomplete | Topology) else ())) is None:
+                    await asyncio.sleep(self.pause_seconds)
+                    return found
+        raise Stopped(f"a source keeps refusing requests: {throttled.reason if throttled else ''}; try again later")
+
+
+@dataclass(slots=True)
+class PastClock:
+    """A clock that stands at a past moment until it is moved. See the Clock port."""
+
+    moment: datetime
+    kind: ClockKind = "wall"
+
+    async def now(self) -> datetime:
+        """See Clock."""
+        return self.moment
+
+    def translate(self, stamp: datetime) -> datetime:
+        """See Clock."""
+        return stamp
+
+    async def advance_to(self, moment: datetime) -> None:
+        """See Clock."""
+        self.moment = max(self.moment, moment)
+
+
+class Past:
+    """The telemetry ports of an environment, cut at a clock. See also the Environments port.
+
+    Each window is read once: the stages of an investigation ask for the same.
+    """
+
+    def __init__(self, present: Environment, clock: PastClock, patience: Patience) -> None:
+        self.clock = clock
+        self._present = replace(present, executor=None, approver=None)
+        self._patience = patience
+        self._metrics = TtlCache[Window, tuple[MetricSeries, ...]](float("inf"), most=2)
+        self._logs = TtlCache[Window, tuple[LogRecord, ...]](float("inf"), most=1)
+        self._traces = TtlCache[Window, tuple[Span, ...]](float("inf"), most=1)
+        self._changes = TtlCache[Window, tuple[Change, ...]](float("inf"), most=1)
+        self._topology = TtlCache[None, Topology](float("inf"))
+
+    async def environment(self, run: RunId | None = None) -> Environment:
+        """The environment of every incident of the backtest."""
+        return replace(
+            self._present,
+            clock=self.clock,
+            metrics=self,
+            logs=self,
+            traces=self,
+            changes=self,
+            topology=self,
+            impact=NoTelemetry(remedy="a backtest does not estimate the impact on customers"),
+            stage_seconds={},
+        )
+
+    async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
+        """See MetricsPort. Raises Stopped if the source is down: "don't know" would then say nothing of the agents."""
+        try:
+            found = await self._read(self._metrics, self._present.metrics.metrics, window)
+        except NotConfigured:
+            raise
+        except SourceUnavailable as error:
+            raise Stopped(f"{error.gap.reason}; {error.gap.remedy}") from error
+        if not found:
+            reason = "the sources have no metrics of that time"
+            raise SourceUnavailable(
+                Gap(signal="metrics", reason=reason, remedy="keep them longer, or choose fewer days")
+            )
+        now = self.clock.moment.timestamp()
+        cut = ((each, each.timestamps <= now) for each in found)
+        series = (replace(s, timestamps=s.timestamps[seen], values=s.values[seen]) for s, seen in cut if seen.any())
+        return _with_gaps(found, series)
+
+    async def logs(self, window: Window) -> tuple[LogRecord, ...]:
+        """See LogsPort."""
+        found = await self._read(self._logs, self._present.logs.logs, window)
+        return _with_gaps(found, (each for each in found if each.at <= self.clock.moment))
+
+    async def traces(self, window: Window) -> tuple[Span, ...]:
+        """See TracesPort. A span is known once it has ended."""
+        found, now = await self._read(self._traces, self._present.traces.traces, window), self.clock.moment
+        return _with_gaps(found, (s for s in found if s.start + timedelta(milliseconds=s.duration_ms) <= now))
+
+    async def changes(self, window: Window) -> tuple[Change, ...]:
+        """See ChangesPort. That a release fails is the platform's view of today, so it is left out."""
+        found = await self._read(self._changes, self._present.changes.changes, window)
+        return _with_gaps(found, (each.updated({"failure": ""}) for each in found if each.at <= self.clock.moment))
+
+    async def topology(self) -> Topology:
+        """See TopologyPort. Sources know only that of today."""
+        return await self._topology.get(None, partial(self._patience.read, self._present.topology.topology))
+
+    async def _read(self, cache: TtlCache[Window, T], ask: Callable[[Window], Awaitable[T]], window: Window) -> T:
+        end = min(window.end, self.clock.moment)
+        cut = Window(start=min(window.start, end), end=end)
+        return await cache.get(cut, partial(self._patience.read, partial(ask, cut)))
+
+
+def _with_gaps(found: tuple[T, ...], kept: Iterable[T]) -> tuple[T, ...]:
+    return Incomplete(kept, found.gaps) if isinstance(found, Incomplete) else tuple(kept)
+
+
+def _throttled(gaps: Sequence[Gap]) -> Gap | None:
+    return next((gap for gap in gaps if _THROTTLED.search(f"{gap.reason} {gap.remedy}")), None)

@@ -1,0 +1,56 @@
+"""The practice company as the subject of a backtest. Its simulation knows what each action would have done."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from ..domain.alert import Alert
+from ..domain.telemetry import Window
+from ..sandbox.past import PastIncident, PracticePast
+from ..telemetry.unconfigured import live_environment
+from .episodes import Episode
+from .history import alerts_of
+from .outcomes import NOBODY, Outcome, Rating
+from .past import Patience
+from .running import ASK_FIRST, Subject
+
+
+def practice_subject(past: PracticePast) -> Subject:
+    """The simulated past, under a policy that allows every action."""
+
+    async def firings(window: Window, progress: Callable[[float], None]) -> list[Alert]:
+        return [alert for incident in past.incidents for firing in incident.firings for alert in alerts_of(firing)]
+
+    return Subject(
+        environment=live_environment(ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past),
+        firings=firings,
+        truth=partial(_truth, past.incidents),
+        patience=Patience(pause_seconds=0),
+        notes=("The practice company and its engineer are simulated. The agents were developed on its scenarios.",),
+    )
+
+
+def _truth(incidents: Sequence[PastIncident], episodes: Sequence[Episode]) -> list[Outcome]:
+    return [
+        Outcome(
+            source="simulation",
+            episode=episode.name,
+            cause_service=incident.answer.service or NOBODY,
+            cause_kinds=(incident.answer.fault,) if incident.answer.fault else (),
+            fix=incident.fix.name if incident.fix else "none",
+            fix_service=incident.fix.target if incident.fix else "",
+            fixed_at=incident.fixed_at,
+            rating=_rating(incident, episode),
+        )
+        for episode in episodes
+        for incident in incidents
+        if any(firing.start == episode.paged_at for firing in incident.firings)
+    ]
+
+
+def _rating(incident: PastIncident, episode: Episode) -> Rating | None:
+    if episode.action is None:
+        return None
+    step = episode.action.name, episode.action.target
+    return (
+        "right" if step in incident.answer.acceptable else "harmful" if step in incident.answer.harmful else "harmless"
+    )

@@ -1,0 +1,192 @@
+"""Runs the response to past alerts with the product's own intake, follow-up and stages, on a clock that is set back.
+
+It cannot act or notify: its environment has no executor, its gate accepts no certificate, every action is at the trust
+level `observe`, and its notifier has no channel.
+"""
+
+import contextlib
+from bisect import bisect_left, bisect_right
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import datetime, timedelta
+from functools import cache, partial
+from typing import NoReturn, TypeVar, get_args
+
+from dbos import StepOptions
+
+from ..actions.catalogue import load_catalogue
+from ..actions.gate import Gate
+from ..actions.register import StoredRegister
+from ..consensus.keys import Keyring, key_source
+from ..consensus.quarantine import load_rules
+from ..consensus.rule import rule
+from ..domain.alert import Alert
+from ..domain.base import IncidentId, ServiceName, Value
+from ..domain.findings import Prediction
+from ..domain.incident import Incident
+from ..domain.memory import MemoryMode
+from ..domain.plan import ActionName
+from ..domain.ports import SourceUnavailable
+from ..domain.telemetry import Snapshot
+from ..ingest import Intake, merge
+from ..notify import AppriseNotifier
+from ..response.faults import Faults
+from ..response.follow_up import FollowUp
+from ..response.lifecycle import Lifecycle
+from ..response.memory import LocalMemory, Remembering
+from ..response.quarantine import Quarantine
+from ..response.same_cause import SameCause
+from ..response.scoring import Scores
+from ..response.snapshots import load_snapshot
+from ..response.stage_context import Next, StageContext
+from ..response.stages import Stages
+from ..response.trust import Trust, installed_ladder
+from ..response.voting import VotersHere
+from ..response.workers import Workers
+from ..store import Database, Unit
+from .folder import Folder
+from .past import Past, Stopped
+
+FOLLOWED_FOR = timedelta(hours=2)
+"""After this time, an incident is investigated again only when an alert joins or the last one ends."""
+
+_REACHED = "backtest/reached"
+T = TypeVar("T")
+
+
+class Seen(Value):
+    """What an incident's page needs of one investigation, and a later one overwrites."""
+
+    incident: Incident
+    alerts: tuple[Alert, ...]
+    snapshot: Snapshot
+
+
+async def seen_in(unit: Unit, incident_id: IncidentId, round: int) -> Seen:
+    """An incident as the investigation that began with this round saw it; as it is now if that made no diagnosis."""
+    stored = await unit.values.get(f"seen/{incident_id}/{round}")
+    return Seen.model_validate(stored) if stored else await _seen_now(unit, incident_id)
+
+
+class Rerun:
+    """The response of one backtest. All its state is in the backtest's database, so it continues after a crash.
+
+    Args:
+        names: Our service names by the senders' names.
+    """
+
+    def __init__(
+        self,
+        folder: Folder,
+        database: Database,
+        past: Past,
+        analysts: Workers,
+        names: Mapping[str, ServiceName],
+        memory: MemoryMode,
+    ) -> None:
+        self._database, self._past = database, past
+        self._waiting: list[tuple[IncidentId, int]] = []
+        self._intake = Intake(database, past, _nothing, names)
+        self._follow_up = FollowUp(database, self._queue, FOLLOWED_FOR)
+        catalogue = load_catalogue()
+        ladder = installed_ladder(catalogue)
+        self._trust = Trust(database, ladder)
+        keyring = cache(partial(Keyring.load, key_source("files", folder.keys), folder.keys))
+        stages = _Stages(
+            database=database,
+            analysts=analysts,
+            catalogue=catalogue,
+            voters=VotersHere(analysts, keyring),
+            faults=Faults(database),
+            quarantine=Quarantine(database, load_rules()),
+            rule=rule(),
+            gate=Gate(catalogue, _refuse, StoredRegister(database, ladder)),
+            trust=self._trust,
+            memory=Remembering(LocalMemory(database, memory)),
+            notifier=AppriseNotifier(()),
+            expire=_nothing,
+            score=_unscored,
+            compare=_nothing,
+            approval_wait=timedelta(),
+            same_cause=SameCause(database, self._merge),
+        )
+        self._lifecycle = _Directly(database, past, stages, _nothing)
+
+    async def run(self, deliveries: Sequence[Alert], until: datetime, progress: Callable[[float], None]) -> None:
+        """Deliver the alerts at their times, and investigate whenever a live server would have.
+
+        Raises:
+            Stopped: a source does not answer; a later call continues from there.
+        """
+        clock, times = self._past.clock, [alert.received_at for alert in deliveries]
+        async with self._database.read() as unit:
+            reached = await unit.values.get(_REACHED)
+        if reached is None:
+            for action in get_args(ActionName):
+                await self._trust.put(action, "live", "observe", "backtest", "a backtest never acts")
+        with contextlib.suppress(SourceUnavailable):
+            await self._past.topology()  # an alert does not wait for it
+        now = datetime.fromisoformat(str(reached["at"])) if reached else min(times, default=None)
+        self._follow_up.open()
+        while now is not None and now <= until:
+            await clock.advance_to(now)
+            async with self._database.write() as unit:
+                await unit.values.put(_REACHED, {"at": now.isoformat()})
+            first, following = bisect_left(times, now), bisect_right(times, now)
+            progress(first / len(times))
+            await self._deliver(deliveries[first:following])
+            await self._investigate()
+            now = min(filter(None, (*times[following : following + 1], self._follow_up.due_at)), default=None)
+
+    async def _deliver(self, alerts: Sequence[Alert]) -> None:
+        if alerts and (failed := (await self._intake.accept(alerts)).failed):
+            raise Stopped(f"an alert could not be stored: {failed[0].reason}")
+
+    async def _investigate(self) -> None:
+        await self._follow_up.look()
+        while self._waiting:
+            while self._waiting:
+                await self._lifecycle.investigate(*self._waiting.pop(0))
+            await self._follow_up.look()
+
+    async def _queue(self, incident_id: IncidentId, round: int) -> None:
+        self._waiting.append((incident_id, round))
+
+    async def _merge(self, into: IncidentId, merged: IncidentId, reason: str) -> None:
+        await merge(self._database, await self._intake.live_context(), into, merged, "response", reason)
+
+
+class _Directly(Lifecycle):
+    """Runs the stages without the workflow engine, whose steps wait on the wall clock. The ledger says what is done."""
+
+    async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
+        return await work()
+
+
+class _Stages(Stages):
+    async def diagnose(self, context: StageContext) -> Next:
+        following = await super().diagnose(context)
+        await context.flush()
+        async with self.database.write() as unit:
+            seen = await _seen_now(unit, context.incident.id)
+            await unit.values.put(f"seen/{context.incident.id}/{context.round}", seen.model_dump(mode="json"))
+        return following
+
+
+async def _seen_now(unit: Unit, incident_id: IncidentId) -> Seen:
+    return Seen(
+        incident=await unit.incidents.get(incident_id),
+        alerts=await unit.alerts.of_incident(incident_id),
+        snapshot=await load_snapshot(unit, incident_id),
+    )
+
+
+def _refuse(*_: object) -> NoReturn:
+    raise PermissionError("a backtest never acts")
+
+
+async def _nothing(*_: object) -> None:
+    return None
+
+
+async def _unscored(incident: Incident, predictions: tuple[Prediction, ...]) -> Scores:
+    return Scores(outcomes=())

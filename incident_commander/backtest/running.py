@@ -1,0 +1,148 @@
+"""Runs a backtest from the reading of its alerts to its results."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import get_args
+
+from ..actions.policy import FilePolicy
+from ..actions.rules import Rule
+from ..domain.alert import Alert
+from ..domain.base import ServiceName, utc_now
+from ..domain.incident import ClockKind
+from ..domain.memory import MemoryMode
+from ..domain.plan import ActionName
+from ..domain.ports import ChangesPort, Environment, SourceUnavailable
+from ..domain.record import IncidentRecord
+from ..domain.telemetry import Window
+from ..domain.texts.wording import counted
+from ..response.workers import Workers
+from ..store import Database, migrate
+from .episodes import Episode, episodes_of
+from .folder import Backtest, Folder
+from .history import history_of
+from .outcomes import BEFORE_END, Outcome, from_changes
+from .past import Past, PastClock, Patience, Stopped
+from .rerun import Rerun
+
+Progress = Callable[[str, float], None]
+"""Is told the current step, and the share of it that is done."""
+
+ASK_FIRST = FilePolicy(
+    name="backtest", rules=(Rule(id="any action", actions=get_args(ActionName), decision="needs_approval"),)
+)
+"""The policy of a backtest if there is no other: people run one before they have written theirs."""
+
+_SAVE_EVERY_SECONDS = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class Subject:
+    """The system whose past is replayed.
+
+    Attributes:
+        firings: Reads its alerts in a window, and tells the share that is done.
+        truth: What really happened in the episodes, if the system knows; None: later changes tell what they can.
+        names: Our service names by the senders' names.
+    """
+
+    environment: Environment
+    firings: Callable[[Window, Callable[[float], None]], Awaitable[Sequence[Alert]]]
+    truth: Callable[[Sequence[Episode]], Sequence[Outcome]] | None = None
+    names: Mapping[str, ServiceName] = field(default_factory=dict)
+    memory: MemoryMode = "off"
+    patience: Patience = field(default_factory=Patience)
+    notes: tuple[str, ...] = ()
+
+
+def recording_progress(folder: Folder, progress: Progress) -> Progress:
+    """Progress that is also stored, for the page."""
+    backtest, saved_at = folder.backtest(), -_SAVE_EVERY_SECONDS
+
+    def tell(step: str, done: float) -> None:
+        nonlocal saved_at
+        progress(step, done)
+        if time.monotonic() - saved_at >= _SAVE_EVERY_SECONDS:
+            folder.save(backtest.updated({"step": step, "done": done, "problem": ""}))
+            saved_at = time.monotonic()
+
+    return tell
+
+
+async def run_backtest(folder: Folder, subject: Subject, analysts: Workers, progress: Progress) -> Backtest:
+    """Run a backtest, or continue it, and store its results.
+
+    Raises:
+        Stopped: it cannot go on now; the reason is stored too.
+    """
+    try:
+        finished = await _run(folder, subject, analysts, progress)
+    except Stopped as error:
+        folder.save(folder.backtest().updated({"problem": str(error)}))
+        raise
+    folder.save(finished)
+    return finished
+
+
+async def _run(folder: Folder, subject: Subject, analysts: Workers, progress: Progress) -> Backtest:
+    backtest, history = folder.backtest(), folder.history()
+    window = backtest.window
+    if history is None:
+        firings = await subject.firings(window, partial(progress, "Reading alerts"))
+        folder.save(history := history_of(firings, window, backtest.request.skip))
+    await asyncio.to_thread(migrate, folder.url)
+    kind: ClockKind = "simulated" if backtest.request.practice else "wall"
+    past = Past(subject.environment, PastClock(window.start, kind), subject.patience)
+    async with folder.database(lambda: past.clock.moment) as database:
+        rerun = Rerun(folder, database, past, analysts, subject.names, subject.memory)
+        await rerun.run(history.deliveries(), window.end, partial(progress, "Replaying"))
+        episodes = await _episodes(database)
+    await past.clock.advance_to(window.end)
+    told = partial(progress, "Reading later changes")
+    found = subject.truth(episodes) if subject.truth else await fixes_in(past, episodes, told)
+    return backtest.updated(
+        {
+            "step": "Finished",
+            "done": 1.0,
+            "problem": "",
+            "finished_at": utc_now(),
+            "firings": len(history.firings),
+            "notes": (*subject.notes, *history.notes, *_unseen(episodes)),
+            "episodes": tuple(episodes),
+            "found": tuple(found),
+        }
+    )
+
+
+async def fixes_in(
+    changes: ChangesPort, episodes: Sequence[Episode], progress: Callable[[float], None] = lambda _: None
+) -> list[Outcome]:
+    """What the changes shortly before the end of each episode say about its fix."""
+    found = []
+    for number, episode in enumerate(episodes):
+        progress(number / len(episodes))
+        if episode.ended_at is None:
+            continue
+        try:
+            late = await changes.changes(Window(start=episode.ended_at - BEFORE_END, end=episode.ended_at))
+        except SourceUnavailable:
+            continue  # the outcome stays "not known"
+        if outcome := from_changes(episode, late):
+            found.append(outcome)
+    return found
+
+
+async def _episodes(database: Database) -> list[Episode]:
+    episodes: list[Episode] = []
+    async with database.read() as unit:
+        for incident in await unit.incidents.all():
+            episodes += episodes_of(IncidentRecord(incident, await unit.ledger.of_incident(incident.id)))
+    return sorted(episodes, key=lambda each: each.paged_at)
+
+
+def _unseen(episodes: Sequence[Episode]) -> Iterator[str]:
+    for signal in ("metrics", "logs", "traces", "changes", "topology"):
+        if missing := sum(signal in each.unseen for each in episodes):
+            yield f"{signal.capitalize()}: missing or incomplete in {missing} of {counted(len(episodes), 'incident')}."

@@ -1,0 +1,75 @@
+"""What people do with backtests, on the page and on the command line: start, read, fill in and confirm them."""
+
+import asyncio
+import sys
+from pathlib import Path
+
+from ..actions.ladder import Ladder
+from ..store import Database
+from .confirming import Confirmation, confirm
+from .folder import MOST_DAYS, Backtest, Backtests, Folder
+from .outcomes import Outcomes
+from .report import Report, report_of
+from .sheet import read_sheet
+
+_START_SECONDS = 120
+
+
+def report_in(folder: Folder) -> tuple[Backtest, Report]:
+    """A backtest and its report, with all that people have filled in. Raises UnknownBacktest."""
+    backtest = folder.backtest()
+    return backtest, report_of(backtest.window, backtest.episodes, backtest.found, folder.outcomes().outcomes)
+
+
+def fill_in(folder: Folder, sheet: bytes) -> int:
+    """Store the filled-in rows of a sheet in the place of the earlier ones, and return their number.
+
+    Raises:
+        ValueError: the sheet cannot be read; the message names the line and the cause.
+    """
+    outcomes = read_sheet(sheet)
+    folder.save(Outcomes(outcomes=outcomes))
+    return len(outcomes)
+
+
+class Backtesting:
+    """The backtests of an installation."""
+
+    def __init__(self, database: Database, ladder: Ladder, data_dir: Path) -> None:
+        self.backtests = Backtests(data_dir)
+        self._database, self._ladder = database, ladder
+        self._watching: set[asyncio.Task[int]] = set()
+
+    async def confirm(self, id: str, seen: str, by: str, reason: str) -> Confirmation:
+        """See `confirming.confirm`."""
+        backtest, report = await asyncio.to_thread(report_in, self.backtests.folder(id))
+        return await confirm(self._database, self._ladder, backtest, report, seen, by, reason)
+
+    async def start(self, days: float, practice: int) -> None:
+        """Start the command in a process of its own, which outlives the server. Returns when it reports progress.
+
+        Raises:
+            ValueError: the days are out of range, or it ended at once with an error.
+        """
+        if not 0 < days <= MOST_DAYS:
+            raise ValueError(f"a backtest reads up to {MOST_DAYS} days, not {days:g}")
+        if self.backtests.is_running():
+            raise ValueError("another backtest is running; wait for its end")
+        asked = ("--practice", str(practice)) if practice else ("--days", f"{days:g}")
+        with self.backtests.log() as log:
+            process = await asyncio.create_subprocess_exec(
+                *(sys.executable, "-P", "-m", "incident_commander", "backtest", *asked),
+                stdin=asyncio.subprocess.DEVNULL,
+                stdout=asyncio.subprocess.DEVNULL,
+                stderr=log,
+                start_new_session=True,
+            )
+            ended = asyncio.ensure_future(process.wait())
+            self._watching.add(ended)
+            ended.add_done_callback(self._watching.discard)
+            for _ in range(_START_SECONDS):
+                if (await asyncio.wait([ended], timeout=1))[0] or self.backtests.is_running():
+                    break
+            if ended.done() and ended.result():
+                log.seek(0)
+                raise ValueError("".join(log.read().strip().splitlines()[-1:]) or "the backtest ended with an error")

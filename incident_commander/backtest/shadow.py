@@ -1,0 +1,87 @@
+"""The shadow report: what the agents would have done in real incidents, had their trust level allowed it."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+
+from ..domain.base import JsonObject
+from ..domain.event import EventKind
+from ..domain.operator import TrustChange
+from ..domain.record import IncidentRecord
+from ..domain.telemetry import Window
+from ..domain.texts.wording import counted
+from ..response.notifying.service import Notifications
+from ..store import Database
+from ..telemetry.recorded_changes import RecordedChanges
+from .episodes import Episode, episodes_of
+from .outcomes import Outcome
+from .report import Report, report_of
+from .running import fixes_in
+from .wording import period, report_lines
+
+WEEK = timedelta(days=7)
+LOOK_EVERY_SECONDS = 3600.0
+"""How often the leader looks whether the weekly report is due."""
+
+_READ: tuple[EventKind, ...] = (
+    "incident.opened", "incident.status_changed", "alert.grouped", "stage.started", "stage.finished", "diagnosis.made",
+    "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "order.accepted", "authorisation.decided",
+)  # fmt: skip
+_MOST_EVENTS = 20_000
+_SENT = "shadow/sent"
+_ROWS_SENT = 10
+
+
+async def shadow_report(database: Database, window: Window) -> Report:
+    """The report on the real incidents that paged in a window, from the ledger and the reported changes."""
+    episodes: list[Episode] = []
+    async with database.read() as unit:
+        changes = [TrustChange.model_validate(each.payload) for each in await unit.ledger.of_kinds(("trust.changed",))]
+        real = await unit.incidents.real_between(window)
+    for incident in real:
+        async with database.read() as unit:
+            events = tuple(reversed(await unit.ledger.newest_of(incident.id, _READ, _MOST_EVENTS)))
+        episodes += (
+            e for e in episodes_of(IncidentRecord(incident, events)) if window.start <= e.paged_at < window.end
+        )
+    episodes.sort(key=lambda each: each.paged_at)
+    return report_of(window, episodes, await fixes_in(RecordedChanges(database), episodes), _stated(episodes, changes))
+
+
+def last_week(now: datetime) -> Window:
+    """The newest whole week, from Monday to Monday in UTC."""
+    monday = now.replace(hour=0, minute=0, second=0, microsecond=0) - timedelta(days=now.weekday())
+    return Window(start=monday - WEEK, end=monday)
+
+
+def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list[Outcome]:
+    """What people said of plans that were only observed. It is about the newest such episode before they said it."""
+    stated: dict[str, Outcome] = {}
+    for change in changes:
+        if change.incident is None or change.by == "verification":
+            continue
+        own = [e for e in episodes if e.incident == change.incident and e.action and e.at <= change.at]
+        if own and own[-1].action and own[-1].action.name == change.action:
+            right, note = change.cause in ("agreed", "promoted"), f"{change.by}: {change.reason}"
+            stated[own[-1].name] = Outcome(
+                source="person", episode=own[-1].name, rating="right" if right else None, fix=None if right else "other",
+                note=note,
+            )  # fmt: skip
+    return list(stated.values())
+
+
+async def send_weekly(database: Database, notifications: Notifications) -> None:
+    """Send the report of the last whole week, once, if an action was only observed or advised in it."""
+    week = last_week(database.now())
+    sent: JsonObject = {"week": week.start.isoformat()}
+    async with database.read() as unit:
+        if await unit.values.get(_SENT) == sent:
+            return
+    report = await shadow_report(database, week)
+    acting = tuple(row for row in report.rows if row.episode.action)[:_ROWS_SENT]
+    link = f"{notifications.page}/automation?tab=shadow"
+    lines = (period(week), "", *report_lines(report.updated({"rows": acting})), "", link)
+    subject = f"Shadow report: the agents would have acted in {counted(report.would_have_acted, 'incident')}"
+    async with database.write() as unit:
+        if await unit.values.get(_SENT) != sent and acting:
+            await notifications.report(unit, subject, "\n".join(lines))
+        await unit.values.put(_SENT, sent)

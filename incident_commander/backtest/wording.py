@@ -1,0 +1,150 @@
+"""A report in words, the same on the page, in the terminal and in the weekly message."""
+
+from ..domain.base import Value
+from ..domain.telemetry import Window
+from ..domain.texts import wording as text
+from .outcomes import NOBODY, Outcome
+from .report import Range, Report, Row, Tally
+
+NOT_KNOWN = "not known"
+
+_SOURCES = {"person": "a person", "changes": "a later change", "simulation": "the simulation"}
+_NAMINGS = {"right": "right", "right service": "right service", "wrong": "wrong", "not known": "not checked"}
+
+
+class Headline(Value):
+    """One of the six figures of a report."""
+
+    name: str
+    value: str
+    note: str
+
+
+class RowText(Value):
+    """One episode. Texts that do not apply are empty."""
+
+    paged: str
+    title: str
+    cause: str
+    cause_note: str
+    naming: str
+    action: str
+    action_note: str
+    people: str
+    people_note: str
+    judgement: str
+    saved: str
+
+
+def period(window: Window) -> str:
+    """`2 Mar 2026 08:00 to 31 May 2026 08:00 UTC`"""
+    return " to ".join(f"{each.day} {each:%b %Y %H:%M}" for each in (window.start, window.end)) + " UTC"
+
+
+def headlines(report: Report) -> tuple[Headline, ...]:
+    """The six figures."""
+    of, right, saved = f"of {report.incidents:,}", report.right, report.saved
+    blind = sum(row.named is None and "metrics" in row.episode.unseen for row in report.rows)
+    if saved is None:
+        saving = (NOT_KNOWN if report.would_have_acted else "0", "")
+    else:
+        left = f"; not known for {text.counted(saved.not_known, 'action')}" if saved.not_known else ""
+        saving = f"{saved.minutes:,.0f}", f"95 % interval {_between(saved.interval)}, with assumed delays{left}"
+    checked = f"right service {right.yes}, wrong {right.no}, not checked {right.not_known}" if report.named else ""
+    figures = (
+        ("Named the cause", f"{report.named:,} {of}", checked),
+        ('Said "don\'t know"', f"{report.did_not_know:,} {of}", f"{blind:,} with metrics missing" if blind else ""),
+        ("Would have acted", f"{report.would_have_acted:,} {of}", ""),
+        ("Agreed with people", *_counted(report.agreed)),
+        ("Would have done harm", *_counted(report.harm)),
+        ("Minutes saved", *saving),
+    )
+    return tuple(Headline(name=name, value=value, note=note) for name, value, note in figures)
+
+
+def row_text(row: Row) -> RowText:
+    """An episode with its judgement."""
+    episode, outcome, cause = row.episode, row.outcome, row.episode.cause
+    after = f"{text.time_between(episode.paged_at, episode.at)} after the page" if episode.at > episode.paged_at else ""
+    lasted = f"ended after {text.time_between(episode.paged_at, episode.ended_at)}" if episode.ended_at else "not over"
+    notes = (cause.verdict, episode.later and f"later: {episode.later.words}") if cause else ()
+    return RowText(
+        paged=f"{episode.paged_at:%Y-%m-%d %H:%M}",
+        title=episode.title,
+        cause=(_capital(cause.words) if cause.fault else cause.words) if cause else "Don't know",
+        cause_note="; ".join(filter(None, notes)) or ("metrics missing" if "metrics" in episode.unseen else ""),
+        naming=_NAMINGS[row.named] if row.named else "",
+        action=text.action_text(episode.action) if episode.action else "Nothing",
+        action_note=(after or "at the page") if episode.action else episode.held,
+        people=_happened(outcome),
+        people_note=f"{lasted}; from {_SOURCES[outcome.source]}" if outcome else lasted,
+        judgement=_judgement(row),
+        saved=_between(row.minutes_saved) if episode.action and row.minutes_saved else "",
+    )
+
+
+def unmatched_text(outcome: Outcome) -> str:
+    """What a person wrote down, and that no incident belongs to it."""
+    when = f"{outcome.paged_at:%Y-%m-%d %H:%M}" if outcome.paged_at else outcome.episode
+    return f"No incident of its own at {when}: {_happened(outcome)}."
+
+
+def report_lines(report: Report) -> list[str]:
+    """The figures, then each episode, as plain text."""
+    lines = [f"{each.name:22}{each.value:12}{each.note}".rstrip() for each in headlines(report)]
+    for row in map(row_text, report.rows):
+        lines += (
+            "",
+            f"{row.paged}  {row.title}",
+            _line("cause", row.cause, row.cause_note, row.naming),
+            _line("would do", row.action, row.action_note, row.judgement, row.saved and f"{row.saved} min saved"),
+            _line("happened", row.people, row.people_note),
+        )
+    lines += ("", *map(unmatched_text, report.unmatched)) if report.unmatched else ()
+    return ["".join(each if each.isprintable() else " " for each in line) for line in lines]
+
+
+def _line(label: str, said: str, *notes: str) -> str:
+    more = "; ".join(filter(None, notes))
+    return f"  {label:10}{said}" + (f" ({more})" if more else "")
+
+
+def _counted(tally: Tally) -> tuple[str, str]:
+    left = f"not known for {text.counted(tally.not_known, 'action')}" if tally.not_known else ""
+    if tally.share is None:
+        return NOT_KNOWN if tally.not_known else "0", left
+    interval = f"95 % interval {tally.share.low * 100:.0f} to {tally.share.high * 100:.0f} %"
+    return f"{tally.yes:,} of {tally.yes + tally.no:,}", "; ".join(filter(None, (interval, left)))
+
+
+def _between(minutes: Range) -> str:
+    return " to ".join(dict.fromkeys(f"{each:,.0f}" for each in (minutes.low, minutes.high)))
+
+
+def _judgement(row: Row) -> str:
+    if row.episode.action is None:
+        return ""
+    if row.harm == "yes":
+        return "harm"
+    return {"yes": "agreed", "no": "differed"}.get(row.agreed or "", NOT_KNOWN)
+
+
+def _happened(outcome: Outcome | None) -> str:
+    if outcome is None:
+        return "Not known"
+    kinds = " or ".join(text.words(each) for each in outcome.cause_kinds if each != "unknown") or "fault"
+    cause = (
+        "false alarm"
+        if outcome.cause_service == NOBODY
+        else outcome.cause_service and f"{kinds} of {outcome.cause_service}"
+    )
+    fixes: dict[str | None, str] = {None: "", "none": "nothing was done", "other": "fixed in another way"}
+    done = fixes.get(
+        outcome.fix, f"{text.words(outcome.fix or '')} of {outcome.fix_service or outcome.cause_service or '?'}"
+    )
+    said = "; ".join(filter(None, (cause, done))) or outcome.note or f"rated {outcome.rating or NOT_KNOWN}"
+    return _capital(said)
+
+
+def _capital(said: str) -> str:
+    return said[:1].upper() + said[1:]

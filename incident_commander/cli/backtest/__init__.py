@@ -1,0 +1,157 @@
+"""`incident-commander backtest`: replays past alerts without acting, and compares the result with what people did."""
+
+import contextlib
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ...actions.catalogue import load_catalogue
+from ...backtest.confirming import Confirmation, NotConfirmed
+from ...backtest.folder import MOST_DAYS, Backtests, Folder, Request, UnknownBacktest
+from ...backtest.past import Stopped
+from ...backtest.service import Backtesting, fill_in, report_in
+from ...backtest.sheet import BadSheet, read_file, sheet_of
+from ...backtest.wording import period, report_lines
+from ...domain.settings import read_settings
+from ...domain.texts.wording import counted
+from ...response.trust import installed_ladder
+from ...sandbox.past import MOST_INCIDENTS
+from ...store import Database
+from ..installed import on_database, person, why
+from .running import run
+
+app = typer.Typer(invoke_without_command=True)
+
+AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object and nothing else.")]
+Id = Annotated[str, typer.Option("--id", help="Which backtest. [default: the newest]", show_default=False)]
+
+
+@app.callback()
+def _backtest(
+    context: typer.Context,
+    days: Annotated[float, typer.Option(help=f"How far back, up to {MOST_DAYS}; 0.25 is six hours.")] = 90,
+    alerts: Annotated[
+        list[Path] | None,
+        typer.Option(help="An export of PagerDuty or Alertmanager, instead of the connected sources; repeatable."),
+    ] = None,
+    skip: Annotated[
+        list[str] | None, typer.Option(help="Leave out alerts with such a name; * matches any text.")
+    ] = None,
+    outcomes: Annotated[Path | None, typer.Option(help="A filled-in sheet of what really happened.")] = None,
+    practice: Annotated[
+        int, typer.Option(min=0, max=MOST_INCIDENTS, help="Replay so many incidents of the practice company instead.")
+    ] = 0,
+    seed: Annotated[int, typer.Option(min=0, max=2**31, help="The first seed of --practice.")] = 1,
+    fresh: Annotated[bool, typer.Option("--fresh", help="Begin anew; else an unfinished one continues.")] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Replay your past alerts, read-only: what would the agents have said and done, and when?"""
+    if context.invoked_subcommand is not None:
+        return
+    if not 0 < days <= MOST_DAYS:
+        raise typer.BadParameter(f"give a number above 0 and up to {MOST_DAYS}, not {days:g}", param_hint="--days")
+    if practice and alerts:
+        raise typer.BadParameter("the practice company has its own alerts; leave one out", param_hint="--alerts")
+    exports = tuple(str(path.resolve()) for path in alerts or ())
+    request = Request(days=days, exports=exports, skip=tuple(skip or ()), practice=practice, seed=seed)
+    with _refusals():
+        _print(run(read_settings(), request, read_file(outcomes) if outcomes else None, fresh), as_json)
+
+
+@app.command()
+def show(id: Id = "", as_json: AsJson = False) -> None:
+    """Print the report of a backtest."""
+    with _refusals():
+        _print(_finished(id), as_json)
+
+
+@app.command(name="list")
+def list_all() -> None:
+    """List the backtests, the newest first."""
+    backtests = Backtests(read_settings().data_dir)
+    with _refusals():
+        for each in (backtests.folder(id).backtest() for id in backtests.ids()):
+            state = counted(len(each.episodes), "incident") if each.finished_at else "not finished"
+            typer.echo(f"{each.id}  {each.world:9}{period(each.window)}  {state}")
+
+
+@app.command()
+def sheet(id: Id = "") -> None:
+    """Print a CSV with a row for each incident, in which to fill in what really happened."""
+    with _refusals():
+        folder = _finished(id)
+        sys.stdout.buffer.write(sheet_of(folder.backtest().episodes, folder.outcomes().outcomes).encode("utf-8-sig"))
+
+
+@app.command(name="fill-in")
+def fill_in_sheet(
+    file: Annotated[Path, typer.Argument(help="The filled-in sheet; it replaces an earlier one.")],
+    id: Id = "",
+    as_json: AsJson = False,
+) -> None:
+    """Read what really happened from a sheet, and print the report with it."""
+    with _refusals():
+        folder = _finished(id)
+        fill_in(folder, read_file(file))
+        _print(folder, as_json)
+
+
+@app.command()
+def confirm(
+    report: Annotated[str, typer.Argument(help="The fingerprint under the report that you have checked.")],
+    reason: Annotated[str, typer.Option(help="Why; recorded in the ledger.")],
+    by: Annotated[str, typer.Option(help="Who. [default: the current user]", show_default=False)] = "",
+    id: Id = "",
+) -> None:
+    """Confirm a backtest, so that the trust levels start from it."""
+
+    async def record(database: Database) -> Confirmation:
+        backtesting = Backtesting(database, installed_ladder(load_catalogue()), read_settings().data_dir)
+        return await backtesting.confirm(id, report, person(by), why(reason))
+
+    with _refusals():
+        confirmed = on_database("the backtest cannot be confirmed", record)
+    typer.echo(f"{confirmed.by} confirmed the backtest {confirmed.backtest}.")
+    levels = {each.action: each for each in confirmed.changes}
+    for each in confirmed.evidence:
+        change = levels.get(each.action)
+        moved = f"{change.before} -> {change.after}" if change and change.before != change.after else "same level"
+        typer.echo(f"{each.action} ({confirmed.world}): {each.words}; {moved}")
+
+
+def _finished(id: str) -> Folder:
+    folder = Backtests(read_settings().data_dir).folder(id)
+    if (backtest := folder.backtest()).finished_at is None:
+        raise Stopped(f"the backtest {backtest.id} has not finished: {backtest.problem or backtest.step.lower()}")
+    return folder
+
+
+def _print(folder: Folder, as_json: bool) -> None:
+    backtest, report = report_in(folder)
+    if as_json:
+        about = backtest.model_dump(mode="json", include={"id", "request", "finished_at", "firings", "notes"})
+        typer.echo(json.dumps({**about, "fingerprint": report.content_digest(), **report.model_dump(mode="json")}))
+        return
+    lines = (
+        f"Backtest {backtest.id}, {period(backtest.window)}: {counted(backtest.firings, 'alert')}",
+        "",
+        *report_lines(report),
+        "",
+        *backtest.notes,
+        "To say what really happened: `backtest sheet > sheet.csv`, fill it in, `backtest fill-in sheet.csv`.",
+        f"To let trust start from this report: `backtest confirm {report.content_digest()[:12]} --reason ...`.",
+    )
+    typer.echo("\n".join(lines))
+
+
+@contextlib.contextmanager
+def _refusals() -> Iterator[None]:
+    try:
+        yield
+    except (Stopped, UnknownBacktest, NotConfirmed, BadSheet) as error:
+        typer.echo(str(error), err=True)
+        raise typer.Exit(2) from error

@@ -1,0 +1,126 @@
+"""Connects a backtest to the configured sources, and runs it with a progress bar."""
+
+import asyncio
+import contextlib
+import sys
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+
+import typer
+
+from ...actions.catalogue import load_catalogue
+from ...backtest.exports import read_export
+from ...backtest.folder import Backtests, Folder, Request
+from ...backtest.history import read_connected
+from ...backtest.outcomes import Outcomes
+from ...backtest.past import Patience
+from ...backtest.practice import practice_subject
+from ...backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
+from ...backtest.sheet import read_sheet
+from ...connections import live_environment_of, service_names, sources_of
+from ...domain.alert import Alert
+from ...domain.base import utc_now
+from ...domain.settings import Settings
+from ...domain.telemetry import Window
+from ...operating.data_folder import prepare_data_folder
+from ...operating.keys import database_of
+from ...process import log_to_stderr
+from ...response.workers import Workers
+from ...sandbox.past import PERIOD, PracticePast
+from ...store import Database, migrate
+from ...telemetry.recorded_changes import RecordedChanges
+
+
+def run(settings: Settings, request: Request, sheet: bytes | None, fresh: bool) -> Folder:
+    """Run a backtest to its end, or continue the unfinished one of the same request.
+
+    Raises:
+        Stopped, BadSheet: it cannot go on, or a file cannot be read.
+    """
+    log_to_stderr()
+    stated = None if sheet is None else Outcomes(outcomes=read_sheet(sheet))
+    prepare_data_folder(settings)
+    backtests, now = Backtests(settings.data_dir), utc_now().replace(microsecond=0)
+    with backtests.alone(), _progress_bar() as shown:
+        folder = None if fresh else backtests.unfinished(request)
+        exported = [] if folder else [alert for name in request.exports for alert in read_export(Path(name), now)]
+        if folder is None:
+            window = PERIOD if request.practice else Window(start=now - timedelta(days=request.days), end=now)
+            folder = backtests.create(request, window)
+        if stated is not None:
+            folder.save(stated)
+        asyncio.run(_run(settings, folder, exported, recording_progress(folder, shown)))
+    return folder
+
+
+async def _run(settings: Settings, folder: Folder, exported: Sequence[Alert], progress: Progress) -> None:
+    request = folder.backtest().request
+    async with contextlib.AsyncExitStack() as stack:
+        analysts = stack.enter_context(contextlib.closing(Workers(1, patient=True)))
+        if request.practice:
+            subject = practice_subject(PracticePast(request.practice, request.seed, partial(progress, "Simulating")))
+        else:
+            subject = await stack.enter_async_context(_connected(settings, exported if request.exports else None))
+        await run_backtest(folder, subject, analysts, progress)
+
+
+@contextlib.asynccontextmanager
+async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> AsyncIterator[Subject]:
+    """The real system. Of the executor, the backtest gets only the knowledge of what has a resource."""
+    async with contextlib.AsyncExitStack() as stack:
+        database = await stack.enter_async_context(_installation(settings))
+        reported, patience = RecordedChanges(database), Patience()
+        sources = sources_of(settings, reported, reported.deploys_before)
+        stack.push_async_callback(sources.close)
+        environment, executor = live_environment_of(settings, sources, load_catalogue(), database, ASK_FIRST)
+        if executor is not None:
+            await executor.close()
+
+        async def firings(window: Window, progress: Callable[[float], None]) -> Sequence[Alert]:
+            return await read_connected(sources.every, window, patience, progress) if exported is None else exported
+
+        notes = {
+            "There is no policy file, so every action counts as allowed once a person approves.": not settings.policy_file,
+            "No language model was asked.": settings.ai != "off",
+        }
+        yield Subject(
+            environment=environment,
+            firings=firings,
+            names=service_names(settings),
+            memory=settings.memory,
+            patience=patience,
+            notes=tuple(note for note, holds in notes.items() if holds),
+        )
+
+
+@contextlib.asynccontextmanager
+async def _installation(settings: Settings) -> AsyncIterator[Database]:
+    """The installation's database, for the changes that were reported to it. Before the first start it is created."""
+    database = database_of(settings)
+    if database.file is not None and not database.file.exists():
+        await asyncio.to_thread(migrate, settings.resolved_database_url())
+    await database.open()
+    try:
+        yield database
+    finally:
+        await database.close()
+
+
+@contextlib.contextmanager
+def _progress_bar() -> Iterator[Progress]:
+    """A bar on a terminal; elsewhere a line for each tenth of a step."""
+    said = set[str]()
+    hidden = not sys.stderr.isatty()
+    with typer.progressbar(length=100, file=sys.stderr, hidden=hidden, show_eta=False, label="Starting") as bar:
+
+        def show(step: str, done: float) -> None:
+            bar.label, bar.finished = f"{step:22}", False
+            bar.update(round(100 * done) - bar.pos)
+            if hidden and (line := f"{step}: {int(done * 10) * 10} %") not in said:
+                said.add(line)
+                typer.echo(line, err=True)
+
+        yield show
+        show("Finished", 1)

@@ -1,0 +1,24 @@
+"""`incident-commander shadow`: what the agents would have done in real incidents, had they been trusted to act."""
+
+from datetime import timedelta
+from typing import Annotated
+
+import typer
+
+from ...backtest.folder import MOST_DAYS
+from ...backtest.shadow import shadow_report
+from ...backtest.wording import period, report_lines
+from ...domain.base import utc_now
+from ...domain.telemetry import Window
+from ..installed import on_database
+
+
+def shadow(
+    days: Annotated[int, typer.Option(min=1, max=MOST_DAYS, help="How far back.")] = 7,
+    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object and nothing else.")] = False,
+) -> None:
+    """Print what the agents would have done in real incidents where their actions were only observed or advised."""
+    window = Window(start=(now := utc_now()) - timedelta(days=days), end=now)
+    report = on_database("there is no shadow report", lambda database: shadow_report(database, window))
+    lines = (f"Shadow report, {period(window)}", "", *report_lines(report))
+    typer.echo(report.model_dump_json() if as_json else "\n".join(lines))

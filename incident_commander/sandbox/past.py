@@ -1,0 +1,114 @@
+"""A past of the practice company, for backtests: incidents on different days, each fixed by the modelled engineer."""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from itertools import chain, count, cycle
+
+from ..domain.plan import Action
+from ..domain.practice import Answer
+from ..domain.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
+from .alarms import Alarms
+from .answers import HORIZON_SECONDS, Course, answer, finish
+from .archive import Archive
+from .remedies import Impossible
+from .scenarios import draw, load_scenarios
+from .signals.logs import lines
+from .signals.traces import spans
+from .topology import load_company
+from .world import CALENDAR_STARTS, DAY_SECONDS
+
+MOST_INCIDENTS = 24
+PERIOD = Window(start=CALENDAR_STARTS, end=CALENDAR_STARTS + timedelta(days=90))
+
+
+@dataclass(frozen=True, slots=True)
+class PastIncident:
+    """One scenario to its end. `fix` is what the engineer did at `fixed_at`; None if no action helps."""
+
+    answer: Answer
+    archive: Archive
+    firings: tuple[Firing, ...]
+    fix: Action | None
+    fixed_at: datetime | None
+
+
+class PracticePast:
+    """The telemetry ports over several simulated days. The scenarios take turns; seeds count up from `seed`."""
+
+    def __init__(self, incidents: int, seed: int, progress: Callable[[float], None]) -> None:
+        company, seeds, days = load_company(), count(seed), set[int]()
+        self.incidents: list[PastIncident] = []
+        for number, scenario in zip(range(min(incidents, MOST_INCIDENTS)), cycle(load_scenarios())):
+            progress(number / incidents)
+            drawn = (draw(company, scenario, each) for each in seeds)
+            episode = next(each for each in drawn if each.day not in days)
+            days |= {episode.day - 1, episode.day, episode.day + 1}
+            right = finish(answer(scenario.name, episode.seed))
+            self.incidents.append(_lived(Course.start(company, episode), right))
+
+    async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
+        """See MetricsPort."""
+        return tuple(series for archive in self._during(window) for series in archive.series(window))
+
+    async def logs(self, window: Window) -> tuple[LogRecord, ...]:
+        """See LogsPort."""
+        return tuple(chain.from_iterable(some for archive in self._during(window) for some in lines(archive, window)))
+
+    async def traces(self, window: Window) -> tuple[Span, ...]:
+        """See TracesPort."""
+        return tuple(chain.from_iterable(some for archive in self._during(window) for some in spans(archive, window)))
+
+    async def changes(self, window: Window) -> tuple[Change, ...]:
+        """See ChangesPort."""
+        every = (change for archive in self._during(window) for change in archive.changes)
+        return tuple(change for change in every if window.start <= change.at < window.end)
+
+    async def topology(self) -> Topology:
+        """See TopologyPort."""
+        return load_company().topology()
+
+    def _during(self, window: Window) -> Iterator[Archive]:
+        for archive in (each.archive for each in self.incidents):
+            if archive.epoch < window.end and window.start < _moment(archive, archive.count * archive.interval):
+                yield archive
+
+
+def _lived(course: Course, right: Answer) -> PastIncident:
+    world, figures = course.world, course.world.assumptions
+    fix = fixed_at = None
+    if (paged := finish(course.run_to_alarm(DAY_SECONDS))) is not None:
+        reaching = figures.human_notice_seconds.value + figures.human_acknowledge_seconds.value
+        finish(course.run(paged + reaching + figures.human_diagnose_seconds.value + figures.human_repair_seconds.value))
+        for name, target in right.acceptable:
+            with suppress(Impossible):
+                fix = world.accept(Action(name=name, target=target), world.seconds).action
+                fixed_at = world.moment(world.seconds)
+                break
+        finish(course.run(world.seconds + HORIZON_SECONDS / 4))
+    return PastIncident(
+        right, world.archive, tuple(_firings(world.archive, Alarms(world.archive, figures))), fix, fixed_at
+    )
+
+
+def _firings(archive: Archive, alarms: Alarms) -> Iterator[Firing]:
+    """When each alarm fired. One that still fires at the end of the simulation ends there."""
+    ends: dict[tuple[int, float], float] = {}
+    for row in range(archive.count):
+        alarms.evaluate(archive, row)
+        for number, alarm in enumerate(alarms.alarms):
+            if alarm.fired_at is not None:
+                ends[number, alarm.fired_at] = (row + 2) * archive.interval
+    for (number, start), end in ends.items():
+        alarm = alarms.alarms[number]
+        labels = {
+            "alertname": alarm.rule.alertname,
+            "service": str(alarm.service),
+            "severity": str(alarm.rule.severity),
+        }
+        yield Firing(labels=labels, start=_moment(archive, start), end=_moment(archive, end))
+
+
+def _moment(archive: Archive, seconds: float) -> datetime:
+    return archive.epoch + timedelta(seconds=seconds)

@@ -1,0 +1,45 @@
+"""Reads when alerts fired, from the series `ALERTS` that a Prometheus writes for its rules."""
+
+import math
+from collections.abc import Iterator
+from datetime import timedelta
+
+import numpy as np
+
+from ...domain.ports import SourceUnavailable
+from ...domain.telemetry import Firing, Gap, Window, from_epoch
+from .client import MOST_BYTES, PrometheusClient, PrometheusError, RangeSeries
+
+STEP_SECONDS = 15
+"""The precision of starts and ends. A day has 5,760 such steps, and a Prometheus answers with up to 11,000."""
+
+_SHORTEST = timedelta(minutes=10)
+_TOO_LARGE = f"larger than {MOST_BYTES // 2**20} MiB"
+
+
+async def read_firings(client: PrometheusClient, match: str, window: Window) -> tuple[Firing, ...]:
+    """The firings in a window, cut at its edges: of one that goes on, the next window has the rest from its end.
+
+    Raises:
+        SourceUnavailable: the server does not answer.
+    """
+    first, end = (math.ceil(each.timestamp() / STEP_SECONDS) * STEP_SECONDS for each in (window.start, window.end))
+    if first >= end:
+        return ()
+    try:
+        answer = await client.range(f'ALERTS{{alertstate="firing",{match}}}', first, end - STEP_SECONDS, STEP_SECONDS)
+    except PrometheusError as error:
+        if _TOO_LARGE not in error.reason or window.end - window.start < _SHORTEST:
+            raise SourceUnavailable(Gap(signal="alerts", reason=error.reason, remedy=error.remedy)) from error
+        middle = window.start + (window.end - window.start) / 2
+        earlier = await read_firings(client, match, Window(start=window.start, end=middle))
+        return earlier + await read_firings(client, match, Window(start=middle, end=window.end))
+    return tuple(firing for series in answer.series for firing in _firings(series))
+
+
+def _firings(series: RangeSeries) -> Iterator[Firing]:
+    labels = {name: value for name, value in series.labels.items() if name not in ("__name__", "alertstate")}
+    breaks = np.flatnonzero(np.diff(series.timestamps) > 1.5 * STEP_SECONDS) + 1
+    for times in np.split(series.timestamps, breaks):
+        if times.size:
+            yield Firing(labels=labels, start=from_epoch(times[0]), end=from_epoch(times[-1] + STEP_SECONDS))

@@ -1,0 +1,157 @@
+"""The tabs Backtest and Shadow: what the agents would have done, and how that compares with what people did."""
+
+import reflex as rx
+
+from ...backtest.wording import Headline
+from ...views.backtest import EpisodeRow
+from ..components.badges import chip, source_note
+from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit
+from ..components.panels import columns, empty, panel, rows
+from .backtest_state import BacktestState
+from .state import LiveState
+
+
+def backtest() -> rx.Component:
+    """The newest backtest, with the forms to fill it in, confirm it and start another."""
+    finished = rx.fragment(
+        _figures("Your past, replayed"), _incidents("No alert fired in this period."), columns([_sheet()], [_confirm()])
+    )
+    shown = LiveState.backtest
+    under_way = (shown.running != "") | (shown.stopped != "") | (shown.id == "")
+    return rx.el.div(
+        rx.cond(under_way, _start()),
+        rx.cond(shown.id != "", finished),
+        rx.cond(~under_way, _start()),
+        class_name="column",
+    )
+
+
+def shadow() -> rx.Component:
+    """What the agents would have done in the real incidents of the last seven days."""
+    about = rx.el.p(
+        "An action at the trust level watch or advise is decided and recorded, but not run. Open an incident to say "
+        "whether its plan was right. This report is also sent every Monday, if notifications are set up.",
+        class_name="muted",
+    )
+    return rx.el.div(
+        _figures("The last seven days", about), _incidents("No real incident in this period."), class_name="column"
+    )
+
+
+def _figures(title: str, *about: rx.Component) -> rx.Component:
+    report = LiveState.report
+    return panel(
+        title,
+        *about,
+        rx.el.dl(rx.foreach(report.figures, _figure), class_name="figures"),
+        source_note(report.kind, report.source, report.period),
+        rows(report.notes, rx.el.li, class_name="report-notes"),
+        name="would-have",
+    )
+
+
+def _figure(figure: Headline) -> rx.Component:
+    return rx.el.div(
+        rx.el.dt(figure.name),
+        rx.el.dd(figure.value, class_name="figure-value", data_known=figure.value != "not known"),
+        rx.el.dd(figure.note, class_name="figure-note"),
+    )
+
+
+def _incidents(otherwise: str) -> rx.Component:
+    return panel("Incidents", rows(LiveState.report.rows, _incident, empty(otherwise)), name="episodes")
+
+
+def _incident(row: EpisodeRow) -> rx.Component:
+    def part(name: str, said: str, note: str, *marks: rx.Component) -> rx.Component:
+        return rx.el.div(rx.el.dt(name), rx.el.dd(said, " ", *marks), rx.el.dd(note, class_name="figure-note"))
+
+    naming = rx.cond(row.naming != "", chip(row.naming, row.naming_state, "status"))
+    judgement = rx.cond(row.judgement != "", chip(row.judgement, row.judgement_state, "status"))
+    saved = rx.cond(row.saved != "", f"{row.action_note}; {row.saved} min saved", row.action_note)
+    return rx.el.li(
+        rx.el.div(rx.el.a(row.title, href=row.href), rx.el.p(rx.el.time(row.paged, " UTC"), class_name="figure-note")),
+        rx.el.dl(
+            part("Cause", row.cause, row.cause_note, naming),
+            part("Would have done", row.action, saved, judgement),
+            part("What happened", row.people, row.people_note),
+        ),
+        class_name="episode",
+    )
+
+
+def _start() -> rx.Component:
+    shown = LiveState.backtest
+    form = control_form(
+        choice("Whose past", "past", [("own", "ours"), ("practice", "the practice company's")]),
+        field("Days", "days", wide=False, default_value="90", input_mode="decimal", required=True),
+        submit("Start", "backtest", "secondary"),
+        on_submit=BacktestState.start,
+        reset=False,
+    )
+    running = rx.el.label(rx.el.span(shown.running, " "), rx.el.progress(value=shown.percent, max=100))
+    return panel(
+        "Run a backtest",
+        rx.el.p(
+            "It reads your past alerts and telemetry, and lets the agents diagnose and vote as they would have then. "
+            "It changes nothing and notifies nobody. For exports of PagerDuty or Alertmanager, use ",
+            rx.el.code("incident-commander backtest --alerts FILE"),
+            ".",
+            class_name="muted",
+        ),
+        rx.cond(shown.stopped != "", rx.el.p("The last one stopped: ", shown.stopped, class_name="problem")),
+        rx.cond(shown.running != "", running, for_operators(form, to="start one", right="administer")),
+        outcome("backtest"),
+        name="run-backtest",
+    )
+
+
+def _sheet() -> rx.Component:
+    shown = LiveState.backtest
+    download = rx.download(data=shown.sheet, filename="backtest-" + shown.id + ".csv")
+    form = control_form(
+        hidden("backtest", shown.id),
+        rx.el.label(
+            rx.el.span("The filled-in sheet, with its header"),
+            rx.el.textarea(name="sheet", rows=3, required=True),
+            class_name="wide",
+        ),
+        submit("Use it", "sheet", "secondary"),
+        on_submit=BacktestState.fill_in,
+        reset=False,
+    )
+    return panel(
+        "What really happened",
+        rx.el.p(
+            "Fill in the cause and the fix of the incidents that you remember, then paste the whole sheet here.",
+            class_name="muted",
+        ),
+        for_operators(form, to="hand in a sheet", right="approve"),
+        outcome("sheet"),
+        name="sheet",
+        aside=rx.el.button("Download the sheet", type="button", class_name="quiet-button", on_click=download),
+    )
+
+
+def _confirm() -> rx.Component:
+    shown = LiveState.backtest
+    form = control_form(
+        hidden("backtest", shown.id),
+        hidden("report", shown.fingerprint),
+        reason(),
+        submit("Confirm", "confirm-backtest"),
+        on_submit=BacktestState.confirm,
+    )
+    return panel(
+        "Start trust from it",
+        rx.el.p(
+            "Agreements count towards the next trust level, one step at most. Harm lowers the level.",
+            class_name="muted",
+        ),
+        rows(shown.evidence, rx.el.li, empty("The agents would not have acted, so no level changes.")),
+        rx.cond(
+            shown.confirmed != "", rx.el.p(shown.confirmed), for_operators(form, to="confirm it", right="administer")
+        ),
+        outcome("confirm-backtest"),
+        name="confirm-backtest",
+    )

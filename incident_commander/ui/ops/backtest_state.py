@@ -1,0 +1,62 @@
+"""The event handlers of the tab Backtest."""
+
+import asyncio
+
+import reflex as rx
+
+from ...access import reason_of
+from ...backtest.service import fill_in
+from ...domain.texts.wording import counted
+from ...views.operations import Operations
+from ..operator import OperatorState, act
+from ..services import running
+
+PRACTICE_INCIDENTS = 6
+
+
+class BacktestState(OperatorState):
+    """The controls of backtests."""
+
+    @rx.event(background=True)
+    async def start(self, form: dict[str, str]) -> None:
+        """Start a backtest, or continue an interrupted one."""
+
+        async def work(operations: Operations, by: str) -> str:
+            written = str(form.get("days") or "").strip()[:40]
+            try:
+                days = float(written.replace(",", "."))
+            except ValueError as error:
+                raise ValueError(f"the days are {written!r}; write a number, such as 90") from error
+            await operations.backtesting.start(days, PRACTICE_INCIDENTS if form.get("past") == "practice" else 0)
+            running().live.notify(frozenset())
+            return ""
+
+        await act(self, "backtest", work)
+
+    @rx.event(background=True)
+    async def fill_in(self, form: dict[str, str]) -> None:
+        """Take a pasted sheet of what really happened."""
+
+        async def work(operations: Operations, by: str) -> str:
+            folder = operations.backtesting.backtests.folder(str(form.get("backtest") or ""))
+            rows = await asyncio.to_thread(fill_in, folder, str(form.get("sheet") or "").encode(errors="replace"))
+            running().live.notify(frozenset())
+            return f"Read {counted(rows, 'filled-in row')}."
+
+        await act(self, "sheet", work)
+
+    @rx.event(background=True)
+    async def confirm(self, form: dict[str, str]) -> None:
+        """Confirm the report that the viewer sees."""
+
+        async def work(operations: Operations, by: str) -> str:
+            id, seen, reason = (str(form.get(name) or "") for name in ("backtest", "report", "reason"))
+            changes = (await operations.backtesting.confirm(id, seen, by, reason_of(reason))).changes
+            moved = (
+                f"{each.action}: {each.before} before, {each.after} now."
+                for each in changes
+                if each.before != each.after
+            )
+            return " ".join(moved) or "Confirmed. No level changes."
+
+        await act(self, "confirm-backtest", work)

@@ -1,0 +1,133 @@
+"""The tabs Backtest and Shadow of /ops/automation."""
+
+import asyncio
+from urllib.parse import quote
+
+from ..backtest.confirming import confirmations, evidence_of
+from ..backtest.folder import Backtests, UnknownBacktest
+from ..backtest.report import Report, Row
+from ..backtest.service import report_in
+from ..backtest.shadow import WEEK, shadow_report
+from ..backtest.sheet import sheet_of
+from ..backtest.wording import Headline, RowText, headlines, period, row_text, unmatched_text
+from ..domain.base import Value, utc_now
+from ..domain.telemetry import Window
+from ..domain.texts import wording as text
+from ..store import Database
+from .pages.address import BACKTEST, incident_href
+
+MOST_ROWS = 200
+
+_STATES = {
+    "right": "met", "right service": "met", "agreed": "met", "wrong": "unmet", "harm": "unmet", "differed": "degraded",
+}  # fmt: skip
+
+
+class EpisodeRow(RowText):
+    """An episode with the link to its incident."""
+
+    href: str
+    naming_state: str
+    judgement_state: str
+
+
+class ReportView(Value):
+    """A report; `period` is empty if there is none. `kind` and `source` are its provenance."""
+
+    period: str = ""
+    kind: str = ""
+    source: str = ""
+    figures: tuple[Headline, ...] = ()
+    rows: tuple[EpisodeRow, ...] = ()
+    notes: tuple[str, ...] = ()
+
+
+class BacktestView(Value):
+    """The newest finished backtest, and how far a newer one is.
+
+    Attributes:
+        running: The step of a running backtest; `stopped`: why an unfinished one does not run.
+        sheet: The CSV to fill in, as a data URL.
+        evidence: What confirming counts, or has counted; `confirmed`: by whom and when.
+    """
+
+    running: str = ""
+    percent: int = 0
+    stopped: str = ""
+    id: str = ""
+    fingerprint: str = ""
+    sheet: str = ""
+    evidence: tuple[str, ...] = ()
+    confirmed: str = ""
+
+
+async def backtest_views(database: Database, backtests: Backtests) -> tuple[BacktestView, ReportView]:
+    """The tab Backtest."""
+    view, finished = await asyncio.to_thread(_newest, backtests)
+    if not finished:
+        return view, ReportView()
+    folder = backtests.folder(finished)
+    backtest, report = await asyncio.to_thread(report_in, folder)
+    async with database.read() as unit:
+        confirmed = next((each for each in await confirmations(unit) if each.backtest == backtest.id), None)
+        evidence = confirmed.evidence if confirmed else await evidence_of(unit, report, backtest.world)
+    sheet = sheet_of(backtest.episodes, folder.outcomes().outcomes)
+    about = {
+        "id": backtest.id,
+        "fingerprint": report.content_digest(),
+        "sheet": "data:text/csv;charset=utf-8," + quote(sheet.encode("utf-8-sig")),
+        "evidence": tuple(f"{text.sentence(each.action)}: {each.words}." for each in evidence),
+        "confirmed": f"Confirmed by {confirmed.by}: {confirmed.reason}" if confirmed else "",
+    }
+    origin = (
+        ("simulated", "practice company") if backtest.request.practice else ("recorded", "your alerts and telemetry")
+    )
+    return view.updated(about), _report_view(report, origin, f"{BACKTEST}{backtest.id}-", backtest.notes)
+
+
+async def shadow_view(database: Database) -> ReportView:
+    """The tab Shadow: the last seven days."""
+    now = utc_now()
+    return _report_view(await shadow_report(database, Window(start=now - WEEK, end=now)), ("live", "ledger"), "", ())
+
+
+def _newest(backtests: Backtests) -> tuple[BacktestView, str]:
+    """The state of the newest backtest, and the id of the newest finished one."""
+    view, running = BacktestView(), backtests.is_running()
+    for place, id in enumerate(backtests.ids()):
+        try:
+            backtest = backtests.folder(id).backtest()
+        except UnknownBacktest as error:
+            view = view.updated({"stopped": view.stopped or str(error)})
+            continue
+        if backtest.finished_at is not None:
+            return view, id
+        if place == 0 and running:
+            view = BacktestView(running=backtest.step, percent=round(100 * backtest.done))
+        elif place == 0:
+            view = BacktestView(stopped=backtest.problem or "it was interrupted; start it in the same way to continue")
+    return view, ""
+
+
+def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tuple[str, ...]) -> ReportView:
+    """Rows with harm come first, then those with an action, each with the newest first."""
+    rows = sorted(reversed(report.rows), key=lambda row: (row.harm != "yes", row.episode.action is None))
+    more = (f"{len(rows) - MOST_ROWS:,} more incidents are listed by the command.",) if len(rows) > MOST_ROWS else ()
+    return ReportView(
+        period=period(report.window),
+        kind=origin[0],
+        source=origin[1],
+        figures=headlines(report),
+        rows=tuple(_row(row, prefix) for row in rows[:MOST_ROWS]),
+        notes=(*more, *map(unmatched_text, report.unmatched[:MOST_ROWS]), *notes),
+    )
+
+
+def _row(row: Row, prefix: str) -> EpisodeRow:
+    said, episode = row_text(row), row.episode
+    return EpisodeRow(
+        **said.model_dump(),
+        href=incident_href(prefix + episode.name) if prefix else incident_href(episode.incident, "decision"),
+        naming_state=_STATES.get(said.naming, ""),
+        judgement_state=_STATES.get(said.judgement, ""),
+    )
