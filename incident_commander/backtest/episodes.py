@@ -134,6 +134,9 @@ def _held_back(investigation: IncidentRecord) -> Action | None:
 
 
 def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> str:
+    reasons = (str(each.payload["reason"]) for each in events if each.kind == "incident.status_changed")
+    if failed := next((each for each in reasons if each.startswith("the response failed")), ""):
+        return failed
     if investigation is None:
         return "it was not investigated" + (" before its end" if _ended(events) else " yet")
     plan, decided = investigation.chosen, investigation.authorisation

@@ -130,8 +130,8 @@ def _row(episode: Episode, known: Outcome | None) -> Row:
     outcome, action = known or Outcome(source="changes"), episode.action
     if action and outcome.rated and outcome.rated.casefold() != action_text(action).casefold():
         outcome = outcome.updated({"rating": None})  # it was given in another backtest, about another action
-    agreed = action and _agreed(action, outcome)
-    harm = action and _harm(action, outcome, agreed == "yes")
+    agreed = _agreed(action, outcome) if action else None
+    harm = _harm(action, outcome, agreed == "yes") if action else None
     return Row(
         episode=episode,
         outcome=known,

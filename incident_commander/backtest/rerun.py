@@ -12,6 +12,7 @@ from functools import cache, partial
 from typing import NoReturn, TypeVar, get_args
 
 from dbos import StepOptions
+from dbos.error import DBOSMaxStepRetriesExceeded
 
 from ..actions.catalogue import load_catalogue
 from ..actions.gate import Gate
@@ -159,7 +160,12 @@ class _Directly(Lifecycle):
     """Runs the stages without the workflow engine, whose steps wait on the wall clock. The ledger says what is done."""
 
     async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
-        return await work()
+        try:
+            return await work()
+        except Stopped:
+            raise
+        except Exception as error:  # as live: the incident is left to a person, and the others go on
+            raise DBOSMaxStepRetriesExceeded(options.get("name") or "", 1, [error]) from error
 
 
 class _Stages(Stages):

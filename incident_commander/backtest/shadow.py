@@ -62,10 +62,8 @@ def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list
         own = [e for e in episodes if e.incident == change.incident and e.action and e.at <= change.at]
         if own and own[-1].action and own[-1].action.name == change.action:
             right, note = change.cause in ("agreed", "promoted"), f"{change.by}: {change.reason}"
-            stated[own[-1].name] = Outcome(
-                source="person", episode=own[-1].name, rating="right" if right else None, fix=None if right else "other",
-                note=note,
-            )  # fmt: skip
+            said = {"rating": "right"} if right else {"fix": "other"}
+            stated[own[-1].name] = Outcome(source="person", episode=own[-1].name, note=note).updated(said)
     return list(stated.values())
 
 

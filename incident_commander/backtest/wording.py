@@ -67,7 +67,7 @@ def row_text(row: Row) -> RowText:
     episode, outcome, cause = row.episode, row.outcome, row.episode.cause
     after = f"{text.time_between(episode.paged_at, episode.at)} after the page" if episode.at > episode.paged_at else ""
     lasted = f"ended after {text.time_between(episode.paged_at, episode.ended_at)}" if episode.ended_at else "not over"
-    notes = (cause.verdict, episode.later and f"later: {episode.later.words}") if cause else ()
+    notes = (cause.verdict, f"later: {episode.later.words}" if episode.later else "") if cause else ()
     return RowText(
         paged=f"{episode.paged_at:%Y-%m-%d %H:%M}",
         title=episode.title,

@@ -111,7 +111,7 @@ def _newest(backtests: Backtests) -> tuple[BacktestView, str]:
 
 def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tuple[str, ...]) -> ReportView:
     """Rows with harm come first, then those with an action, each with the newest first."""
-    rows = sorted(reversed(report.rows), key=lambda row: (row.harm != "yes", row.episode.action is None))
+    rows = sorted(report.rows[::-1], key=lambda row: (row.harm != "yes", row.episode.action is None))
     more = (f"{len(rows) - MOST_ROWS:,} more incidents are listed by the command.",) if len(rows) > MOST_ROWS else ()
     return ReportView(
         period=period(report.window),

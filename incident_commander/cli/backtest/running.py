@@ -82,7 +82,7 @@ async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> As
             return await read_connected(sources.every, window, patience, progress) if exported is None else exported
 
         notes = {
-            "There is no policy file, so every action counts as allowed once a person approves.": not settings.policy_file,
+            "Without a policy file, every action counts as allowed once a person approves.": not settings.policy_file,
             "No language model was asked.": settings.ai != "off",
         }
         yield Subject(

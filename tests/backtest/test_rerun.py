@@ -1,0 +1,126 @@
+"""A past is replayed by the product's own stages, without its future and without acting."""
+
+import asyncio
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+from unittest.mock import AsyncMock
+
+import pytest
+
+from incident_commander.actions.policy import DenyAll
+from incident_commander.backtest.folder import Backtests, Folder, Request, UnknownBacktest
+from incident_commander.backtest.past import Stopped
+from incident_commander.backtest.service import report_in
+from incident_commander.consensus.rule import rule
+from incident_commander.domain.event import Event
+from incident_commander.domain.ports import SourceUnavailable
+from incident_commander.domain.telemetry import Gap
+from incident_commander.views.pages.address import TABS
+from incident_commander.views.pages.incident import IncidentData, tab_view, top_view
+
+from .pasts import Shop, at, backtested, firing, new_folder
+
+OUTAGE = (firing(2, 22),)
+
+
+async def events_in(folder: Folder) -> tuple[Event, ...]:
+    async with folder.database() as database, database.read() as unit:
+        assert (await unit.ledger.verify()).valid
+        return await unit.ledger.after(0, 100_000)
+
+
+@pytest.fixture(scope="module")
+def replayed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Folder, Shop, AsyncMock]:
+    folder, shop, outside = new_folder(tmp_path_factory.mktemp("data")), Shop(), AsyncMock()
+    subject = shop.subject(OUTAGE)
+    armed = replace(subject.environment, executor=outside, approver=outside)
+    asyncio.run(backtested(folder, replace(subject, environment=armed)))
+    return folder, shop, outside
+
+
+def test_it_names_the_cause_and_agrees_with_the_rollback_that_a_person_made_later(replayed) -> None:
+    _, report = report_in(replayed[0])
+    (row,) = report.rows
+    assert (row.episode.cause.words, row.episode.action.name) == ("bad deploy of orders", "rollback")
+    assert (row.episode.paged_at, row.episode.ended_at, row.outcome.fixed_at) == (at(2), at(22), at(20))
+    assert (row.agreed, row.harm, row.named) == ("yes", "no", "not known")
+    assert 0 < row.minutes_saved.low < row.minutes_saved.high < 18
+
+
+async def test_it_investigates_when_a_live_server_would_and_reads_each_window_once(replayed) -> None:
+    folder, shop, _ = replayed
+    made = [each.occurred_at for each in await events_in(folder) if each.kind == "diagnosis.made"]
+    assert made == [at(2 + minutes) for minutes in (0, 1, 2, 5, 10)]
+    assert [each.end for each in shop.asked] == [*made, at(22)]
+
+
+async def test_nothing_of_the_future_reaches_the_agents_even_if_a_source_answers_with_it(replayed) -> None:
+    events = await events_in(replayed[0])
+    anomalies = [one for each in events if each.kind == "anomalies.detected" for one in each.payload["anomalies"]]
+    assert anomalies and all(each["ongoing"] for each in anomalies if each["metric"] == "error_ratio")
+    assert not any("Roll back orders to 1.0" in each.model_dump_json() for each in events if each.occurred_at < at(20))
+
+
+async def test_it_neither_acts_nor_asks_nor_notifies_even_if_its_environment_could(replayed) -> None:
+    folder, _, outside = replayed
+    kinds = {each.kind for each in await events_in(folder)}
+    assert "quorum.reached" in kinds and not outside.mock_calls
+    assert not kinds & {"approval.requested", "action.requested", "checks.registered", "update.published"}
+
+
+async def test_a_row_opens_as_an_incident_up_to_its_decision(replayed) -> None:
+    backtest, backtests = replayed[0].backtest(), Backtests(replayed[0].path.parent.parent)
+    (episode,) = backtest.episodes
+    data = await IncidentData.of_backtest(f"backtest-{backtest.id}-{episode.name}", backtests)
+    assert top_view(data, at(0)).about.kind == "backtest"
+    tabs = {tab: tab_view(data, tab, rule()) for tab in TABS["incident"]}
+    assert tabs["now"].plots and tabs["evidence"].hypotheses[0].service == "orders"
+    assert tabs["decision"].action.text.startswith("Roll back orders")
+    assert max(each.occurred_at for each in data.record.events) == episode.at
+    for name in (f"backtest-{backtest.id}-inc-0-1", "backtest-..-x", "backtest-nothing"):
+        with pytest.raises(UnknownBacktest):
+            await IncidentData.of_backtest(name, backtests)
+
+
+async def test_a_source_that_fails_stops_it_and_it_continues_to_the_same_result(replayed, tmp_path: Path) -> None:
+    def fail(reads: int) -> None:
+        if reads == 2:
+            raise SourceUnavailable(Gap(signal="metrics", reason="Prometheus did not answer", remedy="start it"))
+
+    folder = new_folder(tmp_path)
+    with pytest.raises(Stopped, match="Prometheus did not answer; start it"):
+        await backtested(folder, Shop(before_metrics=fail).subject(OUTAGE))
+    assert "did not answer" in folder.backtest().problem
+    assert Backtests(tmp_path).unfinished(Request(days=1)) == folder
+    assert Backtests(tmp_path).unfinished(Request(days=2)) is None
+    shop = Shop()
+    await backtested(folder, shop.subject(()))
+    assert shop.asked[0].end == at(4)
+    again, first = await events_in(folder), await events_in(replayed[0])
+    assert [(each.kind, each.occurred_at) for each in again] == [(each.kind, each.occurred_at) for each in first]
+
+
+async def test_an_incident_that_pages_again_has_a_row_for_each_page_and_policy_still_refuses(tmp_path: Path) -> None:
+    subject = Shop().subject((firing(2, 2.5), firing(9, 9.5)), DenyAll())
+    first, second = (await backtested(new_folder(tmp_path), subject)).episodes
+    assert (first.incident, first.number, second.number, second.paged_at) == (second.incident, 1, 2, at(9))
+    assert second.action is None and "is refused by 'no-policy'" in second.held
+
+
+async def test_an_alert_that_never_ends_is_followed_for_two_hours_and_missing_metrics_are_said(tmp_path: Path) -> None:
+    shop, folder = Shop(), new_folder(tmp_path)
+    shop.metrics = AsyncMock(return_value=())
+    backtest = await backtested(folder, shop.subject((firing(0, None),)))
+    (episode,) = backtest.episodes
+    assert (episode.cause, episode.ended_at) == (None, None) and episode.at - episode.paged_at <= timedelta(hours=2)
+    assert "Metrics: missing or incomplete in 1 of 1 incident." in backtest.notes
+
+
+def test_one_backtest_runs_at_a_time(tmp_path: Path) -> None:
+    backtests = Backtests(tmp_path)
+    with backtests.alone():
+        assert backtests.is_running()
+        with pytest.raises(Stopped, match="another backtest"), backtests.alone():
+            pass
+    assert not backtests.is_running()
