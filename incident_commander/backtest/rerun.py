@@ -12,7 +12,7 @@ from functools import cache, partial
 from typing import NoReturn, TypeVar, get_args
 
 from dbos import StepOptions
-from dbos.error import DBOSMaxStepRetriesExceeded
+from dbos import error as dbos_error
 
 from ..actions.catalogue import load_catalogue
 from ..actions.gate import Gate
@@ -165,7 +165,7 @@ class _Directly(Lifecycle):
         except Stopped:
             raise
         except Exception as error:  # as live: the incident is left to a person, and the others go on
-            raise DBOSMaxStepRetriesExceeded(options.get("name") or "", 1, [error]) from error
+            raise dbos_error.DBOSMaxStepRetriesExceeded(options.get("name") or "", 1, [error]) from error
 
 
 class _Stages(Stages):

@@ -10,7 +10,7 @@ from .confirming import Confirmation, confirm
 from .folder import MOST_DAYS, Backtest, Backtests, Folder
 from .outcomes import Outcomes
 from .report import Report, report_of
-from .sheet import read_sheet
+from .sheet import outcomes_in
 
 _START_SECONDS = 120
 
@@ -25,9 +25,9 @@ def fill_in(folder: Folder, sheet: bytes) -> int:
     """Store the filled-in rows of a sheet in the place of the earlier ones, and return their number.
 
     Raises:
-        ValueError: the sheet cannot be read; the message names the line and the cause.
+        BadSheet: the sheet cannot be read; the message names the line and the cause.
     """
-    outcomes = read_sheet(sheet)
+    outcomes = outcomes_in(sheet)
     folder.save(Outcomes(outcomes=outcomes))
     return len(outcomes)
 

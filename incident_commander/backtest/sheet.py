@@ -1,13 +1,124 @@
-class BadSheet(ValueError): ...
+"""The CSV in which people say what really happened: written with a row for each episode, and read back."""
+
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TypeVar, get_args
+
+from ..actions.catalogue import load_catalogue
+from ..domain.findings import FaultKind
+from ..domain.spreadsheet import MOST_BYTES, BadSheet, Column, Row, read_sheet, write_sheet
+from ..domain.texts.wording import action_text
+from .episodes import Episode
+from .outcomes import BEFORE_PAGE, NOBODY, Fix, Outcome, Rating, matched
+
+T = TypeVar("T")
+
+_COLUMNS = (
+    Column("incident", ("id",)),
+    Column("paged_at", ("paged", "time", "start", "started_at", "began_at"), required=True),
+    Column("alert"),
+    Column("cause_service", ("service",)),
+    Column("cause_kind", ("kind", "fault")),
+    Column("fix", ("fixed_by",)),
+    Column("fix_service"),
+    Column("fixed_at"),
+    Column("would_have_done"),
+    Column("that_would_be", ("rating",)),
+    Column("note", ("notes", "comment")),
+)
+_NOT_KNOWN = frozenset(("", "unknown", "notknown", "na", "null"))
+_NOTHING_WRONG = frozenset((NOBODY, "nobody", "nothing", "falsealarm"))
 
 
-def read_file(p):
-    return p.read_bytes()
+def sheet_of(episodes: Sequence[Episode], stated: Sequence[Outcome]) -> bytes:
+    """The sheet with what was filled in before. It does not name the agents' cause, which would sway the reader."""
+    known, unmatched = matched(episodes, stated)
+    rows = []
+    for episode, outcome in (
+        *((each, known.get(each.name)) for each in episodes),
+        *((None, each) for each in unmatched),
+    ):
+        said = outcome or Outcome(source="person")
+        action = action_text(episode.action) if episode and episode.action else ""
+        rows.append(
+            (
+                *((episode.name, episode.paged_at, episode.title) if episode else (said.episode, said.paged_at, "")),
+                *(said.cause_service, " or ".join(said.cause_kinds), said.fix, said.fix_service, said.fixed_at),
+                *(action, said.rating if said.rated in ("", action) else None, said.note),
+            )
+        )
+    return write_sheet([column.name for column in _COLUMNS], rows)
 
 
-def read_sheet(b):
-    return ()
+def outcomes_in(sheet: bytes) -> tuple[Outcome, ...]:
+    """The rows in which something is filled in. Raises BadSheet with the line and the cause."""
+    fixes: dict[str, Fix] = {
+        _key(word): name for name, spec in load_catalogue().actions.items() for word in (name, spec.word)
+    }
+    fixes |= {"none": "none", "nothing": "none", "other": "other"}
+    found: list[Outcome] = []
+    lines: dict[str, int] = {}
+    for row in read_sheet(sheet, _COLUMNS):
+        outcome = _outcome(row, fixes)
+        if not any((outcome.cause_service, outcome.fix, outcome.fixed_at, outcome.rating, outcome.note)):
+            continue
+        if not outcome.episode and outcome.paged_at is None:
+            raise row.problem("paged_at", "is empty; write when the incident began")
+        if outcome.episode and lines.setdefault(outcome.episode, row.line) != row.line:
+            raise row.problem("incident", f"is in line {lines[outcome.episode]} too; keep one")
+        found.append(outcome)
+    return tuple(found)
 
 
-def sheet_of(e, o):
-    return ""
+def file_bytes(path: Path, most: int = MOST_BYTES) -> bytes:
+    """The content of a file that a person has named. Raises BadSheet."""
+    try:
+        with path.open("rb") as file:
+            raw = file.read(most + 1)
+    except OSError as error:
+        raise BadSheet(f"{path} cannot be read: {error.strerror}") from error
+    if len(raw) > most:
+        raise BadSheet(f"{path} is larger than {most // 2**20} MiB; split it")
+    return raw
+
+
+def _outcome(row: Row, fixes: Mapping[str, Fix]) -> Outcome:
+    kinds: dict[str, FaultKind] = {_key(kind): kind for kind in get_args(FaultKind)}
+    ratings: dict[str, Rating] = {rating: rating for rating in get_args(Rating)}
+    written = re.split(r"[,;|]|\bor\b", row.text("cause_kind"), flags=re.IGNORECASE)
+    cause, paged_at, fixed_at = _service(row, "cause_service"), row.time("paged_at"), row.time("fixed_at")
+    said_kinds = tuple(kind for each in written if (kind := _word(row, "cause_kind", each, kinds)))
+    if said_kinds and not cause:
+        raise row.problem("cause_kind", "has no cause_service; write which service was at fault")
+    if paged_at and fixed_at and fixed_at < paged_at - BEFORE_PAGE:
+        raise row.problem("fixed_at", "is before the page; a time without a zone is read as UTC")
+    return Outcome(
+        source="person",
+        episode=row.text("incident").lower(),
+        paged_at=paged_at,
+        cause_service=NOBODY if _key(cause) in _NOTHING_WRONG else cause,
+        cause_kinds=said_kinds,
+        fix=_word(row, "fix", row.text("fix"), fixes),
+        fix_service=_service(row, "fix_service"),
+        fixed_at=fixed_at,
+        rating=_word(row, "that_would_be", row.text("that_would_be"), ratings),
+        rated=row.text("would_have_done"),
+        note=row.text("note")[:500],
+    )
+
+
+def _service(row: Row, column: str) -> str:
+    return "" if _key(row.text(column)) in _NOT_KNOWN else row.text(column)[:200]
+
+
+def _word(row: Row, column: str, written: str, known: Mapping[str, T]) -> T | None:
+    key = _key(written)
+    if key not in known and key not in _NOT_KNOWN:
+        raise row.problem(column, f"is not known; write one of {', '.join(map(str, dict.fromkeys(known.values())))}")
+    return known.get(key)
+
+
+def _key(written: str) -> str:
+    return "".join(filter(str.isalnum, unicodedata.normalize("NFKC", written).casefold()))

@@ -75,7 +75,7 @@ async def backtest_views(database: Database, backtests: Backtests) -> tuple[Back
     about = {
         "id": backtest.id,
         "fingerprint": report.content_digest(),
-        "sheet": "data:text/csv;charset=utf-8," + quote(sheet.encode("utf-8-sig")),
+        "sheet": "data:text/csv;charset=utf-8," + quote(sheet),
         "evidence": tuple(f"{text.sentence(each.action)}: {each.words}." for each in evidence),
         "confirmed": f"Confirmed by {confirmed.by}: {confirmed.reason}" if confirmed else "",
     }
@@ -111,7 +111,9 @@ def _newest(backtests: Backtests) -> tuple[BacktestView, str]:
 
 def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tuple[str, ...]) -> ReportView:
     """Rows with harm come first, then those with an action, each with the newest first."""
-    rows = sorted(report.rows[::-1], key=lambda row: (row.harm != "yes", row.episode.action is None))
+    rows = sorted(report.rows, key=lambda row: (row.harm == "yes", bool(row.episode.action), row.episode.paged_at))[
+        ::-1
+    ]
     more = (f"{len(rows) - MOST_ROWS:,} more incidents are listed by the command.",) if len(rows) > MOST_ROWS else ()
     return ReportView(
         period=period(report.window),

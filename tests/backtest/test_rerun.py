@@ -58,14 +58,16 @@ async def test_it_investigates_when_a_live_server_would_and_reads_each_window_on
 async def test_nothing_of_the_future_reaches_the_agents_even_if_a_source_answers_with_it(replayed) -> None:
     events = await events_in(replayed[0])
     anomalies = [one for each in events if each.kind == "anomalies.detected" for one in each.payload["anomalies"]]
-    assert anomalies and all(each["ongoing"] for each in anomalies if each["metric"] == "error_ratio")
+    assert anomalies
+    assert all(each["ongoing"] for each in anomalies if each["metric"] == "error_ratio")
     assert not any("Roll back orders to 1.0" in each.model_dump_json() for each in events if each.occurred_at < at(20))
 
 
 async def test_it_neither_acts_nor_asks_nor_notifies_even_if_its_environment_could(replayed) -> None:
     folder, _, outside = replayed
     kinds = {each.kind for each in await events_in(folder)}
-    assert "quorum.reached" in kinds and not outside.mock_calls
+    assert "quorum.reached" in kinds
+    assert not outside.mock_calls
     assert not kinds & {"approval.requested", "action.requested", "checks.registered", "update.published"}
 
 
@@ -75,7 +77,8 @@ async def test_a_row_opens_as_an_incident_up_to_its_decision(replayed) -> None:
     data = await IncidentData.of_backtest(f"backtest-{backtest.id}-{episode.name}", backtests)
     assert top_view(data, at(0)).about.kind == "backtest"
     tabs = {tab: tab_view(data, tab, rule()) for tab in TABS["incident"]}
-    assert tabs["now"].plots and tabs["evidence"].hypotheses[0].service == "orders"
+    assert tabs["now"].plots
+    assert tabs["evidence"].hypotheses[0].service == "orders"
     assert tabs["decision"].action.text.startswith("Roll back orders")
     assert max(each.occurred_at for each in data.record.events) == episode.at
     for name in (f"backtest-{backtest.id}-inc-0-1", "backtest-..-x", "backtest-nothing"):
@@ -105,7 +108,16 @@ async def test_an_incident_that_pages_again_has_a_row_for_each_page_and_policy_s
     subject = Shop().subject((firing(2, 2.5), firing(9, 9.5)), DenyAll())
     first, second = (await backtested(new_folder(tmp_path), subject)).episodes
     assert (first.incident, first.number, second.number, second.paged_at) == (second.incident, 1, 2, at(9))
-    assert second.action is None and "is refused by 'no-policy'" in second.held
+    assert second.action is None
+    assert "is refused by 'no-policy'" in second.held
+
+
+async def test_a_stage_that_fails_costs_one_incident_and_is_said(tmp_path: Path) -> None:
+    def fail(reads: int) -> None:
+        raise KeyError("a bug")
+
+    (episode,) = (await backtested(new_folder(tmp_path), Shop(before_metrics=fail).subject([firing(2, 2.5)]))).episodes
+    assert episode.held.startswith("the response failed")
 
 
 async def test_an_alert_that_never_ends_is_followed_for_two_hours_and_missing_metrics_are_said(tmp_path: Path) -> None:
@@ -113,7 +125,8 @@ async def test_an_alert_that_never_ends_is_followed_for_two_hours_and_missing_me
     shop.metrics = AsyncMock(return_value=())
     backtest = await backtested(folder, shop.subject((firing(0, None),)))
     (episode,) = backtest.episodes
-    assert (episode.cause, episode.ended_at) == (None, None) and episode.at - episode.paged_at <= timedelta(hours=2)
+    assert (episode.cause, episode.ended_at) == (None, None)
+    assert episode.at - episode.paged_at <= timedelta(hours=2)
     assert "Metrics: missing or incomplete in 1 of 1 incident." in backtest.notes
 
 

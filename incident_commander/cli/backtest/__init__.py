@@ -14,9 +14,10 @@ from ...backtest.confirming import Confirmation, NotConfirmed
 from ...backtest.folder import MOST_DAYS, Backtests, Folder, Request, UnknownBacktest
 from ...backtest.past import Stopped
 from ...backtest.service import Backtesting, fill_in, report_in
-from ...backtest.sheet import BadSheet, read_file, sheet_of
+from ...backtest.sheet import file_bytes, sheet_of
 from ...backtest.wording import period, report_lines
 from ...domain.settings import read_settings
+from ...domain.spreadsheet import BadSheet
 from ...domain.texts.wording import counted
 from ...response.trust import installed_ladder
 from ...sandbox.past import MOST_INCIDENTS
@@ -59,7 +60,7 @@ def _backtest(
     exports = tuple(str(path.resolve()) for path in alerts or ())
     request = Request(days=days, exports=exports, skip=tuple(skip or ()), practice=practice, seed=seed)
     with _refusals():
-        _print(run(read_settings(), request, read_file(outcomes) if outcomes else None, fresh), as_json)
+        _print(run(read_settings(), request, file_bytes(outcomes) if outcomes else None, fresh), as_json)
 
 
 @app.command()
@@ -84,7 +85,7 @@ def sheet(id: Id = "") -> None:
     """Print a CSV with a row for each incident, in which to fill in what really happened."""
     with _refusals():
         folder = _finished(id)
-        sys.stdout.buffer.write(sheet_of(folder.backtest().episodes, folder.outcomes().outcomes).encode("utf-8-sig"))
+        sys.stdout.buffer.write(sheet_of(folder.backtest().episodes, folder.outcomes().outcomes))
 
 
 @app.command(name="fill-in")
@@ -96,7 +97,7 @@ def fill_in_sheet(
     """Read what really happened from a sheet, and print the report with it."""
     with _refusals():
         folder = _finished(id)
-        fill_in(folder, read_file(file))
+        fill_in(folder, file_bytes(file))
         _print(folder, as_json)
 
 

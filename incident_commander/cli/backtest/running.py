@@ -18,7 +18,7 @@ from ...backtest.outcomes import Outcomes
 from ...backtest.past import Patience
 from ...backtest.practice import practice_subject
 from ...backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
-from ...backtest.sheet import read_sheet
+from ...backtest.sheet import outcomes_in
 from ...connections import live_environment_of, service_names, sources_of
 from ...domain.alert import Alert
 from ...domain.base import utc_now
@@ -40,7 +40,7 @@ def run(settings: Settings, request: Request, sheet: bytes | None, fresh: bool) 
         Stopped, BadSheet: it cannot go on, or a file cannot be read.
     """
     log_to_stderr()
-    stated = None if sheet is None else Outcomes(outcomes=read_sheet(sheet))
+    stated = None if sheet is None else Outcomes(outcomes=outcomes_in(sheet))
     prepare_data_folder(settings)
     backtests, now = Backtests(settings.data_dir), utc_now().replace(microsecond=0)
     with backtests.alone(), _progress_bar() as shown:
