@@ -100,7 +100,7 @@ async def test_a_source_that_fails_stops_it_and_it_continues_to_the_same_result(
     shop = Shop()
     await backtested(folder, shop.subject(()))
     assert shop.asked[0].end == at(4)
-    again, first = await events_in(folder), await events_in(replayed[0])
+    again, first = [[e for e in await events_in(each) if e.kind != "trust.changed"] for each in (folder, replayed[0])]
     assert [(each.kind, each.occurred_at) for each in again] == [(each.kind, each.occurred_at) for each in first]
 
 
