@@ -114,6 +114,11 @@ class Folder:
         """What people have filled in."""
         return self._read(Outcomes) or Outcomes()
 
+    def version(self) -> tuple[int, ...]:
+        """A value that changes whenever its report may."""
+        files = map(self._file, (Backtest, Outcomes))
+        return tuple(each.stat().st_mtime_ns for each in files if each.exists())
+
     def save(self, value: Backtest | History | Outcomes) -> None:
         """Replace one of its files in one step."""
         path = self._file(type(value))

@@ -5,14 +5,19 @@ import sys
 from pathlib import Path
 
 from ..actions.ladder import Ladder
+from ..domain.base import utc_now
+from ..domain.telemetry import Window
 from ..store import Database
+from ..telemetry.ttl_cache import TtlCache
 from .confirming import Confirmation, confirm
 from .folder import MOST_DAYS, Backtest, Backtests, Folder
 from .outcomes import Outcomes
 from .report import Report, report_of
+from .shadow import WEEK, shadow_report
 from .sheet import outcomes_in
 
 _START_SECONDS = 120
+_SHADOW_SECONDS = 14
 
 
 def report_in(folder: Folder) -> tuple[Backtest, Report]:
@@ -38,7 +43,15 @@ class Backtesting:
     def __init__(self, database: Database, ladder: Ladder, data_dir: Path) -> None:
         self.backtests = Backtests(data_dir)
         self._database, self._ladder = database, ladder
+        self._shadow = TtlCache[int, Report](_SHADOW_SECONDS, most=1)
         self._watching: set[asyncio.Task[int]] = set()
+
+    async def shadow(self) -> Report:
+        """The shadow report of the last seven days. A page asks after every commit, so it is cached for a while."""
+        async with self._database.read() as unit:
+            rated = await unit.ledger.last_of_kinds(("trust.changed",))
+        now = utc_now()
+        return await self._shadow.get(rated, lambda: shadow_report(self._database, Window(start=now - WEEK, end=now)))
 
     async def confirm(self, id: str, seen: str, by: str, reason: str) -> Confirmation:
         """See `confirming.confirm`."""

@@ -1,5 +1,6 @@
 """The shadow report: what the agents would have done in real incidents, had their trust level allowed it."""
 
+import asyncio
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
@@ -38,6 +39,7 @@ async def shadow_report(database: Database, window: Window) -> Report:
         changes = [TrustChange.model_validate(each.payload) for each in await unit.ledger.of_kinds(("trust.changed",))]
         real = await unit.incidents.real_between(window)
     for incident in real:
+        await asyncio.sleep(0)  # SQLite is read in the event loop
         async with database.read() as unit:
             events = tuple(reversed(await unit.ledger.newest_of(incident.id, _READ, _MOST_EVENTS)))
         episodes += (

@@ -15,6 +15,8 @@ from .outcomes import BEFORE_PAGE, NOBODY, Fix, Outcome, Rating, matched
 
 T = TypeVar("T")
 
+MOST_ROWS = 5000
+
 _COLUMNS = (
     Column("incident", ("id",)),
     Column("paged_at", ("paged", "time", "start", "started_at", "began_at"), required=True),
@@ -69,6 +71,8 @@ def outcomes_in(sheet: bytes) -> tuple[Outcome, ...]:
         if outcome.episode and lines.setdefault(outcome.episode, row.line) != row.line:
             raise row.problem("incident", f"is in line {lines[outcome.episode]} too; keep one")
         found.append(outcome)
+        if len(found) > MOST_ROWS:
+            raise BadSheet(f"more than {MOST_ROWS:,} rows are filled in; leave out those of other periods", row.line)
     return tuple(found)
 
 

@@ -49,8 +49,10 @@ def headlines(report: Report) -> tuple[Headline, ...]:
         saving = (NOT_KNOWN if report.would_have_acted else "0", "")
     else:
         left = f"; not known for {text.counted(saved.not_known, 'action')}" if saved.not_known else ""
-        saving = f"{saved.minutes:,.0f}", f"95 % interval {_between(saved.interval)}, with assumed delays{left}"
-    checked = f"right service {right.yes}, wrong {right.no}, not checked {right.not_known}" if report.named else ""
+        low, high = saved.interval.low, saved.interval.high
+        saving = f"{saved.minutes:,.0f}", f"95 % interval {low:,.0f} to {high:,.0f}, with assumed delays{left}"
+    counts = ((right.yes, "with the right service"), (right.no, "wrong"), (right.not_known, "not checked"))
+    checked = ", ".join(f"{count:,} {words}" for count, words in counts if count)
     figures = (
         ("Named the cause", f"{report.named:,} {of}", checked),
         ('Said "don\'t know"', f"{report.did_not_know:,} {of}", f"{blind:,} with metrics missing" if blind else ""),
@@ -65,7 +67,8 @@ def headlines(report: Report) -> tuple[Headline, ...]:
 def row_text(row: Row) -> RowText:
     """An episode with its judgement."""
     episode, outcome, cause = row.episode, row.outcome, row.episode.cause
-    after = f"{text.time_between(episode.paged_at, episode.at)} after the page" if episode.at > episode.paged_at else ""
+    seconds = round((episode.at - episode.paged_at).total_seconds())
+    after = f"{text.duration(seconds)} after the page" if seconds else ""
     lasted = f"ended after {text.time_between(episode.paged_at, episode.ended_at)}" if episode.ended_at else "not over"
     notes = (cause.verdict, f"later: {episode.later.words}" if episode.later else "") if cause else ()
     return RowText(

@@ -1,17 +1,17 @@
 """The tabs Backtest and Shadow of /ops/automation."""
 
 import asyncio
+from functools import lru_cache
 from urllib.parse import quote
 
 from ..backtest.confirming import confirmations, evidence_of
-from ..backtest.folder import Backtests, UnknownBacktest
+from ..backtest.folder import Backtests, Folder, UnknownBacktest
 from ..backtest.report import Report, Row
 from ..backtest.service import report_in
-from ..backtest.shadow import WEEK, shadow_report
 from ..backtest.sheet import sheet_of
 from ..backtest.wording import Headline, RowText, headlines, period, row_text, unmatched_text
-from ..domain.base import Value, utc_now
-from ..domain.telemetry import Window
+from ..domain.base import Value
+from ..domain.operator import World
 from ..domain.texts import wording as text
 from ..store import Database
 from .pages.address import BACKTEST, incident_href
@@ -67,28 +67,31 @@ async def backtest_views(database: Database, backtests: Backtests) -> tuple[Back
     if not finished:
         return view, ReportView()
     folder = backtests.folder(finished)
-    backtest, report = await asyncio.to_thread(report_in, folder)
+    world, report, about, shown = await asyncio.to_thread(_finished, folder, folder.version())
     async with database.read() as unit:
-        confirmed = next((each for each in await confirmations(unit) if each.backtest == backtest.id), None)
-        evidence = confirmed.evidence if confirmed else await evidence_of(unit, report, backtest.world)
-    sheet = sheet_of(backtest.episodes, folder.outcomes().outcomes)
-    about = {
-        "id": backtest.id,
-        "fingerprint": report.content_digest(),
-        "sheet": "data:text/csv;charset=utf-8," + quote(sheet),
+        confirmed = next((each for each in await confirmations(unit) if each.backtest == finished), None)
+        evidence = confirmed.evidence if confirmed else await evidence_of(unit, report, world)
+    trust = {
         "evidence": tuple(f"{text.sentence(each.action)}: {each.words}." for each in evidence),
         "confirmed": f"Confirmed by {confirmed.by}: {confirmed.reason}" if confirmed else "",
     }
+    return view.updated({**about, **trust}), shown
+
+
+def shadow_view(report: Report) -> ReportView:
+    """The tab Shadow."""
+    return _report_view(report, ("live", "ledger"), "", ())
+
+
+@lru_cache(maxsize=1)
+def _finished(folder: Folder, version: tuple[int, ...]) -> tuple[World, Report, dict[str, str], ReportView]:
+    backtest, report = report_in(folder)
+    sheet = "data:text/csv;charset=utf-8," + quote(sheet_of(backtest.episodes, folder.outcomes().outcomes))
+    about = {"id": backtest.id, "fingerprint": report.content_digest(), "sheet": sheet}
     origin = (
         ("simulated", "practice company") if backtest.request.practice else ("recorded", "your alerts and telemetry")
     )
-    return view.updated(about), _report_view(report, origin, f"{BACKTEST}{backtest.id}-", backtest.notes)
-
-
-async def shadow_view(database: Database) -> ReportView:
-    """The tab Shadow: the last seven days."""
-    now = utc_now()
-    return _report_view(await shadow_report(database, Window(start=now - WEEK, end=now)), ("live", "ledger"), "", ())
+    return backtest.world, report, about, _report_view(report, origin, f"{BACKTEST}{backtest.id}-", backtest.notes)
 
 
 def _newest(backtests: Backtests) -> tuple[BacktestView, str]:

@@ -105,14 +105,14 @@ class PrometheusClient:
         self._places = asyncio.Semaphore(AT_ONCE)
         self.name = f"Prometheus {urlsplit(url).netloc}{urlsplit(url).path.rstrip('/')}"
 
-    async def scalar(self, query: str) -> Moment:
-        """The current value of a scalar expression, by the server's clock.
+    async def scalar(self, query: str, at: float | None = None) -> Moment:
+        """The value of a scalar expression, now or `at` a time by the server's clock.
 
         Raises:
             PrometheusError: the request failed.
         """
-        asked = time.time()
-        document = await self._ask("query", {"query": query, **self._patience()})
+        asked, when = time.time(), {} if at is None else {"time": f"{at:.3f}"}
+        document = await self._ask("query", {"query": query, **when, **self._patience()})
         answer = await asyncio.to_thread(self._read, _ScalarAnswer, document)
         at, value = answer.data.result
         return Moment(value=_number(value), at=at, ahead=at - (asked + time.time()) / 2)

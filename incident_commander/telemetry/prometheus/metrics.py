@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 
 from ...domain.base import ServiceName
@@ -99,6 +99,7 @@ class PrometheusMetrics:
         self._match = match
         self._now = now
         self._server = TtlCache[None, _Server](KNOWN_SECONDS)
+        self._earlier = TtlCache[float, _Server](KNOWN_SECONDS, most=2)
         self._readings = TtlCache[Grid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -109,6 +110,10 @@ class PrometheusMetrics:
         """
         try:
             server = await self._server.get(None, self._ask_server)
+            if (end := window.end.timestamp()) < self._now() - KNOWN_SECONDS:  # it may have had other metrics then
+                ahead = server.pace.ahead
+                then = await self._earlier.get(end, lambda: self._ask_server(end + ahead))
+                server = replace(then, pace=replace(then.pace, ahead=ahead))
         except PrometheusError as error:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
         grid = Grid.of(window, server.pace, self._now())
@@ -127,10 +132,11 @@ class PrometheusMetrics:
     def close(self) -> None:
         """Cancel running reads."""
         self._server.close()
+        self._earlier.close()
         self._readings.close()
 
-    async def _ask_server(self) -> _Server:
-        moment = await self._client.scalar(INTERVAL)
+    async def _ask_server(self, at: float | None = None) -> _Server:
+        moment = await self._client.scalar(INTERVAL, at)
         selectors = (
             *_named_exactly(self._queries.names),
             *(selector for each in self._queries.requests for selector in each.selectors),

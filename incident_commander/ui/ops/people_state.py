@@ -3,6 +3,7 @@
 import reflex as rx
 from reflex_base.event import EventSpec
 
+from ...backtest.folder import UnknownBacktest
 from ...domain.base import IncidentId, Value
 from ...replay.recording import UnreadableRecording
 from ...store import UnknownIncident
@@ -65,7 +66,7 @@ class InquiryState(OperatorState):
         name, question = str(form.get("incident"))[:200], str(form.get("question", ""))[:LONGEST_QUESTION]
         try:
             data = await running().live.pages.incident(name)
-        except (NotRunning, UnknownIncident, UnreadableRecording) as error:
+        except (NotRunning, UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             async with self:
                 self.asked_about, self.answer = name, Answer(text=f"No answer: {error}")
             return

@@ -75,7 +75,10 @@ class IncidentData:
         ending = {"status": "closed", "began_at": episode.paged_at, "ended_at": episode.ended_at or episode.at}
         incident = seen.incident.updated({**ending, "title": episode.title, "stage": None})
         record = IncidentRecord(incident, tuple(each for each in events if each.sequence <= episode.through))
-        return cls(name, record, seen.alerts, seen.snapshot, "over")
+        snapshot, source = seen.snapshot, seen.snapshot.provenance
+        if source is not None and source.kind == "live":
+            snapshot = snapshot.updated({"provenance": source.updated({"kind": "recorded"})})
+        return cls(name, record, seen.alerts, snapshot, "over")
 
 
 def top_view(data: IncidentData, now: datetime) -> OpsView:

@@ -127,7 +127,7 @@ class Pages:
                 backtest, report = await backtest_views(operations.database, operations.backtesting.backtests)
                 return OpsView(backtest=backtest, report=report)
             case "shadow":
-                return OpsView(report=await shadow_view(operations.database))
+                return OpsView(report=shadow_view(await operations.backtesting.shadow()))
             case "silences":
                 async with operations.database.read() as unit:
                     return OpsView(silences=tuple(_silence_row(each, now) for each in await silences(unit, now)))
