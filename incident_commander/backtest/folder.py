@@ -116,7 +116,7 @@ class Folder:
 
     def version(self) -> tuple[int, ...]:
         """A value that changes whenever its report may."""
-        files = map(self._file, (Backtest, Outcomes))
+        files = self._file(Backtest), self._file(Outcomes)
         return tuple(each.stat().st_mtime_ns for each in files if each.exists())
 
     def save(self, value: Backtest | History | Outcomes) -> None:
