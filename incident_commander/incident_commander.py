@@ -17,6 +17,7 @@ from .ui.serving import serving
 from .views.operations import Operations
 from .views.recording.demo_runs import DemoRuns
 from .views.recording.folder import RecordingsFolder
+from .views.reports.status.file import load_status_file
 
 COLLECTION_THRESHOLDS = (2_000, 1, 250)
 """Small young generations keep the garbage collector's pauses short in an alert storm; full collections stay rare."""
@@ -43,7 +44,8 @@ async def services() -> AsyncIterator[None]:
     """Run the services while the server is up, but not in Reflex's compile step, which also imports this module."""
     require_safe_bind(settings.host, commander.token)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
-    async with serving(sockets_of(app), response, recordings, commander.permission, final=()):
+    status = load_status_file(settings.status_file)
+    async with serving(sockets_of(app), response, recordings, commander.permission, final=(), status_file=status):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()

@@ -17,6 +17,8 @@ from .event_text import ENDED_WORDS, cause_words, event_text
 from .updates import impact_now, minutes, one_line
 
 _SHOWN_EVIDENCE = 6
+_SHOWN_ROWS = 600
+_SHOWN_BALLOTS = 30
 _SHOWN: tuple[EventKind, ...] = (
     "incident.opened", "incident.status_changed", "incident.taken", "incident.released",
     "incident.noted", "incident.edited", "hint.given", "order.given",
@@ -27,10 +29,13 @@ _SHOWN: tuple[EventKind, ...] = (
     "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown",
 )  # fmt: skip
 """The events in the timeline."""
+_REPEATED: tuple[EventKind, ...] = (
+    "diagnosis.made", "plans.proposed", "round.opened", "quorum.reached", "quorum.failed",
+)  # fmt: skip
 
 
 def postmortem(incident: Incident, events: Sequence[Event]) -> str:
-    """Write the postmortem: what happened, why, what was done, the votes, and the follow-ups.
+    """Write the postmortem: what happened, why, what was done, the action items, and the votes.
 
     It is built from the ledger's events only; a section without events says so. Markdown and HTML in external text are
     escaped and have no effect.
@@ -39,16 +44,16 @@ def postmortem(incident: Incident, events: Sequence[Event]) -> str:
     parts = [
         f"# {plain(incident.title)}",
         *confidentiality(record),
-        _summary(record),
+        "## Summary\n\n" + _summary(record),
         "## Impact\n\n" + _impact(record),
         "## Timeline\n\n" + _timeline(record),
         "## Root cause\n\n" + root_cause(record),
         "## What was done\n\n" + what_was_done(record),
+        "## What went well, and what did not\n\n" + _reflection(record),
+        "## Action items\n\n" + follow_ups(record),
         "## Votes\n\n" + _votes(record),
         "## Checks\n\n" + how_checks_ended(record),
         "## Predictions\n\n" + _predictions(record),
-        "## What went well, and what did not\n\n" + _reflection(record),
-        "## Follow-ups\n\n" + follow_ups(record),
     ]
     return "\n\n".join(parts) + "\n"
 
@@ -81,8 +86,11 @@ def _summary(record: IncidentRecord) -> str:
     clock = "simulated time of a practice run" if incident.clock == "simulated" else "UTC, wall clock"
     named = f"{diagnosis.verdict} cause: {_cause(cause)}" if diagnosis and cause else "no cause is confirmed or likely"
     return (
-        f"{lasted} and is **{incident.status}**: {end_reason(record)}. "
-        f"Severity {incident.severity}; {named}. Times are in {clock}."
+        f"It began at {text.date_time(incident.began_at)}. "
+        f"{lasted} and is **{text.words(incident.status)}**: {end_reason(record)}. "
+        f"Severity {incident.severity}; {named}.\n\n"
+        f"*Incident {plain(incident.id, 100)}. Times are in {clock}. "
+        "This postmortem is blameless: it asks what in the system allowed the incident, not who.*"
     )
 
 
@@ -119,12 +127,20 @@ def _code(words: str) -> str:
 
 
 def _timeline(record: IncidentRecord) -> str:
-    rows = [
-        f"| {event.occurred_at:%Y-%m-%d %H:%M:%S} | {plain(event.actor, 60)} "
-        f"| {plain(event_text(event, record.all_plans).line, 220)} |"
-        for event in record.of_kind(*_SHOWN)
-    ]
-    return "\n".join(["| time | who | what |", "|---|---|---|", *rows]) if rows else "There are no events."
+    """The events in the order of time. What a later investigation finds again is left out."""
+    rows: list[str] = []
+    newest: dict[str, str] = {}
+    for event in sorted(record.of_kind(*_SHOWN), key=lambda each: each.occurred_at):
+        line = event_text(event, record.all_plans).line
+        if event.kind not in _REPEATED or newest.get(event.kind) != line:
+            said = plain(line, 4100 if event.kind == "incident.noted" else 220)
+            rows.append(f"| {text.date_time(event.occurred_at)} | {plain(event.actor, 60)} | {said} |")
+        newest[event.kind] = line
+    if not rows:
+        return "There are no events."
+    if (left_out := len(rows) - _SHOWN_ROWS) > 0:
+        rows[_SHOWN_ROWS // 2 : -_SHOWN_ROWS // 2] = [f"| | | {left_out:,} more events are in the ledger. |"]
+    return "\n".join(["| time | who | what |", "|---|---|---|", *rows])
 
 
 def root_cause(record: IncidentRecord) -> str:
@@ -146,13 +162,25 @@ def root_cause(record: IncidentRecord) -> str:
 
 def _evidence(side: str, evidence: Sequence[Evidence]) -> list[str]:
     return [
-        f"   - {side}: {plain(each.what)} ({each.signal}, {each.weight:+.1f} nats)"
+        f"   - {side}: {plain(each.what)} ({each.signal}, weight {each.weight:+.1f})"
         for each in evidence[:_SHOWN_EVIDENCE]
     ]
 
 
 def what_was_done(record: IncidentRecord) -> str:
-    """The certified plan and its outcome."""
+    """The actions of earlier investigations, then the newest certified plan and its outcome."""
+    earlier = record.events[: len(record.events) - len(record.newest_investigation.events)]
+    lines = [
+        f"- {text.date_time(event.occurred_at)}: {plain(event_text(event).line)}"
+        for event in earlier
+        if event.kind in ("action.received", "action.unknown", "rollback.received", "rollback.unknown")
+    ]
+    if not lines:
+        return _newest_plan(record)
+    return "\n".join([*lines, "", "In the last investigation:", "", _newest_plan(record.newest_investigation)])
+
+
+def _newest_plan(record: IncidentRecord) -> str:
     plan, receipt = record.chosen, record.receipt
     if plan is None:
         return "No plan was certified, so nothing was done."
@@ -192,8 +220,10 @@ def _without_receipt(record: IncidentRecord) -> str:
 def _votes(record: IncidentRecord) -> str:
     if not record.all_ballots:
         return "No ballot was cast."
-    rows = ["| voter | chose | confidence | because |", "|---|---|---|---|"]
-    for signed in record.all_ballots:
+    ballots, rows = record.all_ballots, ["| voter | chose | confidence | because |", "|---|---|---|---|"]
+    if len(ballots) > _SHOWN_BALLOTS:
+        rows.insert(0, f"The last {_SHOWN_BALLOTS} of {len(ballots):,} votes:\n")
+    for signed in ballots[-_SHOWN_BALLOTS:]:
         judgement = signed.ballot.judgement
         chose = "abstained" if judgement.choice is None else _plan(record, judgement.choice)
         influence = text.heard_text(judgement, lambda digest: _plan(record, digest))
@@ -278,7 +308,9 @@ def _reflection(record: IncidentRecord) -> str:
         badly.append(f"{text.counted(misses, 'prediction')} did not come true")
     if diagnosis is not None:
         badly.extend(f"missing data: {plain(gap.reason)}" for gap in diagnosis.gaps)
-    return "\n".join([*(f"- Well: {each}" for each in well), *(f"- Gap: {each}" for each in badly)])
+    return "\n".join(
+        [*(f"- Went well: {each}" for each in well), *(f"- Did not: {each}" for each in dict.fromkeys(badly))]
+    )
 
 
 def follow_ups(record: IncidentRecord) -> str:

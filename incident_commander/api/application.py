@@ -6,6 +6,7 @@ from fastapi_offline import FastAPIOffline
 from ..access.identity import Identity
 from ..domain.settings import Settings
 from ..response.people.permission import Permission
+from ..views.reports.status.file import load_status_file
 from .action_items import action_items_router
 from .alerts import alerts_router, direct_routes
 from .approvals import approvals_router
@@ -27,6 +28,8 @@ from .practice import practice_router
 from .probes import probes_router
 from .problems import map_errors
 from .regrouping import regrouping_router
+from .reports.postmortems import postmortems_router
+from .reports.status_page import status_page_router
 from .services import ApiServices
 from .slack import slack_router
 from .sns import sns_router
@@ -47,6 +50,7 @@ def build_api(services: ApiServices) -> FastAPI:
         Identity(Settings.model_construct(), services.database, services.access)
     )
     gate = RequestGate(permission)
+    status = load_status_file(permission.identity.settings.status_file)
     app = FastAPIOffline(
         title="Incident Commander",
         description=_ABOUT,
@@ -67,6 +71,8 @@ def build_api(services: ApiServices) -> FastAPI:
         incidents_router(services),
         taking_router(services),
         people_router(services),
+        postmortems_router(services.database, status),
+        status_page_router(services.database, status),
         regrouping_router(services),
         action_items_router(services),
         approvals_router(services),

@@ -22,7 +22,7 @@ from .problems import Problem
 from .services import ApiServices
 
 _INCIDENT = "/api/incidents/{incident_id}"
-_REFUSALS: dict[int | str, dict[str, object]] = {
+REFUSALS: dict[int | str, dict[str, object]] = {
     **GUARDED,
     404: {"model": Problem, "description": "There is no such incident."},
     409: {"model": Problem, "description": "It is not possible now; the error says why."},
@@ -44,7 +44,7 @@ class Postmortem(BaseModel):
 
 def people_router(services: ApiServices) -> APIRouter:
     """The routes of what people do with an incident, and `/api/silences`."""
-    router, database = APIRouter(tags=["incidents"], responses=_REFUSALS), services.database
+    router, database = APIRouter(tags=["incidents"], responses=REFUSALS), services.database
 
     def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
         @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=body_of(model))

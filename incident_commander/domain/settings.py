@@ -102,6 +102,9 @@ class Settings(BaseSettings):
     notify_file: Path | None = Field(
         default=None, description="file with notification routes; none: notify_urls get everything"
     )
+    status_file: Path | None = Field(
+        default=None, description="file with what the public status page shows; none: it is off; docs/reports.md"
+    )
     pagerduty_api_token: SecretStr | None = Field(
         default=None, description="key for PagerDuty's REST API that may read on-call schedules and incidents"
     )

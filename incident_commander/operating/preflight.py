@@ -94,6 +94,13 @@ def _notifications(settings: Settings) -> None:
         tracker_of(settings)
 
 
+def _status_page(settings: Settings) -> None:
+    if settings.status_file is not None:
+        from ..views.reports.status.file import load_status_file
+
+        load_status_file(settings.status_file)
+
+
 def _actions(settings: Settings) -> None:
     if settings.resources_file is not None:
         from ..actions.aws import load_resources
@@ -145,6 +152,7 @@ CHECKS: dict[str, Callable[[Settings], object]] = {
     "retention": _retention,
     "policy": _policy,
     "notifications": _notifications,
+    "status page": _status_page,
     "actions": _actions,
     "telemetry": _telemetry,
     "queues": lambda settings: [Queue.at(url) for url in settings.sqs_queue_urls],

@@ -6,7 +6,7 @@ current one is detected only by the mirror (operating/mirror.py).
 """
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
 from typing import get_args
@@ -161,6 +161,11 @@ class Ledger:
         """The events of an incident, oldest first; of its alert events only the first and the last hundred."""
         await self.flush()
         return await self._read(_OF_INCIDENT, {"incident": incident_id})
+
+    async def of_incidents(self, incidents: Collection[IncidentId], kinds: Sequence[EventKind]) -> tuple[Event, ...]:
+        """The events of these kinds of a few hundred incidents, oldest first."""
+        query = select(*_COLUMNS).where(_TABLE.c.incident_id.in_(list(incidents)), _TABLE.c.kind.in_(kinds))
+        return await self._events(query.order_by(_TABLE.c.sequence))
 
     async def page_of_incident(self, incident_id: IncidentId, after: int, limit: int) -> tuple[Event, ...]:
         """At most `limit` events of an incident after a sequence number, oldest first, including all alert events."""

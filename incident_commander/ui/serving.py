@@ -8,10 +8,12 @@ import contextlib
 import logging
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
+from functools import partial
 
 from ..response.people.permission import Permission
 from ..views.operations import Operations
 from ..views.pages.reading import Pages
+from ..views.reports.status.file import StatusFile
 from .live import Sockets, broadcasting
 from .recordings import Recordings
 from .services import Services, provide, provide_access, provide_exhibits
@@ -33,6 +35,7 @@ async def serving(
     access: Permission,
     final: tuple[type[Exception], ...],
     retry_seconds: float = RETRY_SECONDS,
+    status_file: StatusFile | None = None,
 ) -> AsyncIterator[None]:
     """Provide the pages' services until the block ends. On entry, one attempt to start the response has been made.
 
@@ -42,10 +45,11 @@ async def serving(
             most are fixed outside this process; until then /ops shows the error.
     """
     stop, tried = asyncio.Event(), asyncio.Event()
+    pages = partial(Pages, recordings=recordings.shelf, status_file=status_file)
     provide_exhibits(recordings)
     provide_access(access)
     supervising = asyncio.create_task(
-        _supervise(sockets, response, recordings, final, retry_seconds, stop, tried), name="response"
+        _supervise(sockets, response, pages, final, retry_seconds, stop, tried), name="response"
     )
     supervising.add_done_callback(lambda _: tried.set())
     try:
@@ -64,7 +68,7 @@ async def serving(
 async def _supervise(
     sockets: Sockets,
     response: Response,
-    recordings: Recordings,
+    pages: Callable[[Operations], Pages],
     final: tuple[type[Exception], ...],
     retry_seconds: float,
     stop: asyncio.Event,
@@ -72,7 +76,7 @@ async def _supervise(
 ) -> None:
     while not stop.is_set():
         try:
-            async with response() as operations, broadcasting(sockets, Pages(operations, recordings.shelf)) as live:
+            async with response() as operations, broadcasting(sockets, pages(operations)) as live:
                 provide(Services(operations, live))
                 tried.set()
                 try:

@@ -7,13 +7,13 @@ _RENDERER = (
 )
 
 
-def as_html(markdown: str) -> str:
+def as_html(markdown: str, top_level: int = 3) -> str:
     """The document as HTML with only headings, paragraphs, lists, tables, emphasis and code.
 
-    Headings are moved down by two levels, below those of the page.
+    Headings are moved down to begin at `top_level`, below those of the page.
     """
     tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 "))
     for token in tokens:
         if token.type in ("heading_open", "heading_close"):
-            token.tag = f"h{min(6, int(token.tag[1]) + 2)}"
+            token.tag = f"h{min(6, int(token.tag[1]) + top_level - 1)}"
     return str(_RENDERER.renderer.render(tokens, _RENDERER.options, {}))

@@ -70,11 +70,24 @@ class HintRow(Value):
 
 
 class PostmortemView(Value):
-    """A postmortem to edit, and as HTML in which all outside text is escaped."""
+    """One version of a postmortem.
 
+    Attributes:
+        source: The text to edit; `markdown` is the one to read, and `html` that with all outside text escaped.
+        revision: The number of the newest version.
+        versions: A description of each version, by its number.
+        note: Who can read it.
+    """
+
+    audience: str = "internal"
+    source: str = ""
     markdown: str = ""
     html: str = ""
+    number: int = 0
     revision: int = 0
+    versions: tuple[str, ...] = ()
+    editable: bool = False
+    note: str = ""
 
 
 class SilenceRow(Value):

@@ -121,7 +121,8 @@ def test_the_postmortem_tells_the_whole_story_from_the_ledger() -> None:
         "Votes",
         "Checks",
         "Predictions",
-        "Follow-ups",
+        "Summary",
+        "Action items",
     ):
         assert f"## {heading}" in told
     assert "It lasted 17 min and is **resolved**" in told

@@ -3,7 +3,9 @@
 import typer
 
 from .postmortem import postmortem
+from .status_page import status_page
 
 app = typer.Typer(no_args_is_help=True)
 app.callback()(lambda: None)
 app.command()(postmortem)
+app.command()(status_page)

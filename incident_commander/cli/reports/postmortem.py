@@ -5,25 +5,36 @@ from typing import Annotated
 import typer
 
 from ...domain.base import IncidentId
+from ...domain.settings import read_settings
+from ...domain.texts import wording as text
 from ...response.people.events import NotPossible
-from ...response.people.versions import POSTMORTEM, text_of, versions_in
 from ...response.stage_context import load_record
 from ...store import UnknownIncident
+from ...views.reports.postmortems import postmortem_of
+from ...views.reports.status.file import load_status_file
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report
 
 
 def postmortem(
-    incident: Annotated[str, typer.Argument(help="An incident's id.")], out: Out = None, version: VersionNumber = None
+    incident: Annotated[str, typer.Argument(help="An incident's id.")],
+    out: Out = None,
+    public: Annotated[bool, typer.Option("--public", help="The one for customers, without internal details.")] = False,
+    version: VersionNumber = None,
+    versions: Annotated[bool, typer.Option("--versions", help="List its versions instead.")] = False,
 ) -> None:
     """Write the postmortem of an incident."""
+    status = load_status_file(read_settings().status_file) if public else None
+    key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     try:
-        record = on_database("no postmortem was written", lambda database: load_record(database, IncidentId(incident)))
-        written = record.latest("postmortem.written")
-        if written is None:
-            raise NotPossible("there is no postmortem yet; it is written when the incident is over")
-        markdown = text_of(str(written.payload["markdown"]), versions_in(record.events, POSTMORTEM), version)
+        record = on_database("no postmortem was written", lambda database: load_record(database, key))
+        shown = postmortem_of(record, "public" if public else "internal", status, version)
     except (UnknownIncident, NotPossible) as error:
         typer.echo(str(error), err=True)
         raise typer.Exit(2) from error
-    write_report(markdown, out)
+    if not versions:
+        write_report(shown.markdown, out)
+        return
+    typer.echo("0  generated from the ledger")
+    for each in shown.versions:
+        typer.echo(f"{each.number}  {text.date_time(each.at)} UTC  {each.by}{'' if each.markdown else '  (reset)'}")

@@ -14,6 +14,7 @@ class FaultText(Value):
 
     prevention: str = ""
     withheld: str = ""
+    public: str = ""
     follow_ups: tuple[str, ...] = ()
 
 

@@ -5,7 +5,7 @@ from ...domain.record import IncidentRecord
 from ...store import Database
 from .events import NotPossible, append, real, unfinished
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
-from .versions import POSTMORTEM, save_version
+from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 
 
 async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
@@ -44,3 +44,10 @@ async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, 
         if not record.postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident is over")
         await save_version(unit, POSTMORTEM, by, asked, incident_id)
+
+
+async def publish_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
+    """Publish the postmortem for customers on the status page; an empty text withdraws it."""
+    async with database.write() as unit:
+        await real(unit, incident_id)
+        await save_version(unit, PUBLIC_POSTMORTEM, by, asked, incident_id)

@@ -9,7 +9,8 @@ from .events import NotPossible, append
 from .requests import PostmortemAsked
 
 POSTMORTEM = "postmortem"
-"""The name of an incident's internal postmortem. Other names are free, such as `executive/2026-11`."""
+PUBLIC_POSTMORTEM = "public-postmortem"
+"""The names of an incident's reports. Other names are free, such as `executive/2026-11`."""
 
 
 class Version(Value):

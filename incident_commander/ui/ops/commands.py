@@ -79,6 +79,10 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
             await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
             return Done("The postmortem is saved.")
+        case "publish":
+            public = requests.PostmortemAsked.model_validate({name: form[name] for name in ("markdown", "revision")})
+            await edits.publish_postmortem(database, key, by, public)
+            return Done("The public postmortem is saved." if public.markdown else "It is withdrawn.")
         case "issue":
             return Done(f"Created: {(await operations.action_items.create(key, form['item'], by)).url}")
         case "order" | "plan":

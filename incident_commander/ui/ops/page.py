@@ -166,7 +166,11 @@ def _tab() -> rx.Component:
         "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
         "postmortem": (
             "What do we learn from it?",
-            rx.el.div(review.postmortem(), review.action_items(), class_name="main-and-side"),
+            rx.el.div(
+                review.postmortem(),
+                rx.el.div(review.action_items(), review.versions(), class_name="column"),
+                class_name="main-and-side",
+            ),
         ),
         "what-if": ("What did the decision depend on?", review.what_if()),
     }

@@ -102,18 +102,8 @@ def dialogs() -> rx.Component:
             "plan", "Run this plan", _filled("plan"), field("Plan", "shown", read_only=True), reason(), _order_help()
         ),
         _order(),
-        _dialog(
-            "postmortem",
-            "Save the postmortem",
-            _filled("revision"),
-            _text(
-                "Markdown (empty: return to the written one)",
-                "markdown",
-                rows=22,
-                default_value=LiveState.postmortem.markdown,
-                max_length=LONGEST_POSTMORTEM,
-            ),
-        ),
+        _postmortem("postmortem", "internal", "Save the postmortem", "Markdown (empty: return to the written one)"),
+        _postmortem("publish", "public", "Publish the postmortem", "Text for customers (empty: withdraw it)"),
         silence(),
     )
 
@@ -135,6 +125,20 @@ def silence() -> rx.Component:
         reason(),
         _help("Silenced alerts are stored and investigated. They notify nobody, and the agents do not act on them."),
     )
+
+
+def _postmortem(do: str, audience: str, title: str, label: str) -> rx.Component:
+    shown = LiveState.postmortem
+    editor = _text(
+        label,
+        "markdown",
+        rows=22,
+        default_value=rx.cond(shown.audience == audience, shown.source, ""),
+        max_length=LONGEST_POSTMORTEM,
+        # Opening another text replaces what was typed; somebody else's edit does not.
+        key=f"{LiveState.head.id}-{shown.audience}-{rx.cond(shown.number == shown.revision, -1, shown.number)}",
+    )
+    return _dialog(do, title, _filled("revision"), editor)
 
 
 def _order() -> rx.Component:

@@ -6,35 +6,61 @@ from ...response.people.action_items import ActionItem
 from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import control_form, for_operators, hidden, outcome, submit
-from ..components.panels import empty, panel, rows
+from ..components.panels import empty, panel, rows, tabs
+from ..hosting.links import server_link
 from .people import IS_REAL, IS_STORED, command
 from .people_state import InquiryState, VariantRow
 from .state import LiveState
 
 
 def postmortem() -> rx.Component:
-    """The postmortem, to read, edit, copy and download."""
+    """The internal or the public postmortem, to read, edit, copy and download."""
     shown = LiveState.postmortem
     encoded = rx.vars.FunctionStringVar.create("encodeURIComponent").call(shown.markdown).to(str)
-    download = rx.download(
-        data="data:text/markdown;charset=utf-8," + encoded, filename=LiveState.head.id + "-postmortem.md"
+    name = rx.cond(shown.audience == "public", "public", LiveState.head.id).to(str)
+    download = rx.download(data="data:text/markdown;charset=utf-8," + encoded, filename=name + "-postmortem.md")
+    edit = rx.cond(
+        shown.audience == "public",
+        opener("Edit and publish", "publish", "quiet-button", revision=shown.revision),
+        opener("Edit", "postmortem", "quiet-button", revision=shown.revision),
     )
+    pdf = f"/api/incidents/{LiveState.head.id}/postmortem/file?format=pdf&audience={shown.audience}"
     buttons = rx.el.div(
-        rx.cond(IS_REAL, opener("Edit", "postmortem", "quiet-button", revision=shown.revision)),
+        rx.cond(shown.editable, edit),
         rx.el.button("Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
         rx.el.button("Download", type="button", class_name="quiet-button", on_click=download),
+        rx.cond(
+            LiveState.about.kind != "recording", server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")
+        ),
         class_name="buttons",
     )
     return panel(
         "Postmortem",
-        rx.cond(
-            shown.html != "",
-            rx.el.div(rx.html(shown.html), class_name="prose"),
-            empty("It is written when the incident is over."),
-        ),
+        tabs({"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"),
+        rx.cond(shown.note != "", rx.el.p(shown.note, class_name="muted")),
+        rx.cond(shown.number != shown.revision, rx.el.p(chip("an earlier version", "degraded", "status"))),
+        rx.el.div(rx.html(shown.html), class_name="prose"),
         name="postmortem",
-        aside=rx.cond(shown.html != "", buttons),
+        aside=buttons,
     )
+
+
+def versions() -> rx.Component:
+    """A link to each version of the postmortem that is shown, if it was edited."""
+    shown = LiveState.postmortem
+
+    def version(described: rx.Var[str], number: rx.Var[int]) -> rx.Component:
+        # The newest has no number in its address, so that the page follows further edits.
+        chosen = rx.cond(number == shown.revision, "", f"&version={number}")
+        link = rx.el.a(
+            f"Version {number}",
+            href=f"?tab=postmortem&audience={shown.audience}{chosen}",
+            aria_current=rx.cond(number == shown.number, "true", "false"),
+        )
+        return rx.el.li(link, rx.el.p(described, class_name="row-meta"))
+
+    listed = rx.el.ul(rx.foreach(shown.versions, version), class_name="rows")
+    return rx.cond(shown.revision > 0, panel("Versions", listed, name="versions"))
 
 
 def action_items() -> rx.Component:

@@ -61,6 +61,8 @@ class Address:
             page = "incident"
         tabs = TABS.get(page, {})
         tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
+        if tab == "postmortem":
+            return cls(page, incident, tab, _version(query))
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
 
     @property
@@ -69,7 +71,7 @@ class Address:
         return self.within is None or self.page in ("incident", "other") or (self.page == "list" and bool(self.within))
 
     def get(self, name: str) -> str:
-        """A parameter of a list; empty if it is not set."""
+        """A parameter; empty if it is not set."""
         return dict(self.parameters).get(name, "")
 
     def changed(self, **parameters: str) -> Self:
@@ -99,6 +101,13 @@ def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     if "status" in found and number.isdecimal() and len(number) < 7 and int(number) > 1:
         found["page"] = str(int(number))
     return tuple((name, value) for name, value in found.items() if value)
+
+
+def _version(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """Which postmortem is asked for, and which of its versions."""
+    number = query.get("version", "")
+    audience = (("audience", "public"),) if query.get("audience") == "public" else ()
+    return (*audience, ("version", str(int(number)))) if number.isdecimal() and len(number) < 7 else audience
 
 
 def _printable(written: str) -> str:

@@ -20,8 +20,7 @@ from ..alerts import alert_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
 from ..findings import EvidenceRow, gap_rows, hypothesis_rows, prediction_rows
 from ..incident import TIMELINE_ROWS, stage_rows
-from ..markdown import as_html
-from ..ops import AboutView, ChangeRow, HintRow, OpsView, PostmortemView
+from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_row
 from .address import BACKTEST, RECORDING
 from .incident_list import incident_row
@@ -146,13 +145,6 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             )
         case "timeline":
             return OpsView(timeline=_timeline(record), updates=update_rows(record))
-        case "postmortem":
-            revision = len(record.of_kind("postmortem.edited"))
-            return OpsView(
-                postmortem=PostmortemView(
-                    markdown=record.postmortem, html=as_html(record.postmortem), revision=revision
-                )
-            )
         case _:
             return OpsView()
 

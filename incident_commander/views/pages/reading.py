@@ -25,10 +25,12 @@ from ..operations import Operations
 from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
 from ..ops import OpsView, SilenceRow
 from ..recording.folder import RecordingsFolder
+from ..reports.status.file import StatusFile
 from .address import BACKTEST, RECORDING, Address, is_within
 from .attention import News, newest_news
 from .incident import IncidentData, tab_view, top_view
 from .incident_list import IncidentRow, incident_list, incident_row
+from .postmortem import postmortem_view
 
 AGENT_RUNS = 400
 """The agents' figures are computed over this many recent runs."""
@@ -41,6 +43,7 @@ class Pages:
 
     operations: Operations
     recordings: RecordingsFolder
+    status_file: StatusFile | None = None
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """What every page shows to viewers of these services."""
@@ -117,7 +120,11 @@ class Pages:
             usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
             view |= OpsView(insights=insights_view(data.record, usage))
         if address.tab == "postmortem":
-            view |= OpsView(action_items=action_items(data.record), tracker=operations.action_items.tracker)
+            view |= OpsView(
+                postmortem=postmortem_view(data.record, address, self.status_file),
+                action_items=action_items(data.record),
+                tracker=operations.action_items.tracker,
+            )
         return view | top_view(data, datetime.now(UTC)) | tab_view(data, address.tab, operations.rule)
 
     async def _automation(self, tab: str) -> OpsView:

@@ -1,0 +1,55 @@
+"""Routes for the postmortem as a file, its versions, and publishing the public one."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Query, Request, Response
+from pydantic import BaseModel
+
+from ...domain.base import IncidentId
+from ...response.people.edits import publish_postmortem
+from ...response.people.requests import PostmortemAsked
+from ...response.people.versions import Version
+from ...response.stage_context import load_record
+from ...store import Database
+from ...views.reports.postmortems import Audience, postmortem_of
+from ...views.reports.status.file import StatusFile
+from ..body import body_of, read_as
+from ..incidents import IncidentKey
+from ..operators import Acting
+from ..people import REFUSALS
+from .downloads import FILES, FileFormat, download
+
+
+class Versions(BaseModel):
+    """The edits of a postmortem, oldest first."""
+
+    versions: tuple[Version, ...]
+
+
+def postmortems_router(database: Database, status: StatusFile | None) -> APIRouter:
+    """The routes below `/api/incidents/{incident_id}/postmortem`."""
+    router = APIRouter(prefix="/api/incidents/{incident_id}/postmortem", tags=["incidents"], responses=REFUSALS)
+
+    @router.get("/file", summary="The postmortem as Markdown or PDF", response_class=Response, responses=FILES)
+    async def file(
+        incident_id: IncidentKey,
+        format: FileFormat = "md",
+        audience: Audience = "internal",
+        version: Annotated[int | None, Query(ge=0, description="0: the generated text; default: the newest")] = None,
+    ) -> Response:
+        shown = postmortem_of(await load_record(database, IncidentId(incident_id)), audience, status, version)
+        name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
+        return await download(shown.markdown, name, format)
+
+    @router.get("/versions", summary="Every edit of the postmortem")
+    async def versions(incident_id: IncidentKey, audience: Audience = "internal") -> Versions:
+        record = await load_record(database, IncidentId(incident_id))
+        return Versions(versions=postmortem_of(record, audience, status).versions)
+
+    @router.post("/public", summary=publish_postmortem.__doc__, openapi_extra=body_of(PostmortemAsked))
+    async def publish(incident_id: IncidentKey, request: Request, operator: Acting) -> Versions:
+        asked = await read_as(PostmortemAsked, request)
+        await publish_postmortem(database, IncidentId(incident_id), operator.name, asked)
+        return await versions(incident_id, "public")
+
+    return router

@@ -1,0 +1,82 @@
+"""Serves the public status page. Anybody may read it, so it is computed at most once in a few seconds."""
+
+import asyncio
+import math
+import time
+from datetime import UTC, datetime
+from typing import Annotated
+
+import structlog
+from fastapi import APIRouter, HTTPException, Path, Response
+from fastapi.responses import RedirectResponse
+from sqlalchemy.exc import SQLAlchemyError
+
+from ...store import Database, DatabaseClosed
+from ...views.reports.status.file import StatusFile
+from ...views.reports.status.history import read_status
+from ...views.reports.status.site import INDEX, site
+from ..problems import Problem
+
+FRESH_SECONDS = 10
+_PATIENCE_SECONDS = 20
+_TYPES = {"html": "text/html", "atom": "application/atom+xml", "json": "application/json"}
+_ANSWERS: dict[int | str, dict[str, object]] = {
+    200: {"content": {kind: {} for kind in _TYPES.values()}},
+    404: {"model": Problem},
+    503: {"content": {"text/plain": {}}},
+}
+_log = structlog.get_logger(__name__)
+
+
+class _CachedSite:
+    """The files of the page. Requests that arrive while they are computed share the result, also a failure."""
+
+    def __init__(self, database: Database, file: StatusFile) -> None:
+        self._database, self._file = database, file
+        self._lock = asyncio.Lock()
+        self._files: dict[str, bytes] | None = None
+        self._read_at = -math.inf
+
+    async def files(self) -> dict[str, bytes] | None:
+        """The files by name; None if the database cannot be read."""
+        async with self._lock:
+            if time.monotonic() - self._read_at >= FRESH_SECONDS:
+                self._files, self._read_at = await self._read(), time.monotonic()
+            return self._files
+
+    async def _read(self) -> dict[str, bytes] | None:
+        try:
+            async with asyncio.timeout(_PATIENCE_SECONDS), self._database.read() as unit:
+                return site(await read_status(unit, self._file, datetime.now(UTC)))
+        except (SQLAlchemyError, DatabaseClosed, OSError) as error:
+            _log.error("the status page cannot be read: %r", error)
+            return None
+
+
+def status_page_router(database: Database, file: StatusFile | None) -> APIRouter:
+    """`/status/` and its files; they answer 404 without a status file."""
+    router, cached = APIRouter(tags=["status page"]), _CachedSite(database, file) if file else None
+
+    @router.get("/status/{name}", summary="A file of the status page", response_class=Response, responses=_ANSWERS)
+    async def named(name: Annotated[str, Path(examples=["feed.atom", "status.json"])]) -> Response:
+        if cached is None:
+            raise HTTPException(404, "the status page is off; IC_STATUS_FILE turns it on")
+        files = await cached.files()
+        if files is None:
+            retry = {"Retry-After": str(FRESH_SECONDS)}
+            return Response("The status is not known at the moment. Try again soon.\n", 503, retry, "text/plain")
+        if name not in files:
+            raise HTTPException(404)
+        headers = {"Cache-Control": f"public, max-age={FRESH_SECONDS}"}
+        return Response(files[name], headers=headers, media_type=_TYPES[name.rpartition(".")[2]])
+
+    @router.get("/status/", summary="The public status page", response_class=Response, responses=_ANSWERS)
+    async def index() -> Response:
+        return await named(INDEX)
+
+    @router.get("/status", summary="Leads to /status/", response_class=Response, responses=_ANSWERS)
+    async def without_slash() -> Response:
+        # The address is relative, so that it also holds below a sub-path.
+        return RedirectResponse("status/") if cached else await named(INDEX)
+
+    return router

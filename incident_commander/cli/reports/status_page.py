@@ -1,0 +1,37 @@
+"""`incident-commander report status-page`."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ...domain.settings import BadSettings, read_settings
+from ...store import Database
+from ...views.reports.status.file import load_status_file
+from ...views.reports.status.history import Status, read_status
+from ...views.reports.status.site import INDEX, POSTMORTEM_FILE, SUMMARY, site
+from ..installed import on_database
+from .output import write_file
+
+
+def status_page(folder: Annotated[Path, typer.Argument(help="The folder to write to; it is created.")]) -> None:
+    """Write the public status page as static files, for a host that stays up when yours is down."""
+    file = load_status_file(read_settings().status_file)
+    if file is None:
+        raise BadSettings("IC_STATUS_FILE is not set, so nothing is public; docs/reports.md has an example")
+    if (folder / INDEX).exists() and not (folder / SUMMARY).exists():
+        raise typer.BadParameter(f"{folder / INDEX} is another page; choose an empty folder", param_hint="FOLDER")
+
+    async def read(database: Database) -> Status:
+        async with database.read() as unit:
+            return await read_status(unit, file, datetime.now(UTC))
+
+    status = on_database("no status page was written", read)
+    files = site(status)
+    for name, content in files.items():
+        write_file(folder / name, content)
+    for withdrawn in folder.iterdir():
+        if POSTMORTEM_FILE.fullmatch(withdrawn.name) and withdrawn.name not in files:
+            withdrawn.unlink()
+    typer.echo(f"wrote {len(files)} files to {folder}: {status.state}, {len(status.incidents)} incident(s)")

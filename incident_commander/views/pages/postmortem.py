@@ -1,0 +1,46 @@
+"""The tab Postmortem: the internal or the public one, in the version that the address names."""
+
+from ...domain.record import IncidentRecord
+from ...response.people.events import NotPossible
+from ...response.people.versions import Version
+from ..markdown import as_html
+from ..ops import PostmortemView
+from ..reports.postmortems import Audience, postmortem_of
+from ..reports.public_incident import was_an_outage
+from ..reports.status.file import StatusFile
+from .address import Address
+
+
+def postmortem_view(record: IncidentRecord, address: Address, status: StatusFile | None) -> PostmortemView:
+    """The version that the address names, or else the newest."""
+    audience: Audience = "public" if address.get("audience") == "public" else "internal"
+    try:
+        shown = postmortem_of(record, audience, status, int(asked) if (asked := address.get("version")) else None)
+    except NotPossible:
+        shown = postmortem_of(record, audience, status)
+    return PostmortemView(
+        audience=audience,
+        source=shown.source,
+        markdown=shown.markdown,
+        html=as_html(shown.markdown),
+        number=shown.number,
+        revision=len(shown.versions),
+        versions=("Generated from the ledger", *(_described(each, audience) for each in shown.versions)),
+        editable=record.incident.practice_run is None and (audience == "public" or bool(record.postmortem)),
+        note=_publication(record, status, shown.versions) if audience == "public" else "",
+    )
+
+
+def _described(version: Version, audience: Audience) -> str:
+    done, undone = ("Published", "Withdrawn") if audience == "public" else ("Edited", "Reset")
+    return f"{done if version.markdown else undone} by {version.by}, {version.at:%d %b %Y %H:%M} UTC"
+
+
+def _publication(record: IncidentRecord, status: StatusFile | None, versions: tuple[Version, ...]) -> str:
+    if status is None:
+        return "Not public: the status page is off. See docs/reports.md."
+    if not (status.covers(record.incident) and was_an_outage(record)):
+        return "Not public: the status page does not show this incident."
+    if versions and versions[-1].markdown:
+        return f"Version {len(versions)} is on the status page."
+    return "A draft. It appears on the status page once you publish it."

@@ -1,0 +1,57 @@
+"""The postmortem of an incident for either audience, in any of its versions."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from ...agents.postmortem import postmortem
+from ...domain.record import IncidentRecord
+from ...response.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
+from .public_postmortem import public_postmortem
+from .status.file import StatusFile
+
+Audience = Literal["internal", "public"]
+STILL_OPEN = "> **This incident is still open.** This report is preliminary."
+
+
+@dataclass(frozen=True, slots=True)
+class Postmortem:
+    """One version of a postmortem.
+
+    Attributes:
+        source: The text to edit.
+        markdown: The text to read: `source`, with a notice if the incident is open.
+    """
+
+    source: str
+    markdown: str
+    number: int
+    versions: tuple[Version, ...]
+
+
+def postmortem_of(
+    record: IncidentRecord, audience: Audience, status: StatusFile | None, number: int | None = None
+) -> Postmortem:
+    """A version of the postmortem, by default the newest. Raises NotPossible if there is no such version.
+
+    Args:
+        status: Gives the public names of services; without it the public postmortem names none.
+    """
+    is_open, written = record.incident.ended_at is None, record.latest("postmortem.written")
+    if audience == "public":
+        generated = public_postmortem(record, status.components_of(record.incident) if status else ())
+    elif written is None or is_open:
+        generated = postmortem(record.incident, record.events)
+    else:
+        generated = str(written.payload["markdown"])
+    versions = versions_in(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
+    source = text_of(generated, versions, number)
+    shown = with_notice(source) if is_open else source
+    return Postmortem(source, shown, len(versions) if number is None else number, versions)
+
+
+def with_notice(markdown: str) -> str:
+    """The document with the notice that its incident is open, below the title if it has one."""
+    title, _, rest = markdown.partition("\n")
+    if not title.startswith("# "):
+        return f"{STILL_OPEN}\n\n{markdown}"
+    return "\n\n".join((title, STILL_OPEN, rest.lstrip("\n")))

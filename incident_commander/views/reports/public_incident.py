@@ -1,0 +1,114 @@
+"""What the public may know of an incident. No text of an alert, a log or a person can get into these values."""
+
+import hashlib
+from datetime import datetime
+from typing import Literal
+
+from ...domain.base import UtcDatetime, Value
+from ...domain.event import EventKind
+from ...domain.record import IncidentRecord
+
+Level = Literal["disrupted", "degraded"]
+Step = Literal["investigating", "monitoring", "continuing", "resolved", "recurred"]
+
+READ: tuple[EventKind, ...] = ("incident.status_changed", "action.received", "rollback.requested")
+"""The kinds of event that `public_incident` reads."""
+STEP_WORDS: dict[Step, tuple[str, str]] = {
+    "investigating": ("Investigating", "Our monitoring reported a problem, and we began to investigate."),
+    "monitoring": ("Monitoring", "We applied a fix and watched its effect."),
+    "continuing": ("Investigating", "The fix did not solve the problem, and we continued to investigate."),
+    "resolved": ("Resolved", "The incident ended."),
+    "recurred": ("Investigating", "The problem returned, and we began to investigate again."),
+}
+_ENDED = ("resolved", "closed")
+
+
+class PublicUpdate(Value):
+    """A step of the response."""
+
+    at: UtcDatetime
+    step: Step
+
+
+class Span(Value):
+    """A time during which an incident was open; `end` is None if it still is."""
+
+    start: UtcDatetime
+    end: UtcDatetime | None
+
+
+class PublicIncident(Value):
+    """An incident for the public.
+
+    Attributes:
+        reference: Derived from its id, which it does not reveal.
+        components: Names from the status file.
+        spans: One, and one more for each time that it was reopened.
+    """
+
+    reference: str
+    components: tuple[str, ...]
+    level: Level
+    spans: tuple[Span, ...]
+    updates: tuple[PublicUpdate, ...]
+
+    @property
+    def title(self) -> str:
+        """`Disruption of Checkout and Search`."""
+        *others, last = self.components or ("our service",)
+        names = f"{', '.join(others)} and {last}" if others else last
+        return f"{'Disruption' if self.level == 'disrupted' else 'Degradation'} of {names}"
+
+    @property
+    def began_at(self) -> datetime:
+        """When it first began."""
+        return self.spans[0].start
+
+    @property
+    def ended_at(self) -> datetime | None:
+        """When it last ended; None if it is open."""
+        return self.spans[-1].end
+
+    @property
+    def seconds(self) -> float:
+        """The length of its ended spans."""
+        return sum((span.end - span.start).total_seconds() for span in self.spans if span.end)
+
+
+def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> PublicIncident:
+    """Reduce an incident to its times and level."""
+    incident = record.incident
+    spans: list[Span] = []
+    start: datetime | None = min(incident.began_at, incident.opened_at)
+    updates = [PublicUpdate(at=incident.opened_at, step="investigating")]
+    for event in record.of_kind(*READ):
+        at, to = max(event.occurred_at, updates[-1].at), event.payload.get("to")
+        step: Step | None = None
+        if start is None:
+            if to is not None and to not in _ENDED:
+                began = datetime.fromisoformat(str(event.payload.get("began_at", at)))
+                start, step = min(at, max(began, updates[-1].at)), "recurred"
+        elif to in _ENDED:
+            spans.append(Span(start=start, end=at))
+            start, step = None, "resolved"
+        elif event.kind == "action.received" and event.payload.get("applied"):
+            step = "monitoring"
+        elif event.kind == "rollback.requested":
+            step = "continuing"
+        if step is not None:
+            updates.append(PublicUpdate(at=at, step=step))
+    if start is not None:
+        spans.append(Span(start=start, end=incident.ended_at))
+    return PublicIncident(
+        reference=hashlib.sha256(incident.id.encode()).hexdigest()[:12],
+        components=components,
+        level="disrupted" if incident.severity == "critical" else "degraded",
+        spans=tuple(spans),
+        updates=tuple(updates),
+    )
+
+
+def was_an_outage(record: IncidentRecord) -> bool:
+    """Whether it was not closed as a false alarm or a duplicate."""
+    changed = record.latest("incident.status_changed")
+    return changed is None or changed.payload.get("closure") not in ("false_alarm", "duplicate")

@@ -1,0 +1,69 @@
+"""Drafts the postmortem for customers, from the public view of an incident and fixed sentences only."""
+
+from ...agents.postmortem import plain
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import fault_text
+from ...response.ending import attempts
+from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
+
+_PRACTICE = "> **Practice run.** This incident was simulated, and no customer was affected."
+_EFFECTS = {"disrupted": "may have failed or been unavailable", "degraded": "may have been slow or failed at times"}
+
+
+def public_postmortem(record: IncidentRecord, components: tuple[str, ...]) -> str:
+    """The draft in Markdown; `components` are the public names of the incident's services."""
+    incident = public_incident(record, components)
+    timeline = (f"| {each.at:%Y-%m-%d %H:%M} | {STEP_WORDS[each.step][1]} |" for each in incident.updates)
+    parts = [
+        f"# {plain(incident.title)} on {incident.began_at.day} {incident.began_at:%B %Y}",
+        *([_PRACTICE] if record.incident.practice_run else []),
+        f"## Summary\n\n{_summary(incident)}",
+        f"## Impact\n\n{_impact(record, incident)}",
+        "## Timeline\n\n" + "\n".join(["| time (UTC) | what happened |", "|---|---|", *timeline]),
+        f"## Cause\n\n{_cause(record)}",
+        f"## What went well\n\n{_went_well(record)}",
+        f"## What we do next\n\n{_next(record)}",
+    ]
+    return "\n\n".join(parts) + "\n"
+
+
+def _summary(incident: PublicIncident) -> str:
+    began = f"The incident began on {incident.began_at:%Y-%m-%d at %H:%M} UTC"
+    if incident.ended_at is None:
+        return f"{began} and has not ended."
+    periods = f", in {len(incident.spans)} periods" if len(incident.spans) > 1 else ""
+    ended = f"{incident.ended_at:%Y-%m-%d at %H:%M} UTC"
+    return f"{began} and ended on {ended}. It lasted {text.duration(round(incident.seconds))}{periods}."
+
+
+def _impact(record: IncidentRecord, incident: PublicIncident) -> str:
+    if not was_an_outage(record):
+        return "It was closed as a false alarm, or as a second report of another incident."
+    names = ", ".join(plain(name) for name in incident.components) or "Parts of our service"
+    return f"{names} {_EFFECTS[incident.level]} during this time."
+
+
+def _cause(record: IncidentRecord) -> str:
+    diagnosis = record.diagnosis
+    if diagnosis is None or diagnosis.cause is None:
+        return "We have not established the cause."
+    words = fault_text(diagnosis.cause.fault).public
+    if not words:
+        return "We are not publishing details of the cause at this time."
+    return f"{'The cause was' if diagnosis.verdict == 'confirmed' else 'The likely cause was'} {words}."
+
+
+def _went_well(record: IncidentRecord) -> str:
+    lines = ["- Our monitoring reported the problem."]
+    if record.diagnosis and record.diagnosis.cause:
+        lines.append("- Our measurements pointed to a cause.")
+    if any(attempt.proven for attempt in attempts(record)):
+        lines.append("- We verified the fix against measurements before we closed the incident.")
+    return "\n".join(lines)
+
+
+def _next(record: IncidentRecord) -> str:
+    if record.diagnosis and record.diagnosis.cause:
+        return "- We review how to prevent this kind of incident."
+    return "- We look for the cause, and review how to prevent this kind of incident."

@@ -1,0 +1,100 @@
+"""The status file, which says which incidents the public may know of, and under which names."""
+
+import tomllib
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Annotated
+
+from pydantic import BeforeValidator, Field, StringConstraints, ValidationError, field_validator
+
+from ....domain.alert import Severity
+from ....domain.base import Value
+from ....domain.incident import Incident
+from ....domain.settings import BadSettings
+from ....domain.texts.env_file import decoded
+from ....domain.texts.toml_text import line_of, nearest
+
+MOST_COMPONENTS = 100
+LARGEST_BYTES = 1_000_000
+
+
+def _lower_case_list(value: object) -> object:
+    listed = [value] if isinstance(value, str) else value
+    return (
+        [each.strip().lower() if isinstance(each, str) else each for each in listed]
+        if isinstance(listed, list)
+        else value
+    )
+
+
+_Patterns = Annotated[tuple[str, ...], BeforeValidator(_lower_case_list), Field(min_length=1)]
+_Name = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=100)]
+
+
+class StatusFile(Value):
+    """The whole file. In patterns, `*` and `?` are wildcards, and letter case does not matter.
+
+    Attributes:
+        url: Where the page is published, for the links in its feed.
+        environments: Patterns. Required, so that an incident of staging is not published by default.
+        components: The patterns of services, by their public name.
+    """
+
+    title: _Name
+    url: str = Field(default="", pattern=r"^$|^https?://[^\s?#]+$")
+    environments: _Patterns
+    severities: Annotated[tuple[Severity, ...], BeforeValidator(_lower_case_list)] = ("critical", "high")
+    components: dict[_Name, _Patterns] = Field(min_length=1, max_length=MOST_COMPONENTS)
+
+    @field_validator("title", "url", "components")
+    @classmethod
+    def _printable(cls, value: str | dict[str, object]) -> object:
+        if not "".join(value).replace("\N{NO-BREAK SPACE}", " ").isprintable():
+            raise ValueError("it has a line break or a control character; write plain text")
+        return value
+
+    def components_of(self, incident: Incident) -> tuple[str, ...]:
+        """The public names of an incident's services, in the order of the file."""
+        return tuple(name for name, patterns in self.components.items() if _matches(patterns, incident.services))
+
+    def covers(self, incident: Incident) -> bool:
+        """Whether an incident is real, and of a listed environment, severity and component."""
+        return (
+            incident.practice_run is None
+            and incident.severity in self.severities
+            and _matches(self.environments, [incident.environment or ""])
+            and bool(self.components_of(incident))
+        )
+
+
+def load_status_file(path: Path | None) -> StatusFile | None:
+    """Read the file; None without a path. Raises BadSettings, which names the line and the cause."""
+    if path is None:
+        return None
+    try:
+        with path.open("rb") as file:
+            raw = file.read(LARGEST_BYTES + 1)
+    except OSError as error:
+        raise BadSettings(f"{path} cannot be read: {error.strerror}; correct or unset IC_STATUS_FILE") from error
+    if len(raw) > LARGEST_BYTES:
+        raise BadSettings(f"{path} has more than {LARGEST_BYTES:,} bytes; check IC_STATUS_FILE")
+    text = "\n".join(decoded(raw).removeprefix("\ufeff").splitlines())
+    try:
+        return StatusFile.model_validate(tomllib.loads(text))
+    except tomllib.TOMLDecodeError as error:
+        raise BadSettings(f"{path} is not TOML: {error}; put names and values in straight quotes") from error
+    except ValidationError as error:
+        # A misspelt key also causes an error for the missing one; the misspelt one is reported.
+        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
+        location, said = first["loc"], first["msg"].removeprefix("Value error, ")
+        if first["type"] == "extra_forbidden":
+            said = f"unknown key{nearest(str(location[0]), tuple(StatusFile.model_fields))}"
+        elif first["type"] == "missing":
+            said = "it is missing; docs/reports.md has an example"
+        where = f"{path}:{line_of(text, location) or 1}"
+        raise BadSettings(f"{where}: {'.'.join(map(str, location[:2]))}: {said}") from error
+
+
+def _matches(patterns: Iterable[str], names: Iterable[str]) -> bool:
+    return any(fnmatchcase(name.lower(), pattern) for name in names for pattern in patterns)

@@ -1,0 +1,164 @@
+"""Reads the public incidents of the last 90 days, and computes the state and history of each component."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import UTC, date, datetime, time, timedelta
+from typing import Literal
+
+from ....domain.base import IncidentId, UtcDatetime, Value
+from ....domain.event import Event
+from ....domain.incident import Incident
+from ....domain.record import IncidentRecord
+from ....domain.telemetry import Window
+from ....response.people.versions import PUBLIC_POSTMORTEM, Version, versions_in
+from ....store import Unit
+from ..public_incident import READ, Level, PublicIncident, public_incident, was_an_outage
+from .file import StatusFile
+
+DAYS = 90
+State = Level | Literal["operational", "unknown"]
+_BATCH = 500
+
+
+class Day(Value):
+    """One day in UTC of a component, with its worst state and the time during which an incident was open."""
+
+    date: date
+    state: State
+    seconds: int
+
+
+class Component(Value):
+    """A public name with its state now, and its days, oldest first.
+
+    Attributes:
+        share_without_incident: Of the time that is on record; None if none is.
+    """
+
+    name: str
+    state: State
+    share_without_incident: float | None
+    days: tuple[Day, ...]
+
+
+class PublishedPostmortem(Value):
+    """The text that a person has published about an incident."""
+
+    incident: PublicIncident
+    at: UtcDatetime
+    markdown: str
+
+
+class Status(Value):
+    """Everything that the status page shows.
+
+    Attributes:
+        incidents: Those of the last DAYS, the newest first.
+        postmortems: By the incident's reference. Older ones stay, so that links to them keep working.
+    """
+
+    title: str
+    url: str
+    as_of: UtcDatetime
+    state: State
+    components: tuple[Component, ...]
+    incidents: tuple[PublicIncident, ...]
+    postmortems: dict[str, PublishedPostmortem]
+
+
+async def read_status(unit: Unit, file: StatusFile, now: datetime) -> Status:
+    """The status at a moment."""
+    start = datetime.combine(now.date() - timedelta(DAYS - 1), time(), UTC)
+    recent = {each.id: each for each in await unit.incidents.real_between(Window(start=start, end=now))}
+    published = _published(await unit.ledger.of_kinds(("report.edited",)))
+    older = [await unit.incidents.get(key) for key in published.keys() - recent.keys()]
+    public = await _public(unit, file, [each for each in (*recent.values(), *older) if file.covers(each)])
+    incidents = sorted(
+        (public[key] for key in public.keys() & recent.keys()),
+        key=lambda each: (each.began_at, each.reference),
+        reverse=True,
+    )
+    known = Window(start=max(start, await _on_record_since(unit) or now), end=now)
+    components = tuple(
+        _component(name, [each for each in incidents if name in each.components], known) for name in file.components
+    )
+    return Status(
+        title=file.title,
+        url=file.url,
+        as_of=now,
+        state=_worst(component.state for component in components),
+        components=components,
+        incidents=tuple(incidents),
+        postmortems={
+            public[key].reference: PublishedPostmortem(incident=public[key], at=version.at, markdown=version.markdown)
+            for key, version in published.items()
+            if key in public
+        },
+    )
+
+
+def _published(edits: Iterable[Event]) -> dict[IncidentId, Version]:
+    """The newest public postmortem of each incident, unless it was withdrawn."""
+    newest = {event.incident_id: version for event in edits for version in versions_in([event], PUBLIC_POSTMORTEM)}
+    return {key: version for key, version in newest.items() if version.markdown}
+
+
+async def _public(unit: Unit, file: StatusFile, incidents: Sequence[Incident]) -> dict[IncidentId, PublicIncident]:
+    """The public view of the incidents, except false alarms and those that were merged into others."""
+    found = {}
+    for first in range(0, len(incidents), _BATCH):
+        batch = {each.id: each for each in incidents[first : first + _BATCH]}
+        alerts, events = await unit.alerts.counts(batch.keys()), defaultdict(list)
+        for event in await unit.ledger.of_incidents(batch.keys(), READ):
+            events[event.incident_id].append(event)
+        for key, incident in batch.items():
+            record = IncidentRecord(incident, tuple(events[key]))
+            if alerts[key].total and was_an_outage(record):
+                found[key] = public_incident(record, file.components_of(incident))
+    return found
+
+
+async def _on_record_since(unit: Unit) -> datetime | None:
+    """The time of the ledger's first event after all archived ones. Earlier days may have had any incident."""
+    archived = max((gap.last for archive in await unit.ledger.archives() for gap in archive.gaps), default=0)
+    return next((event.recorded_at for event in await unit.ledger.after(archived, 1)), None)
+
+
+def _component(name: str, incidents: Sequence[PublicIncident], known: Window) -> Component:
+    today = known.end.date()
+    parts: dict[date, list[tuple[datetime, datetime, Level]]] = defaultdict(list)
+    for incident in incidents:
+        for span in incident.spans:
+            start, end = span.start, span.end or known.end
+            for ago in range(max(0, (today - end.date()).days), min(DAYS, (today - start.date()).days + 1)):
+                midnight = datetime.combine(today - timedelta(ago), time(), UTC)
+                parts[midnight.date()].append((max(start, midnight), min(end, midnight + timedelta(1)), incident.level))
+    days = tuple(
+        Day(
+            date=day,
+            state=_worst(level for *_, level in parts[day]) if parts[day] or day >= known.start.date() else "unknown",
+            seconds=round(_covered_seconds((start, end) for start, end, _ in parts[day])),
+        )
+        for day in (today - timedelta(ago) for ago in reversed(range(DAYS)))
+    )
+    affected = _covered_seconds((max(start, known.start), end) for day in parts.values() for start, end, _ in day)
+    return Component(
+        name=name,
+        state=_worst(incident.level for incident in incidents if incident.ended_at is None),
+        share_without_incident=max(0.0, 1 - affected / known.seconds) if known.seconds > 0 else None,
+        days=days,
+    )
+
+
+def _covered_seconds(spans: Iterable[tuple[datetime, datetime]]) -> float:
+    """The length of the union of spans."""
+    total, reached = 0.0, datetime.min.replace(tzinfo=UTC)
+    for start, end in sorted(spans):
+        total += max(0.0, (end - max(start, reached)).total_seconds())
+        reached = max(reached, end)
+    return total
+
+
+def _worst(states: Iterable[State]) -> State:
+    found = set(states)
+    return "disrupted" if "disrupted" in found else "degraded" if "degraded" in found else "operational"

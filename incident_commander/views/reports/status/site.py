@@ -1,0 +1,167 @@
+"""The files of the status page. They link to each other by name and load nothing else, so any host can serve them."""
+
+import math
+import re
+from collections.abc import Iterable
+from functools import cache
+from html import escape
+from pathlib import Path
+from urllib.parse import urljoin
+from uuid import NAMESPACE_URL, uuid5
+from xml.etree.ElementTree import Element, SubElement, tostring
+
+from ....domain.settings import PROJECT
+from ....domain.texts import wording as text
+from ...markdown import as_html
+from ..postmortems import with_notice
+from ..public_incident import STEP_WORDS, PublicIncident
+from .history import DAYS, Component, Day, State, Status
+
+INDEX, FEED, SUMMARY = "index.html", "feed.atom", "status.json"
+POSTMORTEM_FILE = re.compile(r"postmortem-[0-9a-f]{12}\.html")
+LISTED = 50
+"""How many ended incidents the page and the feed list."""
+_STATES: dict[State, str] = {
+    "operational": "Operational",
+    "degraded": "Degraded",
+    "disrupted": "Disrupted",
+    "unknown": "No data",
+}
+_HEADLINES: dict[State, str] = {
+    "operational": "No incident is open",
+    "degraded": "Some services are degraded",
+    "disrupted": "Some services are disrupted",
+}
+
+
+def site(status: Status) -> dict[str, bytes]:
+    """Every file by its name; the index comes last, after the files that it links to."""
+    files = {SUMMARY: status.model_dump_json(exclude={"postmortems", "url"}), FEED: _feed(status)}
+    for reference, published in status.postmortems.items():
+        incident = published.incident
+        markdown = published.markdown if incident.ended_at else with_notice(published.markdown)
+        files[_postmortem_file(reference)] = _page(
+            f"{incident.title}: {status.title}",
+            f'<header><a href="{INDEX}">{escape(status.title)}</a></header>'
+            f'<main class="card prose">{as_html(markdown, top_level=1)}</main>'
+            f"<footer>Published {published.at:%Y-%m-%d %H:%M} UTC</footer>",
+        )
+    files[INDEX] = _index(status)
+    return {name: content.encode() for name, content in files.items()}
+
+
+def _postmortem_file(reference: str) -> str:
+    return f"postmortem-{reference}.html"
+
+
+def _listed(status: Status) -> tuple[list[PublicIncident], list[PublicIncident]]:
+    """The open incidents, and the newest ended ones."""
+    ended = [each for each in status.incidents if each.ended_at]
+    return [each for each in status.incidents if not each.ended_at], ended[:LISTED]
+
+
+def _index(status: Status) -> str:
+    ongoing, ended = _listed(status)
+    unlisted = len(status.incidents) - len(ongoing) - len(ended)
+    legend = "".join(f'<li><i class="{state}"></i>{words}</li>' for state, words in _STATES.items())
+    return _page(
+        status.title,
+        f'<header><h1>{escape(status.title)}</h1><a href="{FEED}">Subscribe to the feed</a></header><main>'
+        f'<p class="banner {status.state}"><strong>{_HEADLINES[status.state]}</strong>'
+        f"<span>As of {status.as_of:%Y-%m-%d %H:%M} UTC</span></p>"
+        + (f"<h2>Open incidents</h2>{_incidents(ongoing, status)}" if ongoing else "")
+        + f'<h2>Services</h2><ul class="card components">{"".join(map(_component, status.components))}</ul>'
+        f'<ul class="legend">{legend}</ul><h2>Past incidents</h2>'
+        + (_incidents(ended, status) or f'<p class="card">None are on record for the last {DAYS} days.</p>')
+        + (f"<p>{text.counted(unlisted, 'earlier incident')} not listed.</p>" if unlisted else "")
+        + f'</main><footer>Times are in UTC. <a href="{SUMMARY}">This page as JSON</a></footer>',
+    )
+
+
+def _component(component: Component) -> str:
+    share = component.share_without_incident
+    # Rounded down, so that a short incident does not disappear in 100 %.
+    figure = "" if share is None else f"{math.floor(share * 10_000) / 100:.2f} % without an incident"
+    bad = sum(day.state in ("degraded", "disrupted") for day in component.days)
+    known = sum(day.state != "unknown" for day in component.days)
+    return (
+        f'<li><div class="line"><h3>{escape(component.name)}</h3>'
+        f'<span class="chip {component.state}">{_STATES[component.state]}</span></div>'
+        f'<div class="days" role="img" aria-label="Incidents on {bad} of {text.counted(known, "day")} on record">'
+        f"{''.join(map(_day, component.days))}</div>"
+        f'<div class="line note"><span>{DAYS} days ago</span><span>{figure}</span><span>Today</span></div></li>'
+    )
+
+
+def _day(day: Day) -> str:
+    lasted = f", {text.duration(day.seconds)}" if day.seconds else ""
+    return f'<i class="{day.state}" title="{day.date}: {_STATES[day.state]}{lasted}"></i>'
+
+
+def _incidents(incidents: Iterable[PublicIncident], status: Status) -> str:
+    return "".join(_incident(each, each.reference in status.postmortems) for each in incidents)
+
+
+def _incident(incident: PublicIncident, has_postmortem: bool) -> str:
+    lasted = f"lasted {text.duration(round(incident.seconds))}" if incident.ended_at else "still open"
+    link = f'<a href="{_postmortem_file(incident.reference)}">Read the postmortem</a>' if has_postmortem else ""
+    state = ("operational", "Resolved") if incident.ended_at else (incident.level, _STATES[incident.level])
+    return (
+        f'<article class="card" id="incident-{incident.reference}"><div class="line"><h3>{escape(incident.title)}</h3>'
+        f'<span class="chip {state[0]}">{state[1]}</span></div>'
+        f'<p class="note">Began {incident.began_at:%Y-%m-%d %H:%M}, {lasted}</p>{_updates(incident)}{link}</article>'
+    )
+
+
+def _updates(incident: PublicIncident) -> str:
+    rows = (
+        f"<li><time>{each.at:%Y-%m-%d %H:%M}</time> <span><b>{name}.</b> {sentence}</span></li>"
+        for each in reversed(incident.updates[-10:])
+        for name, sentence in [STEP_WORDS[each.step]]
+    )
+    return f'<ul class="updates">{"".join(rows)}</ul>'
+
+
+def _page(title: str, body: str) -> str:
+    return (
+        '<!doctype html><html lang="en"><head><meta charset="utf-8">'
+        '<meta name="viewport" content="width=device-width, initial-scale=1"><link rel="icon" href="data:,">'
+        f'<title>{escape(title)}</title><link rel="alternate" type="application/atom+xml" href="{FEED}">'
+        f"<style>{_styles()}</style></head><body>{body}</body></html>\n"
+    )
+
+
+@cache
+def _styles() -> str:
+    files = (PROJECT / "assets" / "tokens.css", Path(__file__).with_name("status.css"))
+    return " ".join(re.sub(r"/\*.*?\*/", "", "".join(file.read_text("utf-8") for file in files)).split())
+
+
+def _feed(status: Status) -> str:
+    """An Atom feed with one entry for each incident, which changes with each of its updates."""
+
+    def add(parent: Element, **fields: str) -> None:
+        for tag, content in fields.items():
+            SubElement(parent, tag).text = content
+
+    base = status.url and status.url.removesuffix(INDEX).rstrip("/") + "/"
+    feed = Element("feed", xmlns="http://www.w3.org/2005/Atom")
+    add(feed, id=uuid5(NAMESPACE_URL, base or status.title).urn, title=status.title)
+    add(feed, updated=status.as_of.isoformat(timespec="seconds"))
+    add(SubElement(feed, "author"), name=status.title)
+    SubElement(feed, "link", href=urljoin(base, INDEX))
+    SubElement(feed, "link", rel="self", href=urljoin(base, FEED))
+    ongoing, ended = _listed(status)
+    for incident in (*ongoing, *ended):
+        last, published = incident.updates[-1], status.postmortems.get(incident.reference)
+        page = _postmortem_file(incident.reference) if published else f"{INDEX}#incident-{incident.reference}"
+        entry = SubElement(feed, "entry")
+        add(
+            entry,
+            id=uuid5(NAMESPACE_URL, incident.reference).urn,
+            title=f"{STEP_WORDS[last.step][0]}: {incident.title}",
+            updated=max(last.at, published.at if published else last.at).isoformat(timespec="seconds"),
+        )
+        SubElement(entry, "link", href=urljoin(base, page))
+        SubElement(entry, "content", type="html").text = _updates(incident)
+    return f'<?xml version="1.0" encoding="utf-8"?>\n{tostring(feed, "unicode")}\n'
