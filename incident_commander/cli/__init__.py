@@ -33,6 +33,7 @@ COMMANDS = (
     "record-scenarios",
     "scenario",
     "report",
+    "demo",
     "ledger",
     "certificate",
     "bench",
@@ -167,6 +168,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import reports
 
             app.add_typer(reports.app, name=command, help="Reports from the ledger, as Markdown or PDF.")
+        case "demo":
+            from .reports import demo
+
+            app.add_typer(demo.app, name=command, help="A run of /demo as slides and as a video.")
         case "ledger":
             from . import ledger
 

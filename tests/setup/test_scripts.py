@@ -133,6 +133,7 @@ def test_nothing_is_installed_when_nothing_is_missing(tmp_path: Path, bin_folder
         "haproxy",
         "redis-server",
         "faketime",
+        "pdftotext",
     ):
         program(bin_folder / name, "exit 0")
     program(bin_folder / "apt-get", f'echo "$@" >> "{tmp_path}/apt"')

@@ -10,7 +10,6 @@ from ...domain.base import Value
 from ...replay.recording import AssumedFigure, Recording, UnreadableRecording
 from ...sandbox import load_scenarios
 from ...sandbox.assumptions import may_be_chosen
-from ...views.recording.folder import Card
 from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
 from ..services import NotRunning, recordings
@@ -204,7 +203,7 @@ class DemoState(SeedState, rx.State):
     async def _first_recorded(self) -> str:
         """The first scenario that has a recording; empty if none has."""
         try:
-            kept = [card.scenario for card in await _kept()]
+            kept = [card.scenario for card in await recordings().shelf.playable()]
         except NotRunning:
             return ""
         return next((name for name in kept if name in [each.name for each in self.scenarios]), "")
@@ -214,7 +213,12 @@ class DemoState(SeedState, rx.State):
         self.scenario, self.problem, self.seed_problem = scenario, "", ""
         try:
             card = next(
-                (each for each in await _kept() if each.scenario == scenario and case in (None, each.seed)), None
+                (
+                    each
+                    for each in await recordings().shelf.playable()
+                    if each.scenario == scenario and case in (None, each.seed)
+                ),
+                None,
             )
             recording = await recordings().shelf.open(card.name) if card else None
         except (NotRunning, UnreadableRecording) as error:
@@ -313,13 +317,3 @@ class DemoState(SeedState, rx.State):
             await self._show(recording, "run")
             await self._go_to(seconds)
         return [rx.scroll_to("content"), PlayerState.play]
-
-
-async def _kept() -> list[Card]:
-    """The recorded runs that can be played; those that were resolved with the right action come first.
-
-    Raises:
-        NotRunning: the server is starting or stopping.
-    """
-    cards = [card for card in await recordings().shelf.cards() if not card.problem]
-    return sorted(cards, key=lambda card: (card.status != "resolved", not card.acceptable))

@@ -64,6 +64,11 @@ class RecordingsFolder:
         async with self._reading:
             return await asyncio.to_thread(self._list)
 
+    async def playable(self) -> list[Card]:
+        """The cards of the readable recordings; those that were resolved with the right action come first."""
+        cards = [card for card in await self.cards() if not card.problem]
+        return sorted(cards, key=lambda card: (card.status != "resolved", not card.acceptable))
+
     async def open(self, name: str) -> Recording:
         """Read one recording.
 

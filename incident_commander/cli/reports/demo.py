@@ -1,0 +1,80 @@
+"""`incident-commander demo export`: a run of /demo as slides and as a video."""
+
+import asyncio
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ...domain.settings import read_settings
+from ...replay.recording import Recording, UnreadableRecording
+from ...sandbox import load_scenarios
+from ...ui.demo.address import Address, read_address
+from ...ui.demo.slides import FRAMES_A_SECOND, Deck
+from ...views.recording.demo_runs import DemoRuns, RunFailed
+from ...views.recording.folder import RecordingsFolder
+from ...views.reports.typesetting import as_pdf, as_pictures
+from ...views.reports.video import NoVideo, as_video, require_ffmpeg
+from .output import write_file
+
+app = typer.Typer(no_args_is_help=True)
+app.callback()(lambda: None)
+
+_PIXELS_PER_INCH = 96
+"""The slides are 960 by 540 points, which makes 1280 by 720 pixels."""
+
+
+@app.command()
+def export(
+    scenario: Annotated[str, typer.Argument(help="A scenario of `scenario list`. [default: as /demo]")] = "",
+    case: Annotated[
+        str, typer.Option("--case", "--seed", help="A case without a recording is run first. [default: as /demo]")
+    ] = "",
+    out: Annotated[Path, typer.Option(help="The folder to write to; it is created.")] = Path(),
+    revenue: Annotated[str, typer.Option(help="Your revenue an hour in USD, as on /demo.")] = "",
+    incidents: Annotated[str, typer.Option(help="Your incidents a year, as on /demo.")] = "",
+    video: Annotated[bool, typer.Option(help="Also write the video, which needs ffmpeg.")] = True,
+) -> None:
+    """Write a run of /demo as slides in PDF and as a two-minute video."""
+    given = {"scenario": scenario, "case": case, "revenue": revenue, "incidents": incidents}
+    names = [each.name for each in load_scenarios()]
+    address = read_address({name: value for name, value in given.items() if value}, names)
+    if address.problems:
+        raise typer.BadParameter(" ".join(address.problems))
+    try:
+        if video:
+            require_ffmpeg()
+        recording = asyncio.run(_recording(address, names))
+        deck, name = Deck(recording, address.figures), f"{recording.run.scenario}-{recording.run.seed}"
+        write_file(out / f"{name}.pdf", as_pdf("slides", deck.document(deck.slides())))
+        typer.echo(f"wrote {out / name}.pdf")
+        if video:
+            write_file(out / f"{name}.mp4", _video(deck))
+            typer.echo(f"wrote {out / name}.mp4")
+    except NoVideo as error:
+        typer.echo(f"{error}; --no-video writes only the slides", err=True)
+        raise typer.Exit(2) from error
+    except (RunFailed, UnreadableRecording) as error:
+        typer.echo(f"nothing was written: {error}", err=True)
+        raise typer.Exit(1) from error
+
+
+async def _recording(address: Address, scenarios: list[str]) -> Recording:
+    """The run that /demo shows at this address."""
+    folder = RecordingsFolder(read_settings().recordings_dir)
+    cards = [card for card in await folder.playable() if card.scenario in scenarios]
+    scenario = address.scenario or (cards[0].scenario if cards else None) or scenarios[0]
+    for card in cards:
+        if card.scenario == scenario and address.case in (None, card.seed):
+            return await folder.open(card.name)
+    case = 1 if address.case is None else address.case
+    typer.echo(f"running {scenario}, case {case}", err=True)
+    (recording,) = [each async for each in DemoRuns().run(scenario, case) if isinstance(each, Recording)]
+    return recording
+
+
+def _video(deck: Deck) -> bytes:
+    pages, counts = zip(*deck.frames(), strict=True)
+    pictures = as_pictures("slides", deck.document(pages), _PIXELS_PER_INCH)
+    frames = (picture for picture, count in zip(pictures, counts, strict=True) for _ in range(count))
+    return as_video(frames, FRAMES_A_SECOND)

@@ -1,0 +1,209 @@
+"""The slides and video frames of a run, as data for `slides.typ`. Every figure is one that /demo shows."""
+
+import re
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
+
+from ...agents.event_text import cause_words
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...replay.recording import Recording
+from ...views.charts import HEIGHT, WIDTH
+from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows
+from .frames import Played
+from .many_cases import many_cases
+from .narration import Sentence
+from .view import COMMANDER, ENGINEER, NOBODY, demo_view
+
+Slide = dict[str, object]
+"""One page; its `kind` selects the layout."""
+
+VIDEO_SECONDS = 120
+FRAMES_A_SECOND = 2
+_STILL_SECONDS = {"title": 6, "cause": 10, "votes": 8, "comparison": 10, "result": 9, "cases": 8, "assumed": 7}
+"""The playback of the run takes the rest of the video."""
+_SIMULATED = "Simulated: the shop and its customers."
+_MODELLED = f"{_SIMULATED} Assumed: prices, the engineer's times, and how long actions take."
+_LINES = 7
+
+
+class Deck:
+    """The pages of one run.
+
+    Args:
+        figures: The viewer's own revenue and incidents a year, as on /demo.
+    """
+
+    def __init__(self, recording: Recording, figures: Mapping[str, float]) -> None:
+        self._assumed = as_shipped(recording.assumptions)
+        if REVENUE in figures:
+            self._assumed = at_revenue(self._assumed, figures[REVENUE], recording.courses)
+        self._played = Played(recording, in_force(self._assumed, figures))
+        self._view = demo_view(self._played, "recorded", figures.get(INCIDENTS))
+
+    def slides(self) -> list[Slide]:
+        """The presentation."""
+        title, *others = self._stills()
+        story: Slide = {
+            "kind": "story",
+            "title": "The same incident, answered twice",
+            "ours": [each.model_dump() for each in self._played.ours],
+            "human": [each.model_dump() for each in self._played.human],
+            "basis": _MODELLED,
+        }
+        return [title, self._moment(self._played.seconds), story, *others]
+
+    def frames(self) -> list[tuple[Slide, int]]:
+        """The video: each page with its number of frames."""
+        title, *others = ((each, _STILL_SECONDS[str(each["kind"])] * FRAMES_A_SECOND) for each in self._stills())
+        left = VIDEO_SECONDS * FRAMES_A_SECOND - sum(count for _, count in (title, *others))
+        hold = 3 * FRAMES_A_SECOND
+        playback = [(self._moment(seconds), 1) for seconds in self._paced(left - hold)]
+        return [title, *playback, (self._moment(self._played.seconds), hold), *others]
+
+    def document(self, pages: Sequence[Slide]) -> dict[str, object]:
+        """The template's data for these pages."""
+        view = self._view
+        curves = [
+            {
+                "name": curve.name,
+                "tone": curve.tone,
+                "points": [
+                    (float(x) / WIDTH, float(y) / HEIGHT)
+                    for x, y in re.findall(r"(\S+?) (\S+?)(?:L|$)", curve.path[1:])
+                ],
+            }
+            for curve in view.chart.curves
+        ]
+        return {
+            "name": f"{view.title}, case {view.seed}",
+            "chart": view.chart.model_dump(include={"title", "time_ticks", "value_ticks"}) | {"curves": curves},
+            "columns": (COMMANDER, ENGINEER, NOBODY),
+            "pages": pages,
+        }
+
+    def _paced(self, count: int) -> list[float]:
+        """Moments of the run. The time between any two events takes equally many, so that each event can be read."""
+        played = self._played
+        events = sorted(
+            {0.0, played.seconds, *(min(each.at, played.seconds) for each in (*played.ours, *played.human))}
+        )
+        steps = list(pairwise(events))
+        places = (divmod(frame * len(steps), count) for frame in range(count))
+        return [steps[step][0] + (steps[step][1] - steps[step][0]) * part / count for step, part in places]
+
+    def _moment(self, seconds: float) -> Slide:
+        played, frame = self._played, self._played.frame(seconds)
+        return {
+            "kind": "moment",
+            "title": "What the incident costs customers",
+            "at": seconds / played.seconds,
+            "clock": frame.clock,
+            "usd": [side.usd.text for side in (frame.ours, frame.human, frame.nobody)],
+            "ours": _newest(played.ours, seconds, 5),
+            "human": _newest(played.human, seconds, 2),
+            "basis": _MODELLED,
+        }
+
+    def _stills(self) -> list[Slide]:
+        view, record = self._view, self._played.recording.record
+        compared = {"saved": "saved compared with", "lost": "saved: it cost more than"}.get(
+            view.gain, "saved: the same as"
+        )
+        result: Slide = {
+            "kind": "result",
+            "title": view.ending.title,
+            **view.model_dump(include={"saved", "gain", "result", "yearly", "ending"}),
+            "compared": f"{compared} an engineer, same case",
+            "basis": _MODELLED,
+        }
+        title: Slide = {
+            "kind": "title",
+            "title": view.title,
+            "description": view.description,
+            "basis": f"A run of the practice company, {view.when}.",
+        }
+        found = (title, _cause(record), _votes(record), self._comparison(), result, _cases(), self._assumptions())
+        return [slide for slide in found if slide]
+
+    def _comparison(self) -> Slide:
+        end = self._played.frame(self._played.seconds)
+        names = {
+            "usd": "Cost to customers",
+            "failed": "Failed requests",
+            "mttd": "Time to detect",
+            "mtta": "Time to acknowledge",
+            "mttr": "Time to repair",
+        }
+        sides = (end.ours, end.human, end.nobody)
+        return {
+            "kind": "comparison",
+            "title": f"Three responders, over the same {self._view.lasts}",
+            "rows": [[name, *(getattr(side, figure).text for side in sides)] for figure, name in names.items()],
+            "basis": _MODELLED,
+        }
+
+    def _assumptions(self) -> Slide:
+        shown = (row for row in rows(self._assumed, {}, {}) if row.group != "other")
+        return {
+            "kind": "assumed",
+            "title": "What is assumed",
+            "rows": [
+                [row.label, f"${row.value}" if row.group == "price" else text.duration(float(row.value))]
+                for row in shown
+            ],
+            "basis": "Assumed. /demo names the source of each figure, and takes your own.",
+        }
+
+
+def _newest(sentences: Sequence[Sentence], seconds: float, count: int) -> list[dict[str, object]]:
+    return [each.model_dump() for each in sentences if each.at <= seconds][-count:]
+
+
+def _cause(record: IncidentRecord | None) -> Slide | None:
+    diagnosis = record.diagnosis if record else None
+    if diagnosis is None or not diagnosis.hypotheses:
+        return None
+    lead = diagnosis.cause or diagnosis.hypotheses[0]
+    verdict = f"Cause {diagnosis.verdict}" if diagnosis.cause else "No cause found; the best guess"
+    against = [["against", each.signal, each.what] for each in lead.against[:2]]
+    return {
+        "kind": "cause",
+        "title": f"{verdict}: {cause_words(lead)} ({text.share(lead.probability)})",
+        "rows": [["for", each.signal, each.what] for each in lead.evidence[: _LINES - len(against)]] + against,
+        "basis": f"{_SIMULATED} The diagnosis is that of the real agents, which did not see the true cause.",
+    }
+
+
+def _votes(record: IncidentRecord | None) -> Slide | None:
+    if record is None or not record.ballots:
+        return None
+    ballots, plan = [signed.ballot for signed in record.ballots], record.chosen
+    agreeing = sum(plan is not None and each.judgement.choice == plan.digest for each in ballots)
+    return {
+        "kind": "votes",
+        "title": f"{agreeing} of {len(ballots)} agents agree: {text.plan_text(plan)}"
+        if plan
+        else "Too few agents agree",
+        "rows": [
+            [
+                text.sentence(each.voter),
+                text.plan_text(record.plan(each.judgement.choice)) if each.judgement.choice else "abstains",
+                each.judgement.reason,
+            ]
+            for each in ballots
+        ],
+        "basis": f"{_SIMULATED} The votes are those of the real agents.",
+    }
+
+
+def _cases() -> Slide | None:
+    many = many_cases()
+    if not many.scenarios:
+        return None
+    return {
+        "kind": "cases",
+        "title": many.summary,
+        "rows": [[each.label, each.summary] for each in many.scenarios],
+        "basis": f"Simulated, with the default assumptions, on {many.date} by: {many.command}",
+    }

@@ -1,0 +1,42 @@
+"""Joins pictures into a video with ffmpeg."""
+
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterable
+from pathlib import Path
+
+_PLAYED_RATE = 10
+"""Some players refuse fewer frames a second."""
+_PATIENCE_SECONDS = 600
+
+
+class NoVideo(Exception):
+    """ffmpeg is missing or failed; the message says which."""
+
+
+def require_ffmpeg() -> str:
+    """The path of ffmpeg. Raises NoVideo."""
+    found = shutil.which("ffmpeg")
+    if found is None:
+        raise NoVideo("the video needs ffmpeg, which is not on PATH; install it (Debian: apt-get install ffmpeg)")
+    return found
+
+
+def as_video(frames: Iterable[bytes], frames_a_second: int) -> bytes:
+    """An MP4 file in H.264, without sound, from PNG frames of one size. Raises NoVideo."""
+    with tempfile.TemporaryDirectory(prefix="incident-commander-video-") as folder:
+        out = Path(folder) / "video.mp4"
+        command = [
+            require_ffmpeg(), "-v", "error", "-f", "image2pipe", "-c:v", "png", "-framerate", str(frames_a_second),
+            "-i", "-", "-vf", f"format=yuv420p,fps={_PLAYED_RATE}", "-c:v", "libx264", "-preset", "veryfast",
+            "-crf", "20", "-movflags", "+faststart", str(out),
+        ]  # fmt: skip
+        try:
+            ended = subprocess.run(command, input=b"".join(frames), capture_output=True, timeout=_PATIENCE_SECONDS)
+        except (OSError, subprocess.TimeoutExpired) as error:
+            raise NoVideo(f"ffmpeg did not run to its end: {error}") from error
+        if ended.returncode:
+            said = ended.stderr.decode(errors="replace").strip()[-500:]
+            raise NoVideo(f"ffmpeg ended with {ended.returncode}: {said}")
+        return out.read_bytes()
