@@ -220,7 +220,7 @@ def _without_receipt(record: IncidentRecord) -> str:
 def _votes(record: IncidentRecord) -> str:
     if not record.all_ballots:
         return "No ballot was cast."
-    ballots, rows = record.all_ballots, ["| voter | chose | confidence | because |", "|---|---|---|---|"]
+    ballots, rows = record.all_ballots, ["| round | voter | chose | confidence | because |", "|---|---|---|---|---|"]
     if len(ballots) > _SHOWN_BALLOTS:
         rows.insert(0, f"The last {_SHOWN_BALLOTS} of {len(ballots):,} votes:\n")
     for signed in ballots[-_SHOWN_BALLOTS:]:
@@ -228,10 +228,10 @@ def _votes(record: IncidentRecord) -> str:
         chose = "abstained" if judgement.choice is None else _plan(record, judgement.choice)
         influence = text.heard_text(judgement, lambda digest: _plan(record, digest))
         rows.append(
-            f"| {signed.ballot.voter} | {plain(chose)} | {judgement.confidence:.0%} | "
+            f"| {signed.ballot.round} | {signed.ballot.voter} | {plain(chose)} | {judgement.confidence:.0%} | "
             f"{plain(judgement.reason, 160)}{influence and f'; {plain(influence)}'} |"
         )
-    return "\n".join(rows) + (f"\n\n{plain(record.tally.reason)}." if record.tally else "")
+    return "\n".join(rows) + (f"\n\n{_capitalised(plain(record.tally.reason))}." if record.tally else "")
 
 
 def _plan(record: IncidentRecord, digest: Digest) -> str:
@@ -291,6 +291,10 @@ def _reflection(record: IncidentRecord) -> str:
         well.append(f"a {diagnosis.verdict} cause was found")
     else:
         badly.append("the cause stayed inconclusive")
+    if taken := record.of_kind("incident.taken"):
+        well.append(
+            f"a person took it {text.time_between(record.incident.opened_at, taken[0].occurred_at)} after it opened"
+        )
     if record.latest("quorum.reached"):
         well.append("the voters agreed on a plan")
     if record.latest("quorum.failed"):
@@ -308,9 +312,15 @@ def _reflection(record: IncidentRecord) -> str:
         badly.append(f"{text.counted(misses, 'prediction')} did not come true")
     if diagnosis is not None:
         badly.extend(f"missing data: {plain(gap.reason)}" for gap in diagnosis.gaps)
-    return "\n".join(
-        [*(f"- Went well: {each}" for each in well), *(f"- Did not: {each}" for each in dict.fromkeys(badly))]
-    )
+    return f"### Went well\n\n{_listed(well)}\n\n### Did not go well\n\n{_listed(badly)}"
+
+
+def _listed(points: Sequence[str]) -> str:
+    return "\n".join(f"- {_capitalised(each)}" for each in dict.fromkeys(points)) or "The ledger shows nothing."
+
+
+def _capitalised(words: str) -> str:
+    return words[:1].upper() + words[1:]
 
 
 def follow_ups(record: IncidentRecord) -> str:

@@ -82,6 +82,16 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     with page.expect_download() as download:
         press(page, "Download")
     assert download.value.path().read_text() == written
+    page.get_by_role("link", name="Version 0").click()
+    expect(page.locator(".prose")).to_contain_text("false alarm")
+    with page.expect_download() as download:
+        page.get_by_role("link", name="PDF").click()
+    assert download.value.path().read_bytes().startswith(b"%PDF")
+    page.get_by_role("link", name="Public", exact=True).click()
+    expect(page.locator("#postmortem")).to_contain_text("the status page is off")
+    do(page, ["Edit and publish"], {}, "public postmortem is saved")
+    expect(page.locator("#versions")).to_contain_text("Published by Ada Lovelace")
+    expect(page.locator(".prose")).to_contain_text("of our service on")
     assert viewer.errors == []
 
 

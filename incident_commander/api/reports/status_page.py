@@ -57,6 +57,7 @@ def status_page_router(database: Database, file: StatusFile | None) -> APIRouter
     """`/status/` and its files; they answer 404 without a status file."""
     router, cached = APIRouter(tags=["status page"]), _CachedSite(database, file) if file else None
 
+    @router.head("/status/{name}", include_in_schema=False)
     @router.get("/status/{name}", summary="A file of the status page", response_class=Response, responses=_ANSWERS)
     async def named(name: Annotated[str, Path(examples=["feed.atom", "status.json"])]) -> Response:
         if cached is None:
@@ -70,10 +71,12 @@ def status_page_router(database: Database, file: StatusFile | None) -> APIRouter
         headers = {"Cache-Control": f"public, max-age={FRESH_SECONDS}"}
         return Response(files[name], headers=headers, media_type=_TYPES[name.rpartition(".")[2]])
 
+    @router.head("/status/", include_in_schema=False)
     @router.get("/status/", summary="The public status page", response_class=Response, responses=_ANSWERS)
     async def index() -> Response:
         return await named(INDEX)
 
+    @router.head("/status", include_in_schema=False)
     @router.get("/status", summary="Leads to /status/", response_class=Response, responses=_ANSWERS)
     async def without_slash() -> Response:
         # The address is relative, so that it also holds below a sub-path.

@@ -68,7 +68,9 @@ def action_items() -> rx.Component:
     how = "To create GitHub or Jira issues from them, see docs/action-items.md."
     return panel(
         "Action items",
-        rows(LiveState.action_items, _item, empty("None.")),
+        rows(
+            LiveState.action_items, _item, empty("None. They come from the internal postmortem of an ended incident.")
+        ),
         rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
         name="action-items",
     )

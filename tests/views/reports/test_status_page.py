@@ -82,6 +82,7 @@ async def test_a_visitor_sees_the_state_but_nothing_internal(team):
     visitor, reference = team.visitor(), (await summary(team))["incidents"][0]["reference"]
     assert (await visitor.get(f"/api/incidents/{incident}/postmortem/file?audience=public")).status_code == 401
     page = (await visitor.get("/status", follow_redirects=True)).text
+    assert (await visitor.head("/status/")).status_code == 200
     assert "Some services are disrupted" in page
     assert "Disruption of Checkout &amp; &lt;pay&gt;" in page
     for name in ("", "feed.atom", "status.json", f"postmortem-{reference}.html"):
