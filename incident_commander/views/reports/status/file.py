@@ -1,5 +1,6 @@
 """The status file, which says which incidents the public may know of, and under which names."""
 
+import re
 import tomllib
 from collections.abc import Iterable
 from fnmatch import fnmatchcase
@@ -50,7 +51,7 @@ class StatusFile(Value):
     @field_validator("title", "url", "components")
     @classmethod
     def _printable(cls, value: str | dict[str, object]) -> object:
-        if not "".join(value).replace("\N{NO-BREAK SPACE}", " ").isprintable():
+        if re.search(r"[\x00-\x1f\x7f-\x9f\ufffe\uffff]", "".join(value)):
             raise ValueError("it has a line break or a control character; write plain text")
         return value
 
