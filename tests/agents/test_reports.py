@@ -223,3 +223,21 @@ def test_the_postmortem_of_a_break_in_is_marked_confidential_and_asks_what_was_r
     assert told.splitlines()[2].startswith("> Confidential.")
     assert "List what was read or changed under them" in told
     assert "Confidential" not in postmortem(incident(status="resolved"), resolved().events)
+
+
+def test_the_postmortem_of_a_long_incident_keeps_earlier_actions_and_leaves_out_repetitions() -> None:
+    ledger = resolved()
+    for number in range(2, 40):
+        ledger.write("round.opened", {"round": number, "why": "renewed", "reason": "it goes on"})
+        ledger.write("diagnosis.made", causes((SEARCH, "overload", 0.9)).model_dump(mode="json"), "diagnosis")
+    told = postmortem(incident(), ledger.events)
+    assert told.count("| Root cause likely") == 1
+    done = told.partition("## What was done")[2].partition("##")[0]
+    assert "Action applied: Scale out search" in done
+    assert "In the last investigation:\n\nNo plan was certified" in done
+    for number in range(700):
+        ledger.write("incident.noted", {"text": f"note {number}"}, "Ana")
+    timeline = postmortem(incident(), ledger.events).partition("## Timeline")[2].partition("##")[0]
+    assert timeline.count("\n| 20") == 600
+    assert "more events are in the ledger" in timeline
+    assert "note 699" in timeline

@@ -13,6 +13,7 @@ from typer.testing import CliRunner
 from incident_commander.api.reports import status_page
 from incident_commander.cli import command_line
 from incident_commander.domain.settings import BadSettings
+from incident_commander.operating import retention
 from incident_commander.response.people.events import append
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
@@ -127,6 +128,19 @@ async def test_days_before_the_ledger_have_no_data_and_an_incident_counts_on_eac
     assert len(search.days) == 90
     assert {day.state for day in search.days[:-5]} == {"unknown"}
     assert {day.state for day in search.days[-4:]} == {"operational"}
+
+
+async def test_the_time_of_archived_incidents_is_not_counted_as_free_of_incidents(team):
+    await do(team, await opened(team), "close", reason="fixed", closure="fixed_by_hand")
+    labels = {"alertname": "Secretsecret-checkout", "service": "secret-checkout", "env": "production"}
+    await team.visitor().post(
+        "/api/alerts/alertmanager", json=webhook(labels | {"severity": "critical"}, status="resolved")
+    )
+    settings, database, before = team.commander.settings, team.commander.database, datetime.now(UTC)
+    assert await retention.archive(settings, database, before)
+    async with database.read() as unit:
+        status = await read_status(unit, load_status_file(settings.status_file), before)
+    assert (status.incidents, status.components[0].share_without_incident) == ((), None)
 
 
 async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_open(team):
