@@ -29,9 +29,7 @@ def postmortem() -> rx.Component:
         rx.cond(shown.editable, edit),
         rx.el.button("Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
         rx.el.button("Download", type="button", class_name="quiet-button", on_click=download),
-        rx.cond(
-            LiveState.about.kind != "recording", server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")
-        ),
+        rx.cond(IS_STORED, server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")),
         class_name="buttons",
     )
     return panel(
@@ -41,7 +39,7 @@ def postmortem() -> rx.Component:
         rx.cond(shown.number != shown.revision, rx.el.p(chip("an earlier version", "degraded", "status"))),
         rx.el.div(rx.html(shown.html), class_name="prose"),
         name="postmortem",
-        aside=buttons,
+        aside=rx.cond(shown.html != "", buttons),
     )
 
 

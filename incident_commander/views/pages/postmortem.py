@@ -8,11 +8,13 @@ from ..ops import PostmortemView
 from ..reports.postmortems import Audience, postmortem_of
 from ..reports.public_incident import was_an_outage
 from ..reports.status.file import StatusFile
-from .address import Address
+from .address import BACKTEST, Address
 
 
 def postmortem_view(record: IncidentRecord, address: Address, status: StatusFile | None) -> PostmortemView:
     """The version that the address names, or else the newest."""
+    if address.incident.startswith(BACKTEST):
+        return PostmortemView(note="A backtest only replays an incident, so it has no postmortem.")
     audience: Audience = "public" if address.get("audience") == "public" else "internal"
     try:
         shown = postmortem_of(record, audience, status, int(asked) if (asked := address.get("version")) else None)
