@@ -25,6 +25,7 @@ from .api import ApiServices, LostAlerts, SlackApp, build_api
 from .api.guards.gate import in_process
 from .backtest import shadow
 from .backtest.service import Backtesting
+from .business.assessor import PRICES_SECONDS, Assessor
 from .connections import (
     consumers,
     faculties_of,
@@ -146,6 +147,7 @@ class Commander:
     lost_alerts: LostAlerts
     permission: Permission
     exports: dict[str, HealthRow]
+    assessor: Assessor
 
 
 def build(
@@ -223,6 +225,8 @@ def build(
     async def merge_incidents(into: IncidentId, merged: IncidentId, reason: str) -> None:
         await merge(database, await intake.live_context(), into, merged, "response", reason)
 
+    exports: dict[str, HealthRow] = {}
+    assessor = Assessor(database, live, settings.cost_file, service_names(settings).values(), exports)
     stages = Stages(
         database=database,
         analysts=analysts,
@@ -241,6 +245,7 @@ def build(
         approval_wait=timedelta(hours=settings.approval_wait_hours),
         counsel=advisor,
         same_cause=SameCause(database, merge_incidents),
+        assess=assessor.assess,
     )
     workflows = workflow_url(settings.resolved_workflow_database_url())
     lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows)
@@ -251,7 +256,6 @@ def build(
     notifications = Notifications(database, routing_of(settings), page)
     slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, page) if slack else None
-    exports: dict[str, HealthRow] = {}
     operations = Operations(
         database=database,
         company=company,
@@ -337,6 +341,7 @@ def build(
         lost_alerts,
         permission,
         exports,
+        assessor,
     )
 
 
@@ -393,6 +398,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     jobs: list[Job] = [
         every(TIDY_SECONDS, intake.expire, lifecycle.take_up, lambda: follow_up.look(storm=intake.in_storm)),
         every(RESUME_SECONDS, lifecycle.engine.resume_idle),
+        every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         lambda: follow_up.watch(commander.sources),

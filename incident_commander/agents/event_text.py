@@ -10,6 +10,7 @@ from ..domain.ballot import Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
+from ..domain.impact import Assessment
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
@@ -258,6 +259,10 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
                 return EventText("Customer cost compared")
             costs = f"Customer cost {text.usd(ours)}; modelled human on the same seed {text.usd(human)}"
             return EventText(costs, "Simulated")
+        case "impact.assessed":
+            return EventText("Cost assessed", Assessment.model_validate(payload).sentences()[0])
+        case "costs.set":
+            return EventText("Cost file read")
         case "postmortem.written":
             return EventText("Postmortem written")
         case "action_item.requested":

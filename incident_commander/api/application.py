@@ -28,8 +28,10 @@ from .practice import practice_router
 from .probes import probes_router
 from .problems import map_errors
 from .regrouping import regrouping_router
+from .reports.executive import executive_router
 from .reports.postmortems import postmortems_router
 from .reports.status_page import status_page_router
+from .results import results_router
 from .services import ApiServices
 from .slack import slack_router
 from .sns import sns_router
@@ -82,6 +84,8 @@ def build_api(services: ApiServices) -> FastAPI:
         sessions_router(permission.identity),
         accounts_router(permission.identity),
         usage_router(services),
+        results_router(services),
+        executive_router(services),
         health_router(services, permission.identity),
         probes_router(services),
     ):

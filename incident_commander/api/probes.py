@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 
 import structlog
 from fastapi import APIRouter, Response
-from fastapi.responses import PlainTextResponse
 from prometheus_client import Metric, generate_latest
 from prometheus_client.core import GaugeMetricFamily
 from pydantic import BaseModel
@@ -17,7 +16,12 @@ from ..store import DatabaseClosed
 from ..store.upkeep.outage import brief
 from ..store.upkeep.readiness import ANSWER_SECONDS, Readiness
 from .practice import EXPOSITION
+from .problems import Problem
+from .results import WindowQuery, period, result_gauges
 from .services import ApiServices
+
+WINDOWS = ("7d", "30d", "all")
+"""The periods of the results in /metrics, unless the request names one."""
 
 _log = structlog.get_logger(__name__)
 
@@ -51,14 +55,21 @@ def probes_router(services: ApiServices) -> APIRouter:
         response.status_code = 503 if problem else 200
         return Ready(ready=not problem, leader=services.leads(), reason=problem)
 
-    @router.get("/metrics", response_class=PlainTextResponse, summary="This worker's metrics, for Prometheus")
-    async def metrics() -> Response:
+    @router.get(
+        "/metrics",
+        response_class=Response,
+        responses={200: {"content": {"text/plain": {"schema": {"type": "string"}}}}, 422: {"model": Problem}},
+        summary="This worker's metrics, for Prometheus",
+    )
+    async def metrics(window: WindowQuery = "") -> Response:
+        periods = {name: period(name) for name in ((window,) if window else WINDOWS)}
         gauges = [GaugeMetricFamily("ic_ready", "1 while alerts can be accepted", not await readiness.problem())]
         if (free := readiness.free_bytes()) is not None:
             gauges.append(GaugeMetricFamily("ic_disk_free_bytes", "Free space on the disk of SQLite", free))
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 gauges += await _stored_gauges(services)
+                gauges += result_gauges({name: await services.operations.results.of(p) for name, p in periods.items()})
         except (SQLAlchemyError, DatabaseClosed, TimeoutError) as error:
             _log.warning("error=<%s> | the metrics from the database are left out", brief(error))
         return Response(generate_latest() + generate_latest(_Collected(gauges)), media_type=EXPOSITION)

@@ -1,223 +1,157 @@
-"""Computes the business figures of /ops from incidents and their ledger events.
+"""Computes the metrics of some incidents. Pages, the API, /metrics, CloudWatch and reports all show these figures.
 
-These events are read, with the payload that the response writes:
-
-- `incident.status_changed`: `{"from", "to", "reason"}`
-- `approval.answered`, `order.accepted`: any: a person, or the modelled operator, decided
-- `predictions.made`: `{"predictions": [Prediction], ...}`
-- `predictions.scored`: `{"outcomes": [PredictionOutcome]}`, and optionally `"happened": [Digest]`, the predictions that
-  also came true in the incident itself
-- `impact.compared`: `{"ours_usd", "human_usd", ...}`
-
-Practice incidents and real ones are never added up: each environment with incidents has its own figures.
+Durations run from the beginning of an incident: the onset of the trouble where that is known, else its first alert.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import datetime
+from decimal import Decimal
 from statistics import fmean
 
-from pydantic import TypeAdapter
-
-from ..domain.base import Digest, IncidentId
-from ..domain.event import Event, EventKind
-from ..domain.findings import Prediction, PredictionOutcome
-from ..domain.incident import Incident
 from ..domain.provenance import Figure, Provenance
 from ..domain.texts.wording import counted
+from .facts import Bounds, Facts
 
-READ: tuple[EventKind, ...] = (
-    "incident.status_changed",
-    "approval.answered",
-    "order.accepted",
-    "predictions.made",
-    "predictions.scored",
-    "impact.compared",
-)
-"""The kinds of event that `figures` reads; it ignores all others."""
-
-_BY_PEOPLE = ("approval.answered", "order.accepted")
-_LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
-_SIMULATED = Provenance(
+LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
+SIMULATED = Provenance(
     kind="simulated", source="practice company", reason="computed from the ledger's practice incidents"
 )
-_OUTCOMES = TypeAdapter(list[PredictionOutcome])
-_PREDICTIONS = TypeAdapter(list[Prediction])
-_DIGESTS = TypeAdapter(list[Digest])
 
 
-def figures(incidents: Iterable[Incident], events: Iterable[Event]) -> tuple[Figure, ...]:
-    """Return the five figures of /ops, separately for real and practice incidents.
-
-    They are MTTR, incidents handled, prevented, cost avoided and efficiency.
-
-    Args:
-        incidents: The incidents to count, in any order.
-        events: Their events, in any order; those of other incidents are ignored.
-
-    Returns:
-        Five figures for each environment with incidents, real ones first; without any incident, five figures for real
-        incidents whose values are not known yet.
-    """
-    by_incident: dict[IncidentId, list[Event]] = defaultdict(list)
-    for event in sorted(events, key=lambda each: each.sequence):
-        by_incident[event.incident_id].append(event)
-    known = tuple(incidents)
-    real = [incident for incident in known if incident.practice_run is None]
-    practice = [incident for incident in known if incident.practice_run is not None]
-    found: tuple[Figure, ...] = ()
-    if real or not practice:
-        found += _of_world(real, by_incident, _LIVE)
+def figures(incidents: Sequence[Facts], *, practice: bool) -> dict[str, Figure]:
+    """Return the figures by their keys, of only real or only practice incidents."""
+    provenance = SIMULATED if practice else LIVE
+    outages = [each for each in incidents if each.ending == "outage"]
+    found = _durations(outages, provenance) | _counts(incidents, provenance)
     if practice:
-        found += _of_world(practice, by_incident, _SIMULATED)
-    return found
+        del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
+        return found | _practice_money(outages)
+    return found | _real_money(incidents)
 
 
-def mttr(incidents: Sequence[Incident], provenance: Provenance) -> Figure:
-    """Return the mean time from start to end of the resolved incidents, in seconds on their own clocks."""
-    durations = [(each.ended_at - each.began_at).total_seconds() for each in incidents if each.ended_at is not None]
-    return Figure(
-        name="MTTR",
-        value=fmean(durations) if durations else None,
-        unit="seconds",
-        provenance=provenance,
-        detail=f"from the first alert's beginning to the end, mean of {len(durations)} resolved"
-        if durations
-        else "no incident is resolved yet",
-    )
+def total(amounts: Iterable[Bounds | None]) -> Bounds | None:
+    """Return the sum of the amounts that are known; None if none is."""
+    known = [each for each in amounts if each is not None]
+    return Bounds(sum((b.low for b in known), Decimal(0)), sum((b.high for b in known), Decimal(0))) if known else None
 
 
-def handled(incidents: Sequence[Incident], provenance: Provenance) -> Figure:
-    """Return the number of ended incidents; a real one handed to a person does not count while its alerts fire."""
-    ended = sum(incident.ended_at is not None for incident in incidents)
-    return Figure(
-        name="incidents handled",
-        value=float(ended),
-        unit="count",
-        provenance=provenance,
-        detail=f"{len(incidents) - ended} still open",
-    )
+def money(name: str, amount: Bounds | None, provenance: Provenance, detail: str) -> Figure:
+    """Return an amount in USD as a figure."""
+    low, high = (float(round(amount.low, 2)), float(round(amount.high, 2))) if amount else (None, None)
+    return Figure(name=name, value=low, high=high, unit="USD", provenance=provenance, detail=detail)
 
 
-def prevented(
-    incidents: Sequence[Incident],
-    events: dict[IncidentId, list[Event]],
-    resolved: frozenset[IncidentId],
-    provenance: Provenance,
-) -> Figure:
-    """Return how many predictions came true without a response but not here, where the incident was resolved in time.
+def _durations(outages: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
+    def mean(name: str, seconds: Sequence[float], meaning: str, missing: str) -> Figure:
+        detail = f"{meaning}; mean of {len(seconds):,}" if seconds else missing
+        value = round(fmean(seconds), 3) if seconds else None
+        return Figure(name=name, value=value, unit="seconds", provenance=provenance, detail=detail)
 
-    None if no prediction was scored: for a real incident it is not known what would have happened.
-    """
-    scored, averted = 0, 0
-    for incident in incidents:
-        predictions = {each.reference(): each for each in _predictions(events[incident.id])}
-        for outcome, happened in _outcomes(events[incident.id]):
-            if outcome.outcome == "unscored":
-                continue
-            scored += 1
-            predicted = predictions.get(outcome.prediction)
-            if (
-                outcome.outcome == "hit"
-                and not happened
-                and predicted is not None
-                and incident.id in resolved
-                and _before(incident.ended_at, predicted.by)
-            ):
-                averted += 1
-    return Figure(
-        name="prevented",
-        value=float(averted) if scored else None,
-        unit="count",
-        provenance=provenance,
-        detail=f"of {scored} scored predictions, those that came true without a response, but not here"
-        if scored
-        else "no prediction was compared with a simulation without a response",
-    )
-
-
-def cost_avoided(
-    incidents: Sequence[Incident], events: dict[IncidentId, list[Event]], provenance: Provenance
-) -> Figure:
-    """Return the customers' cost with the modelled human minus that with this response, in USD; may be negative.
-
-    None if nothing was compared: a real incident has no second course to compare with.
-    """
-    saved = [
-        human - ours
-        for incident in incidents
-        for event in events[incident.id]
-        if event.kind == "impact.compared"
-        and isinstance(human := event.payload.get("human_usd"), int | float)
-        and isinstance(ours := event.payload.get("ours_usd"), int | float)
-    ]
-    return Figure(
-        name="cost avoided",
-        value=float(sum(saved)) if saved else None,
-        unit="USD",
-        provenance=provenance,
-        detail=f"{counted(len(saved), 'incident')} against the modelled human on the same seed"
-        if saved
-        else "there is no recorded baseline to compare with",
-    )
+    detected = [each.seconds_until(each.opened_at) for each in outages if each.onset_known]
+    worked = [each.seconds_until(each.worked_at) for each in outages if each.worked_at and each.onset_known]
+    ended = [(each, each.seconds_until(each.ended_at)) for each in outages if each.ended_at]
+    asked = [(each.asked_at, each.answered_at) for each in outages if each.asked_at]
+    waited = [max(0.0, (answered - since).total_seconds()) for since, answered in asked if answered]
+    unanswered = f", without {len(asked) - len(waited):,} that nobody answered" if len(waited) < len(asked) else ""
+    return {
+        "mttd": mean("MTTD", detected, "from the beginning until the incident was opened", "no outage"),
+        "mtta": mean("MTTA", worked, "from the beginning until the agents worked on it", "no outage"),
+        "mttr": mean(
+            "MTTR",
+            [seconds for each, seconds in ended if each.resolved],
+            "from the beginning to the end of those that a verified action resolved",
+            "no incident is resolved yet",
+        ),
+        "mttr_all": mean(
+            "MTTR of all outages", [seconds for _, seconds in ended], "however they ended", "no outage has ended"
+        ),
+        "time_to_person": mean(
+            "time to a person",
+            waited,
+            f"from asking until somebody took it or answered{unanswered}",
+            f"nobody answered, {len(asked):,} asked" if asked else "no person was asked",
+        ),
+        "mtbf": mean(
+            "MTBF", _pauses(outages), "from the end of an outage to the next", "it needs a pause between two outages"
+        ),
+    }
 
 
-def efficiency(
-    incidents: Sequence[Incident],
-    events: dict[IncidentId, list[Event]],
-    resolved: frozenset[IncidentId],
-    provenance: Provenance,
-) -> Figure:
-    """Return the share of ended incidents closed as verified without a person, in [0, 1]; None if none ended."""
-    ended = [incident for incident in incidents if incident.ended_at is not None]
-    alone = [
-        incident
-        for incident in ended
-        if incident.id in resolved and not any(event.kind in _BY_PEOPLE for event in events[incident.id])
-    ]
-    return Figure(
-        name="efficiency",
-        value=len(alone) / len(ended) if ended else None,
-        unit="ratio",
-        provenance=provenance,
-        detail=f"{len(alone)} of {len(ended)} ended were closed verified without a person",
-    )
+def _pauses(outages: Sequence[Facts]) -> list[float]:
+    """The lengths of the times without any outage, between the first and the last."""
+    pauses: list[float] = []
+    busy_until: datetime | None = None
+    for each in sorted(outages, key=lambda each: each.began_at):
+        if busy_until is not None and each.began_at > busy_until:
+            pauses.append((each.began_at - busy_until).total_seconds())
+        if each.ended_at is None:
+            break
+        busy_until = max(busy_until or each.ended_at, each.ended_at)
+    return pauses
 
 
-def _of_world(
-    incidents: Sequence[Incident], events: dict[IncidentId, list[Event]], provenance: Provenance
-) -> tuple[Figure, ...]:
-    resolved = frozenset(incident.id for incident in incidents if _was_resolved(incident, events[incident.id]))
-    return (
-        mttr([incident for incident in incidents if incident.id in resolved], provenance),
-        handled(incidents, provenance),
-        prevented(incidents, events, resolved, provenance),
-        cost_avoided(incidents, events, provenance),
-        efficiency(incidents, events, resolved, provenance),
-    )
+def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
+    def figure(name: str, value: float | None, unit: str, detail: str) -> Figure:
+        return Figure(name=name, value=value, unit=unit, provenance=provenance, detail=detail)
+
+    ended = sum(each.ended_at is not None for each in incidents)
+    alone = sum(each.resolved and not each.by_people for each in incidents)
+    scored = sum(each.scored for each in incidents)
+    averted = sum(each.ended_at <= by for each in incidents if each.resolved and each.ended_at for by in each.averted)
+    alerts = sum(max(1, each.alerts) for each in incidents)
+    return {
+        "handled": figure("incidents handled", ended, "count", f"{len(incidents) - ended:,} still open"),
+        "efficiency": figure(
+            "efficiency",
+            alone / ended if ended else None,
+            "ratio",
+            f"{alone:,} of {ended:,} ended were closed verified without a person",
+        ),
+        "prevented": figure(
+            "prevented",
+            averted if scored else None,
+            "count",
+            f"of {counted(scored, 'scored prediction')}, those that came true without a response, but not here"
+            if scored
+            else "no prediction was compared with a simulation without a response",
+        ),
+        "noise_reduction": figure(
+            "alert noise reduction",
+            1 - len(incidents) / alerts if alerts else None,
+            "ratio",
+            f"{counted(alerts, 'alert')} became {counted(len(incidents), 'incident')}",
+        ),
+    }
 
 
-def _was_resolved(incident: Incident, events: Sequence[Event]) -> bool:
-    """Whether it is resolved, or was resolved before it was closed."""
-    if incident.status == "resolved":
-        return True
-    changes = [event.payload.get("to") for event in events if event.kind == "incident.status_changed"]
-    return incident.status == "closed" and "resolved" in changes
+def _practice_money(incidents: Sequence[Facts]) -> dict[str, Figure]:
+    compared = counted(sum(each.cost_usd is not None for each in incidents), "incident")
+    against = f"{compared} against the modelled human on the same seed"
+    return {
+        "cost": money("cost of incidents", total(each.cost_usd for each in incidents), SIMULATED, compared),
+        "cost_avoided": money("cost avoided", total(each.avoided_usd for each in incidents), SIMULATED, against),
+    }
 
 
-def _predictions(events: Sequence[Event]) -> list[Prediction]:
-    made = [event for event in events if event.kind == "predictions.made"]
-    return _PREDICTIONS.validate_python(made[-1].payload["predictions"]) if made else []
-
-
-def _outcomes(events: Sequence[Event]) -> list[tuple[PredictionOutcome, bool]]:
-    scored = [event for event in events if event.kind == "predictions.scored"]
-    if not scored:
-        return []
-    happened = frozenset(_DIGESTS.validate_python(scored[-1].payload.get("happened", [])))
-    outcomes = _OUTCOMES.validate_python(scored[-1].payload["outcomes"])
-    return [(outcome, outcome.prediction in happened) for outcome in outcomes]
-
-
-def _before(moment: datetime | None, limit: datetime) -> bool:
-    return moment is not None and moment <= limit
+def _real_money(incidents: Sequence[Facts]) -> dict[str, Figure]:
+    outages = sum(each.ending == "outage" for each in incidents)
+    priced = [each for each in incidents if each.cost_usd is not None]
+    by_default = sum(each.default_prices for each in priced)
+    sources = ("cost file",) * (by_default < len(priced)) + ("industry default",) * (by_default > 0)
+    assumed = Provenance(kind="assumed", source=" and ".join(sources) or "no prices used")
+    cost = f"{len(priced):,} of {counted(outages, 'outage')} priced"
+    if by_default:
+        cost += f", {by_default:,} of them at an industry default, because no cost file was set"
+    fixed = sum(each.avoided_usd is not None for each in priced)
+    avoided = f"{counted(fixed, 'resolved incident')} against an engineer's assumed times"
+    ai = Decimal(str(round(sum(each.ai_usd for each in priced), 6)))
+    return {
+        "cost": money("cost of incidents", total(each.cost_usd for each in priced), assumed, cost),
+        "cost_avoided": money(
+            "cost avoided",
+            total(each.avoided_usd for each in priced),
+            assumed,
+            avoided if fixed else "the agents resolved no priced incident",
+        ),
+        "ai_spend": money("AI spend", Bounds(ai, ai) if priced else None, LIVE, "on the priced outages"),
+    }

@@ -31,6 +31,7 @@ from ..reasoning.services import configured
 from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
 from ..store.database import has_events
 from ..telemetry.unconfigured import NoTelemetry
+from .checks.costs import cost_row
 from .notifications import notifications
 
 
@@ -154,6 +155,7 @@ def _examine(settings: Settings) -> tuple[HealthRow, ...]:
         *_ledger_key(settings),
         _voters(settings),
         _policy(settings.policy_file),
+        cost_row(settings),
         _resources(settings.resources_file, settings.runbook_secrets),
         *_accounts(settings.resources_file),
         _operator_token(settings),

@@ -64,6 +64,8 @@ EventKind = Literal[
     "update.published",
     "predictions.scored",
     "impact.compared",
+    "impact.assessed",
+    "costs.set",
     "postmortem.written",
     "action_item.requested",
     "action_item.created",

@@ -24,10 +24,15 @@ class Provenance(Value):
 
 
 class Figure(Value):
-    """A number for display, with its unit and origin; `value` None means not known yet."""
+    """A number for display, with its unit and origin; `value` None means not known yet.
+
+    Attributes:
+        high: The upper bound of a figure that is a range; `value` is then the lower one.
+    """
 
     name: str
     value: float | None
+    high: float | None = None
     unit: str
     provenance: Provenance
     detail: str = ""

@@ -26,12 +26,12 @@ Payloads, by event kind:
   `action.refused`, `action.unknown`, `rollback.refused`, `rollback.unknown`: `{plan: Digest, reason}`
 - `memory.recalled`: Recalled; `outcome.remembered`: Remembered;
   `update.published`: Update; `predictions.scored`: Scores;
-  `impact.compared`: Comparison; `postmortem.written`: `{markdown}`
+  `impact.compared`: Comparison; `impact.assessed`: Assessment; `postmortem.written`: `{markdown}`
 - `action_item.requested`, `action_item.created`: `{id, text, url, tracker}`; `action_item.refused`: also `reason`
 
 Events of the installation: `kill_switch.thrown`: KillSwitch; `trust.changed`: TrustChange;
 `backtest.confirmed`: Confirmation;
-`memory.corrected`: Correction;
+`memory.corrected`: Correction; `costs.set`: Costs;
 `memory.forgotten`: Forgetting.
 """
 
@@ -47,6 +47,7 @@ from .ballot import FIRST_ROUND, Round, SignedBallot, Tally
 from .base import Digest, Fingerprint, JsonObject, Value
 from .event import Event, EventKind
 from .findings import Anomaly, Diagnosis, Evidence, Prediction, PredictionOutcome
+from .impact import Assessment
 from .incident import Incident, Stage
 from .manual import Hint, Order
 from .memory import NOTHING_RECALLED, Recalled
@@ -342,6 +343,11 @@ class IncidentRecord:
     def comparison(self) -> Comparison | None:
         """The cost compared with the baselines, for a practice incident that ended."""
         return self._value(Comparison, "impact.compared")
+
+    @property
+    def assessment(self) -> Assessment | None:
+        """What a real incident cost, as assessed when it last ended."""
+        return self._value(Assessment, "impact.assessed")
 
 
 def grouping_reasons(events: Sequence[Event]) -> dict[Fingerprint, str]:

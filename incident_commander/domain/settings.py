@@ -143,6 +143,9 @@ class Settings(BaseSettings):
     policy_file: Path | None = Field(
         default=None, description="policy file for real incidents; none: no action is allowed"
     )
+    cost_file: Path | None = Field(
+        default=None, description="CSV file with what a minute of outage costs; none: an industry default is assumed"
+    )
 
     resources_file: Path | None = Field(
         default=None, description="file with the resources of real services and their live actions; none: no actions"

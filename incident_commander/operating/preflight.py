@@ -10,6 +10,7 @@ from ..access import require_safe_bind, token_source
 from ..access.identity import group_roles
 from ..access.senders import Senders
 from ..actions.policy_file import load_policy
+from ..business.cost_file import load_costs
 from ..domain.settings import BadSettings, Settings
 from ..domain.texts.env_file import env_values, unread_lines
 from ..ingest.queue_messages import Queue
@@ -151,6 +152,7 @@ CHECKS: dict[str, Callable[[Settings], object]] = {
     "secret key": _secret_key,
     "retention": _retention,
     "policy": _policy,
+    "costs": lambda settings: load_costs(settings.cost_file),
     "notifications": _notifications,
     "status page": _status_page,
     "actions": _actions,

@@ -62,6 +62,7 @@ class Stages:
         approval_wait: How long a person has to answer an approval request, in wall-clock time.
         counsel: Asks the AI services; None: none is asked.
         same_cause: Merges incidents that have the same cause; None: incidents are not merged.
+        assess: Records what a real incident cost; None: incidents are not priced.
     """
 
     database: Database
@@ -81,6 +82,7 @@ class Stages:
     approval_wait: timedelta
     counsel: AiAdvisor | None = None
     same_cause: SameCause | None = None
+    assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
 
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, since when they are abnormal, and whether they still are.
@@ -315,6 +317,8 @@ class Stages:
         comparison = await self.compare(context.incident, context.record.predictions)
         if comparison is not None:
             await context.note("impact.compared", "practice company", comparison)
+        if self.assess is not None:
+            await self.assess(context.record)
         await context.flush()
         markdown = communication.postmortem(context.incident, context.record.events)
         await context.note("postmortem.written", "communication", {"markdown": markdown})

@@ -35,6 +35,7 @@ from .incident_list import IncidentList
 from .incidents import Incidents
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
+from .milestones import Milestones
 from .outbox import Outbox
 from .outcomes import Outcomes
 from .passages import Passages
@@ -82,6 +83,7 @@ class Unit:
         self.executions = Executions(session)
         self.passages = Passages(session)
         self.usage = UsageLog(session)
+        self.milestones = Milestones(session)
         self.outcomes = Outcomes(session)
         self.archive = Archive(session)
         self.outbox = Outbox(session)

@@ -62,7 +62,9 @@ def figure_row(figure: Figure) -> FigureRow:
     known = figure.value is not None and figure.provenance.available
     return FigureRow(
         name=figure.name[:1].upper() + figure.name[1:],
-        text=text.quantity(figure.value, figure.unit) if figure.value is not None and known else "not known yet",
+        text=text.between(figure.value, figure.high, figure.unit)
+        if figure.value is not None and known
+        else "not known yet",
         known=known,
         value=figure.value if known else None,
         unit=figure.unit,

@@ -1,11 +1,12 @@
 """The running services, and what is computed from several of them: practice runs, and the business figures."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import cached_property
 
 from ..backtest.service import Backtesting
-from ..business.figures import READ, figures
+from ..business.results import LedgerResults
 from ..consensus.certificate import InvalidCertificate, verify_certificate
 from ..domain.ballot import QuorumRule, Voter
 from ..domain.base import RunId
@@ -14,7 +15,6 @@ from ..domain.health import HealthRow
 from ..domain.incident import Incident
 from ..domain.ports import Environments
 from ..domain.practice import ApproverKind, PracticeRun
-from ..domain.provenance import Figure
 from ..domain.record import IncidentRecord
 from ..ingest import Intake
 from ..reasoning.services import ServiceState
@@ -68,7 +68,11 @@ class Operations:
     ai_services: tuple[ServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
     advisor: AiAdvisor | None = None
-    _figures: tuple[tuple[int, int], tuple[Figure, ...]] | None = field(default=None, init=False)
+
+    @cached_property
+    def results(self) -> LedgerResults:
+        """The metrics of any period."""
+        return LedgerResults(self.database)
 
     def scenario_names(self) -> Sequence[str]:
         """The practice scenarios that can be started."""
@@ -147,14 +151,6 @@ class Operations:
                 if vote.rounds:
                     return vote.model_copy(update={"quarantined": out})
         return LiveVote(quarantined=out)
-
-    async def results(self) -> tuple[Figure, ...]:
-        """The business figures over all incidents, computed again only after new events."""
-        async with self.database.read() as unit:
-            version = (await unit.ledger.last_of_kinds(READ), await unit.incidents.count())
-            if self._figures is None or self._figures[0] != version:
-                self._figures = version, figures(await unit.incidents.all(), await unit.ledger.of_kinds(READ))
-        return self._figures[1]
 
     def _certificate_holds(self, record: IncidentRecord) -> bool:
         plan, tally = record.chosen, record.tally

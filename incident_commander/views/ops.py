@@ -34,6 +34,7 @@ from .pages.attention import News
 from .pages.incident_list import GroupRow, IncidentRow, ListView
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
+from .results import BudgetRow, ExecutiveView, PeriodView
 from .timeline import TimelineRow
 
 
@@ -121,6 +122,9 @@ class OpsView(Value):
     agents: tuple[AgentRow, ...] = ()
     figures: tuple[FigureRow, ...] = ()
     practice_figures: tuple[FigureRow, ...] = ()
+    budgets: tuple[BudgetRow, ...] = ()
+    period: PeriodView = PeriodView()
+    executive: ExecutiveView = ExecutiveView()
     health: tuple[HealthRow, ...] = ()
     trust: tuple[TrustClassRow, ...] = ()
     silences: tuple[SilenceRow, ...] = ()

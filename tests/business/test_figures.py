@@ -1,121 +1,169 @@
-"""The business figures: from ledger events alone, practice never added to real, nothing invented."""
+"""The metrics: from ledger events alone, practice never added to real, nothing invented."""
 
-from datetime import UTC, datetime, timedelta
+import pytest
 
-from incident_commander.business.figures import figures
-from incident_commander.domain.base import Digest, IncidentId, JsonObject, RunId, ServiceName
-from incident_commander.domain.event import Event, EventKind
+from incident_commander.business.periods import BadPeriod, period_of
+from incident_commander.business.results import EnvironmentResults
+from incident_commander.domain.base import ServiceName
+from incident_commander.domain.event import INSTALLATION, NewEvent
 from incident_commander.domain.findings import Prediction
-from incident_commander.domain.incident import Incident, IncidentStatus
-from incident_commander.domain.provenance import Figure
+from incident_commander.domain.impact import Costs, Range
 
-START = datetime(2026, 11, 23, 9, 0, tzinfo=UTC)
+from .ledgers import START, at, compared, costs_set, event, incident, priced, results, status
 
-
-def incident(
-    name: str, status: IncidentStatus = "resolved", *, minutes: float | None = 10, practice: bool = True
-) -> Incident:
-    return Incident(
-        id=IncidentId(name), title=name, status=status, severity="high", services=(), sources=(),
-        clock="simulated" if practice else "wall", practice_run=RunId("run-1") if practice else None,
-        began_at=START, opened_at=START + timedelta(minutes=1),
-        ended_at=START + timedelta(minutes=minutes) if minutes is not None else None,
-    )  # fmt: skip
+DAY = 24 * 60
 
 
-def event(number: int, name: str, kind: EventKind, payload: JsonObject) -> Event:
-    return Event(
-        key=f"{name}/{number}", incident_id=IncidentId(name), kind=kind, actor="response", clock="simulated",
-        occurred_at=START, payload=payload, sequence=number, recorded_at=START, previous_hash=Digest("0" * 64),
-        hash=Digest("0" * 64),
-    )  # fmt: skip
+def values(found: EnvironmentResults) -> dict[str, float | None]:
+    return {key: figure.value for key, figure in found.figures.items()}
 
 
-def values(found: tuple[Figure, ...], kind: str = "simulated") -> dict[str, float | None]:
-    return {figure.name: figure.value for figure in found if figure.provenance.kind == kind}
+def live(*events: NewEvent, window: str = "2026-11") -> dict[str, float | None]:
+    return values(results(*events, window=window).live)
 
 
-def prediction(minutes: float) -> Prediction:
-    return Prediction(
-        service=ServiceName("search"), metric="memory_utilization", unit="percent", direction="above", threshold=90.0,
-        by=START + timedelta(minutes=minutes), probability=0.8, usd_per_minute=None, basis="",
-    )  # fmt: skip
-
-
-def scored(predictions: dict[Prediction, str], happened: list[str] | None = None) -> list[Event]:
-    made = [each.model_dump(mode="json") for each in predictions]
-    payload: JsonObject = {
-        "outcomes": [{"prediction": p.reference(), "outcome": o, "reason": ""} for p, o in predictions.items()]
+def scored(outcomes: dict[float, str], happened: bool = False) -> list[NewEvent]:
+    """Predictions by their deadline in minutes, each with its outcome."""
+    made = {
+        Prediction(
+            service=ServiceName("search"), metric="memory_utilization", unit="percent", direction="above",
+            threshold=90.0, by=at(minutes), probability=0.8, usd_per_minute=None, basis="",
+        ): outcome
+        for minutes, outcome in outcomes.items()
+    }  # fmt: skip
+    scores = {
+        "outcomes": [{"prediction": p.reference(), "outcome": outcome, "reason": ""} for p, outcome in made.items()],
+        "happened": [p.reference() for p in made if happened],
     }
-    if happened is not None:
-        payload["happened"] = [*happened]
-    return [event(1, "a", "predictions.made", {"predictions": [*made], "impact": None}),
-            event(2, "a", "predictions.scored", payload)]  # fmt: skip
+    return [
+        event("drill", "predictions.made", 2, {"predictions": [p.model_dump(mode="json") for p in made]}),
+        event("drill", "predictions.scored", 11, scores),
+    ]
 
 
-def test_mttr_is_the_mean_over_resolved_incidents_in_seconds() -> None:
-    found = figures([incident("a", minutes=10), incident("b", minutes=20), incident("c", "escalated", minutes=99)], [])
-    assert values(found)["MTTR"] == 900.0
-    assert values(found)["incidents handled"] == 3.0
-
-
-def test_practice_and_real_incidents_have_figures_of_their_own() -> None:
-    found = figures([incident("a", minutes=10), incident("b", minutes=30, practice=False)], [])
-    assert values(found, "simulated")["MTTR"] == 600.0
-    assert values(found, "live")["MTTR"] == 1800.0
-    assert len(found) == 10
-
-
-def test_with_no_incident_at_all_nothing_is_known() -> None:
-    found = values(figures([], []), "live")
+def test_durations_and_counts_of_real_incidents() -> None:
+    found = live(
+        *incident("a", 0, 10, alerts=5),
+        *incident("b", 5, 20, alerts=3),
+        *incident("c", 85, 60, "closed"),
+        *incident("d", 265, None),
+        status("d", "escalated", 270),
+        event("d", "incident.taken", 274),
+    )
     assert found == {
-        "MTTR": None, "incidents handled": 0.0, "prevented": None, "cost avoided": None, "efficiency": None
+        "mttd": 60, "mtta": 90, "mttr": 900, "mttr_all": 1800, "time_to_person": 240, "mtbf": 5400, "handled": 3,
+        "efficiency": 2 / 3, "prevented": None, "noise_reduction": 0.6, "cost": None, "cost_avoided": None,
+        "ai_spend": None, "infrastructure_spend": None,
     }  # fmt: skip
 
 
-def test_cost_avoided_is_the_humans_cost_less_ours_and_may_be_negative() -> None:
-    events = [
-        event(1, "a", "impact.compared", {"ours_usd": 40.0, "human_usd": 190.5, "nobody_usd": 900.0}),
-        event(2, "b", "impact.compared", {"ours_usd": 80.0, "human_usd": 20.0, "nobody_usd": 90.0}),
-    ]
-    assert values(figures([incident("a"), incident("b")], events))["cost avoided"] == 90.5
-    assert values(figures([incident("b")], events))["cost avoided"] == -60.0
+def test_with_no_incident_nothing_is_known() -> None:
+    assert {key: value for key, value in live().items() if value is not None} == {"handled": 0}
 
 
-def test_cost_avoided_is_not_known_without_a_recorded_baseline() -> None:
-    figure = next(f for f in figures([incident("a", practice=False)], []) if f.name == "cost avoided")
-    assert figure.value is None
-    assert figure.detail == "there is no recorded baseline to compare with"
+def test_practice_and_real_incidents_have_figures_of_their_own() -> None:
+    found = results(*incident("drill", 0, 10), compared("drill", 80, 20.5), *incident("a", 0, 30), priced("a", 0, 5, 9))
+    assert [values(found.practice)[key] for key in ("mttr", "cost", "cost_avoided")] == [600, 80, -59.5]
+    assert [values(found.live)[key] for key in ("mttr", "cost", "cost_avoided")] == [1800, 5, None]
+
+
+def test_an_incident_counts_in_the_period_in_which_it_was_opened() -> None:
+    events = [*incident("october", -2 * DAY, 3 * DAY), *incident("monday", 0, 10), *incident("later", 7 * DAY, 10)]
+    handled = {window: live(*events, window=window)["handled"] for window in ("2026-Q4", "month", "week", "last-month")}
+    assert handled == {"2026-Q4": 3, "month": 2, "week": 1, "last-month": 1}
+
+
+def test_durations_run_from_the_first_failures_once_those_are_measured() -> None:
+    found = live(*incident("a", 0, 10), priced("a", -4, 1, 1))
+    assert (found["mttd"], found["mttr"]) == (300, 840)
+
+
+def test_a_reopened_incident_is_open_and_not_resolved() -> None:
+    found = results(*incident("a", 0, 10), status("a", "open", 12)).live
+    assert (found.open, values(found)["mttr"], values(found)["handled"]) == (1, None, 0)
+
+
+def test_merged_incidents_count_once_and_false_alarms_are_no_outages() -> None:
+    found = live(
+        *incident("a", 0, 10, alerts=4),
+        *incident("merged", 1, None),
+        status("merged", "closed", 3, key="regrouped/now"),
+        *incident("false", 50, None),
+        status("false", "closed", 500, closure="false_alarm"),
+    )
+    assert (found["handled"], found["mttr_all"], found["mtbf"], found["noise_reduction"]) == (2, 600, None, 0.6)
+
+
+def test_archived_incidents_leave_the_figures_and_that_is_said() -> None:
+    archive = {"file": "f", "sha256": "0", "incidents": ["a"], "gaps": []}
+    found = results(*incident("a", 0, 10), event(INSTALLATION, "incidents.archived", DAY, archive))
+    assert (found.live.incidents, found.archived) == (0, True)
 
 
 def test_prevented_counts_what_came_true_with_nobody_and_was_resolved_here_before() -> None:
-    late, early, missed = prediction(30), prediction(5), prediction(31)
-    events = scored({late: "hit", early: "hit", missed: "miss"})
-    assert values(figures([incident("a", minutes=10)], events))["prevented"] == 1.0
-    assert values(figures([incident("a", "escalated", minutes=10)], events))["prevented"] == 0.0
+    def prevented(ends: str, *events: NewEvent) -> float | None:
+        return values(results(*incident("drill", 0, 10, ends), *events).practice)["prevented"]
 
-
-def test_a_prediction_that_came_true_here_too_was_not_prevented() -> None:
-    late = prediction(30)
-    assert values(figures([incident("a")], scored({late: "hit"}, [late.reference()])))["prevented"] == 0.0
-
-
-def test_unscored_predictions_leave_prevented_unknown() -> None:
-    assert values(figures([incident("a")], scored({prediction(30): "unscored"})))["prevented"] is None
+    assert prevented("resolved", *scored({30: "hit", 5: "hit", 31: "miss"})) == 1
+    assert prevented("escalated", *scored({30: "hit"})) == 0
+    assert prevented("resolved", *scored({30: "hit"}, happened=True)) == 0
+    assert prevented("resolved", *scored({30: "unscored"})) is None
 
 
 def test_efficiency_is_the_share_closed_verified_without_a_person() -> None:
-    events = [
-        event(1, "b", "approval.answered", {"answer": "approved", "by": "modelled operator"}),
-        event(2, "d", "incident.status_changed", {"from": "open", "to": "resolved", "reason": ""}),
-        event(3, "d", "incident.status_changed", {"from": "resolved", "to": "closed", "reason": ""}),
-    ]
-    known = [incident("a"), incident("b"), incident("c", "escalated"), incident("d", "closed"),
-             incident("e", "open", minutes=None)]  # fmt: skip
-    assert values(figures(known, events))["efficiency"] == 0.5
+    found = live(
+        *incident("alone", 0, 10),
+        status("alone", "closed", 11),
+        *incident("approved", 0, 10),
+        event("approved", "approval.answered", 5, {"answer": "approved"}),
+    )
+    assert found["efficiency"] == 0.5
 
 
-def test_an_incident_that_closed_by_itself_was_not_resolved_by_us() -> None:
-    found = values(figures([incident("a", "closed")], []))
-    assert found["MTTR"] is None
-    assert found["efficiency"] == 0.0
+def test_costs_add_up_as_ranges_next_to_the_spend() -> None:
+    found = results(
+        costs_set(),
+        *incident("a", 0, 10),
+        priced("a", 0, 1000, 2000, Range.of(100, 700)),
+        *incident("b", 60, 10),
+        priced("b", 60, 0.1, 3000.2),
+    )
+    money = {key: (figure.value, figure.high) for key, figure in found.live.figures.items() if figure.unit == "USD"}
+    assert money == {
+        "cost": (1000.1, 5000.2), "cost_avoided": (100, 700), "ai_spend": (0.5, 0.5),
+        "infrastructure_spend": (300, 450),
+    }  # fmt: skip
+    assert [each.id for each in found.live.most_expensive] == ["a", "b"]
+    (budget,) = found.error_budgets
+    assert (budget.allowed_minutes, budget.used) == (43.2, Range.of(10 / 43.2, 50 / 43.2, 4))
+
+
+def test_a_later_cost_file_does_not_change_a_period_that_is_over() -> None:
+    events = [costs_set(), *incident("a", 0, 10), priced("a", 0, 1, 2), *incident("next", 31 * DAY, 10)]
+    assert results(*events, event(INSTALLATION, "costs.set", 32 * DAY, Costs())) == results(*events)
+
+
+@pytest.mark.parametrize(
+    ("written", "name", "before"),
+    [
+        ("", "all", None), ("Week", "2026-W45", "2026-W44"), ("last-quarter", "2026-Q3", "2026-Q2"),
+        ("2027-1", "2027-01", "2026-12"), ("2027 w1", "2027-W01", "2026-W53"),
+        ("7d", "2026-10-27..2026-11-02", "2026-10-20..2026-10-26"),
+        ("2026-11-02", "2026-11-02..2026-11-02", "2026-11-01..2026-11-01"),
+        ("2026-11-02T10:00+01:00..2026-11-02T10:00", "2026-11-02T09:00:00..2026-11-02T10:00:00",
+         "2026-11-02T08:00:00..2026-11-02T09:00:00"),
+    ],
+)  # fmt: skip
+def test_a_period_has_a_name_that_means_the_same_on_any_day(written: str, name: str, before: str | None) -> None:
+    period = period_of(written, START)
+    earlier = period.before()
+    assert (period.name, earlier.name if earlier else None) == (name, before)
+    assert period_of(name, START) == period
+
+
+@pytest.mark.parametrize(
+    "written", ["0d", "2026-13", "2026-W54", "2026-11-05..2026-11-01", "9999-12-31", "0001-01", "x"]
+)
+def test_what_is_no_period_is_refused_with_examples(written: str) -> None:
+    with pytest.raises(BadPeriod, match="is not a period; write one such as all, 7d"):
+        period_of(written, START)

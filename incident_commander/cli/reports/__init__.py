@@ -2,6 +2,7 @@
 
 import typer
 
+from .executive import executive
 from .postmortem import postmortem
 from .status_page import status_page
 
@@ -9,3 +10,4 @@ app = typer.Typer(no_args_is_help=True)
 app.callback()(lambda: None)
 app.command()(postmortem)
 app.command()(status_page)
+app.command()(executive)

@@ -68,6 +68,12 @@ def quantity(value: float, unit: str) -> str:
             return f"{number(value)} {unit}"
 
 
+def between(low: float, high: float | None, unit: str) -> str:
+    """A range as `$120.00 to $340.00`, or as one quantity if both bounds read the same."""
+    least, most = quantity(low, unit), quantity(low if high is None else high, unit)
+    return most if least == most else f"{least.removesuffix(f' {unit}')} to {most}"
+
+
 def usd(value: float | Decimal) -> str:
     """US dollars: cents below 1,000, whole dollars above."""
     amount = Decimal(str(value))

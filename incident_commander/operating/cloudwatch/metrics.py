@@ -5,6 +5,7 @@ from statistics import fmean
 from typing import NamedTuple
 
 from ...aws import Aws
+from ...business.periods import ALL, period_of
 from ...domain.event import AgentRun
 from ...views.operations import Operations
 from .definitions import NAMESPACE, PERIOD_SECONDS, own_sources
@@ -12,7 +13,7 @@ from .definitions import NAMESPACE, PERIOD_SECONDS, own_sources
 MIRROR_ROW = "ledger mirror"
 """The name of the mirror's row in /health."""
 
-_FIGURES = {"MTTR": ("MTTR", "Seconds"), "cost avoided": ("CostSavings", "None")}
+_FIGURES = {"mttr": ("MTTR", "Seconds"), "cost_avoided": ("CostSavings", "None")}
 _NEWEST_RUNS = 1000
 
 
@@ -26,7 +27,7 @@ class _Point(NamedTuple):
 async def publish(aws: Aws, operations: Operations, installation: str) -> None:
     """Send the present values in one call; raises AwsError."""
     sources, now = own_sources(installation), datetime.now(UTC)
-    points = [*await _backend(operations, now), *await _incidents(operations), *await _agents(operations, now)]
+    points = [*await _backend(operations, now), *await _incidents(operations, now), *await _agents(operations, now)]
     data = [
         {"MetricName": name, "Dimensions": sources[source].listed(), "Value": float(value), "Unit": unit}
         for source, name, value, unit in points
@@ -49,18 +50,17 @@ async def _backend(operations: Operations, now: datetime) -> list[_Point]:
     ]
 
 
-async def _incidents(operations: Operations) -> list[_Point]:
+async def _incidents(operations: Operations, now: datetime) -> list[_Point]:
     async with operations.database.read() as unit:
         active = await unit.incidents.unfinished(practice=False)
     points = [
         _Point("live", "ActiveIncidents", len(active)),
         _Point("live", "AwaitingApproval", sum(each.status == "awaiting_approval" for each in active)),
     ]
-    for figure in await operations.results():
-        if figure.name in _FIGURES:
-            name, measured_in = _FIGURES[figure.name]
-            source = "live" if figure.provenance.kind == "live" else "practice"
-            points.append(_Point(source, name, figure.value, measured_in))
+    results = await operations.results.of(period_of(ALL, now))
+    for source, found in (("live", results.live), ("practice", results.practice)):
+        # Of a range, this is the lower bound.
+        points += (_Point(source, name, found.figures[key].value, unit) for key, (name, unit) in _FIGURES.items())
     return points
 
 

@@ -137,6 +137,8 @@ class Played:
             return Cell(text="never", state="never")
         if name == "human":
             return self._duration(now, self.recording.baseline.acknowledged_seconds, "no alarm")
+        if self.recording.answer.onset is None and self.recording.incident and now >= self.seconds:
+            return Cell(text="no fault to work on", state="never")  # as for the time to detect, and as on /ops
         return self._duration(now, self._since_onset(self.recording.courses.ours.acknowledged_at), "no alarm")
 
     def _repaired(self, name: CourseName, now: float) -> Cell:

@@ -1,44 +1,17 @@
-"""The panels of /ops that do not depend on the incident shown: figures, silences, agents, health, practice."""
+"""The panels of /ops that do not depend on the incident shown: silences, agents, health, practice."""
 
 import reflex as rx
 
 from ...domain.health import HealthRow
-from ...views.board import AgentRow, FigureRow
+from ...views.board import AgentRow
 from ...views.ops import SilenceRow
-from ..components.badges import chip, provenance
+from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import for_operators, outcome
 from ..components.panels import empty, panel, placeholder, rows, scrollable, table
 from .controls_state import ControlState
 from .people import command, silence
 from .state import LiveState, OpsState
-
-
-def figures() -> rx.Component:
-    """The business figures of real and of practice incidents, each with its provenance."""
-    parts = (
-        ("Real incidents", "figures", LiveState.figures),
-        ("Practice", "practice-figures", LiveState.practice_figures),
-    )
-    return rx.fragment(
-        *(
-            panel(
-                title,
-                rx.cond(shown, rx.el.dl(rx.foreach(shown, _figure), class_name="figures"), empty("None yet.")),
-                name=name,
-            )
-            for title, name, shown in parts
-        )
-    )
-
-
-def _figure(row: FigureRow) -> rx.Component:
-    return rx.el.div(
-        rx.el.dt(row.name),
-        rx.el.dd(row.text, class_name="figure-value", data_known=row.known),
-        rx.el.dd(provenance(row.kind, row.source)),
-        rx.el.dd(row.note, class_name="figure-note"),
-    )
 
 
 def silences() -> rx.Component:

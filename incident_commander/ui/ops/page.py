@@ -22,6 +22,7 @@ from .connection import connection
 from .incident_list import incident_list, when
 from .memory import memory
 from .now import now
+from .results import report, results
 from .state import LiveState, OpsState
 
 _NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest: nothing was done"}
@@ -81,7 +82,8 @@ def automation() -> rx.Component:
             ("agents", board.agents()),
             ("memory", memory()),
             ("ai", ai()),
-            ("results", board.figures()),
+            ("results", results()),
+            ("report", report()),
             controls.trust(),
         ),
     )

@@ -117,9 +117,9 @@ class OpsState(rx.State):
 
     @rx.event()
     def search(self, form: dict[str, str]) -> EventSpec | None:
-        """Go to the address of the list with these filters."""
+        """Go to the address of the list with these filters, or of the results of this period."""
         address = Address.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
-        return rx.redirect(address.href) if address.page in ("list", "practice") else None
+        return rx.redirect(address.href) if address.page in ("list", "practice", "automation") else None
 
     @rx.event(background=True)
     async def start_scenario(self, form: dict[str, str]) -> None:

@@ -28,10 +28,12 @@ TABS: dict[Page, dict[str, str]] = {
     },
     "automation": {
         "trust": "Trust", "backtest": "Backtest", "shadow": "Shadow", "silences": "Silences", "agents": "Agents",
-        "memory": "Memory", "ai": "AI services", "results": "Results",
+        "memory": "Memory", "ai": "AI services", "results": "Results", "report": "Report",
     },
 }  # fmt: skip
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
+OF_PERIOD = ("results", "report")
+"""The tabs of the automation that show one period."""
 LONGEST = 200
 _TEXTS = ("q", "service", "environment")
 _CHOICES = {"status": GROUPS, "severity": SEVERITIES, "since": tuple(PERIODS), "sort": get_args(Sorting)}
@@ -63,6 +65,8 @@ class Address:
         tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
         if tab == "postmortem":
             return cls(page, incident, tab, _version(query))
+        if page == "automation" and tab in OF_PERIOD:
+            return cls(page, incident, tab, _period(tab, query))
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
 
     @property
@@ -80,7 +84,7 @@ class Address:
 
     @property
     def href(self) -> str:
-        """The path and query of a list."""
+        """The path and query of a list, or of the tab of a period."""
         return PATHS[self.page] + (f"?{urlencode(self.parameters)}" if self.parameters else "")
 
 
@@ -108,6 +112,12 @@ def _version(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     number = query.get("version", "")
     audience = (("audience", "public"),) if query.get("audience") == "public" else ()
     return (*audience, ("version", str(int(number)))) if number.isdecimal() and len(number) < 7 else audience
+
+
+def _period(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    version = dict(_version(query)).get("version", "") if tab == "report" else ""
+    found = {"tab": tab, "window": _printable(query.get("window", "")), "version": version}
+    return tuple((name, value) for name, value in found.items() if value)
 
 
 def _printable(written: str) -> str:

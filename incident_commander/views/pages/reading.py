@@ -18,7 +18,7 @@ from ...store import UnknownIncident
 from ...store.incident_list import GROUPS, Filters
 from ..ai import AiState, ai_view
 from ..backtest import backtest_views, shadow_view
-from ..board import agent_row, figure_row
+from ..board import agent_row
 from ..insights import insights_view
 from ..memory import memory_views
 from ..operations import Operations
@@ -26,11 +26,12 @@ from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_ro
 from ..ops import OpsView, SilenceRow
 from ..recording.folder import RecordingsFolder
 from ..reports.status.file import StatusFile
-from .address import BACKTEST, RECORDING, Address, is_within
+from .address import BACKTEST, OF_PERIOD, RECORDING, Address, is_within
 from .attention import News, newest_news
 from .incident import IncidentData, tab_view, top_view
 from .incident_list import IncidentRow, incident_list, incident_row
 from .postmortem import postmortem_view
+from .results import period_tab
 
 AGENT_RUNS = 400
 """The agents' figures are computed over this many recent runs."""
@@ -71,7 +72,9 @@ class Pages:
                     tab=address.tab,
                     faults=fault_rows(await self.operations.faults.live()),
                     quarantined=quarantine_rows(await self.operations.quarantine.held()),
-                ) | await self._automation(address.tab)
+                ) | await (
+                    period_tab(self.operations, address) if address.tab in OF_PERIOD else self._automation(address.tab)
+                )
             case "system":
                 return OpsView(health=await self.operations.health())
             case "other":
@@ -152,12 +155,6 @@ class Pages:
                 usage = await operations.usage.report()
                 return OpsView(
                     ai=ai_view(AiState(operations.ai_services, operations.paused_ai_services(), usage, None))
-                )
-            case "results":
-                rows = [figure_row(figure) for figure in await operations.results()]
-                return OpsView(
-                    figures=tuple(row for row in rows if row.kind == "live"),
-                    practice_figures=tuple(row for row in rows if row.kind != "live"),
                 )
             case _:
                 return OpsView(trust=trust_rows(await operations.trust.rows()))

@@ -11,6 +11,7 @@ from uuid import uuid4
 import pytest
 
 from incident_commander.aws import NoAnswer, Rejected
+from incident_commander.domain.impact import Range
 from incident_commander.domain.settings import Settings
 from incident_commander.operating import exports, mirror, retention
 from incident_commander.operating.cloudwatch.definitions import alarms, dashboard, own_sources
@@ -18,6 +19,7 @@ from incident_commander.operating.cloudwatch.metrics import publish
 from incident_commander.operating.keys import database_of
 from incident_commander.operating.mirror import Mirror, MirrorDiffers
 
+from ...business import ledgers
 from ...operating.commands import run
 from ...response.serving import commander, handed_over, post
 from ...store.databases import NOON, incident, new_event, opened, sqlite_home
@@ -104,13 +106,9 @@ async def test_the_leader_exports_and_health_shows_what_is_denied(aws, front, ta
         await row("own metrics", "ok")
         assert {"MTTR", "CostSavings"}.isdisjoint(each["MetricName"] for each in sent[0]["MetricData"])
         await handed_over(serving, *await post(serving, {"alertname": "Down", "service": "search"}))
-        async with serving.database.write() as unit:
-            await unit.incidents.add(
-                incident("real", status="resolved", began_at=NOON, ended_at=NOON.replace(minute=2))
-            )
-            await unit.incidents.add(incident("drill", status="resolved", ended_at=NOON, practice_run="run-1"))
-            saved = new_event("saved", {"human_usd": 90, "ours_usd": 20}, "drill")
-            await unit.ledger.append(saved.model_copy(update={"kind": "impact.compared"}))
+        real, drill = ledgers.incident("real", -1e6, 2), ledgers.incident("drill", -1e6, 5)
+        real.append(ledgers.priced("real", -1e6, 5, 9, avoided=Range.of(3, 8)))
+        await ledgers.write(serving.database, *real, *drill, ledgers.compared("drill", 20, 90))
         await publish(aws, serving.operations, "ours")
         front.reset()
         await row("ledger mirror", "ok")
@@ -123,7 +121,7 @@ async def test_the_leader_exports_and_health_shows_what_is_denied(aws, front, ta
     assert {request["Namespace"] for request in sent} == {"IncidentCommander"}
     assert (values["ActiveIncidents", "live", "ours"], values["MTTR", "live", "ours"]) == (1, 120)
     assert (values["CostSavings", "ours", "practice"], values["MirrorFailing", "ours"]) == (70, 1)
-    assert ("CostSavings", "live", "ours") not in values
+    assert values["CostSavings", "live", "ours"] == 3
     lines = (
         line for each in dashboard(own_sources("ours"), REGION)["widgets"] for line in each["properties"]["metrics"]
     )

@@ -1,0 +1,61 @@
+"""Routes to download the executive report of a period, and to edit it."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Query, Request, Response
+
+from ...response.people.events import NotPossible
+from ...response.people.requests import PostmortemAsked
+from ...views.reports.executive import ExecutiveReport, edit_executive_report, executive_report
+from ..body import body_of, read_as
+from ..operators import GUARDED, Acting
+from ..problems import Problem, Refused
+from ..results import WindowQuery, period
+from ..services import ApiServices
+from .downloads import FILES, FileFormat, download
+
+_PATH = "/api/reports/executive"
+_VersionQuery = Annotated[int | None, Query(ge=0, description="0 is the generated text; without it, the newest.")]
+
+
+def executive_router(services: ApiServices) -> APIRouter:
+    """`GET` and `POST /api/reports/executive`, and its `/versions`."""
+    router = APIRouter(tags=["results"], responses={status: {"model": Problem} for status in (409, 422, 503)})
+
+    async def report(window: str, version: int | None = None) -> ExecutiveReport:
+        try:
+            return await executive_report(services.database, services.operations.results, period(window), version)
+        except NotPossible as error:
+            raise Refused(404, "version", version, str(error), f"GET {_PATH}/versions lists them") from error
+
+    @router.get(
+        _PATH,
+        response_class=Response,
+        responses={**FILES, 404: {"model": Problem, "description": "There is no such version."}},
+        summary="The executive report of a week, month or quarter, as Markdown or PDF",
+    )
+    async def executive(
+        window: WindowQuery = "month", version: _VersionQuery = None, format: FileFormat = "md"
+    ) -> Response:
+        found = await report(window, version)
+        return await download(found.markdown, f"executive-report-{found.period.name}", format)
+
+    @router.get(f"{_PATH}/versions", summary="The newest version of the executive report, and all its edits")
+    async def executive_versions(window: WindowQuery = "month") -> ExecutiveReport:
+        return await report(window)
+
+    @router.post(
+        _PATH,
+        responses=GUARDED,
+        summary="Save an edited version of the executive report; earlier ones are kept",
+        openapi_extra=body_of(PostmortemAsked),
+    )
+    async def edit_executive(request: Request, operator: Acting, window: WindowQuery = "month") -> ExecutiveReport:
+        chosen, asked = period(window), await read_as(PostmortemAsked, request)
+        try:
+            await edit_executive_report(services.database, chosen, operator.name, asked)
+        except NotPossible as error:
+            raise Refused(409, "revision", asked.revision, str(error), f"GET {_PATH}/versions has the edits") from error
+        return await report(chosen.name)
+
+    return router

@@ -1,0 +1,59 @@
+"""The metrics of a period: as JSON, and as gauges for Prometheus."""
+
+from collections.abc import Iterable, Mapping
+from datetime import UTC, datetime
+from typing import Annotated
+
+from fastapi import APIRouter, Query
+from prometheus_client.core import GaugeMetricFamily
+
+from ..business.periods import ALL, EXAMPLES, BadPeriod, Period, period_of
+from ..business.results import Results
+from .problems import Problem, Refused
+from .services import ApiServices
+
+WindowQuery = Annotated[str, Query(max_length=100, description=f"The period, in UTC: {EXAMPLES}.")]
+_UNITS = {"seconds": "_seconds", "ratio": "_ratio", "USD": "_usd", "count": ""}
+
+
+def results_router(services: ApiServices) -> APIRouter:
+    """`GET /api/results`."""
+    router = APIRouter(tags=["results"], responses={422: {"model": Problem}, 503: {"model": Problem}})
+
+    @router.get("/api/results", summary="MTTD, MTTA, MTTR, MTBF, alert noise, costs and error budgets of a period")
+    async def results(window: WindowQuery = ALL) -> Results:
+        return await services.operations.results.of(period(window))
+
+    return router
+
+
+def period(window: str) -> Period:
+    """The period of a request; a wrong one is answered with 422."""
+    try:
+        return period_of(window, datetime.now(UTC))
+    except BadPeriod as error:
+        raise Refused(422, "window", window, "this is not a period", f"write one such as {EXAMPLES}") from error
+
+
+def result_gauges(by_window: Mapping[str, Results]) -> Iterable[GaugeMetricFamily]:
+    """A gauge for each figure. One that is not known is left out, and a range has the label `bound`."""
+    gauges: dict[str, GaugeMetricFamily] = {}
+
+    def add(name: str, meaning: str, labels: dict[str, str], low: float, high: float | None) -> None:
+        gauge = gauges.setdefault(name, GaugeMetricFamily(name, meaning))
+        if high is None:
+            gauge.add_sample(name, labels, low)
+        else:
+            gauge.add_sample(name, labels | {"bound": "low"}, low)
+            gauge.add_sample(name, labels | {"bound": "high"}, high)
+
+    for window, results in by_window.items():
+        for environment, found in (("live", results.live), ("practice", results.practice)):
+            for key, figure in found.figures.items():
+                if figure.value is not None:
+                    labels = {"window": window, "environment": environment}
+                    add(f"ic_result_{key}{_UNITS[figure.unit]}", figure.name, labels, figure.value, figure.high)
+        for budget in results.error_budgets:
+            labels, used = {"window": window, "service": budget.service}, budget.used
+            add("ic_error_budget_used_ratio", "error budget used", labels, float(used.low), float(used.high))
+    return gauges.values()

@@ -1,0 +1,221 @@
+"""Writes the prices of the cost file, and the cost of each ended real incident, to the ledger."""
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Collection, Iterator, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from ..analysis.call_graph import call_graph
+from ..domain.base import IncidentId, Value
+from ..domain.event import INSTALLATION, Event, EventKind, NewEvent
+from ..domain.health import HealthRow
+from ..domain.impact import NOTHING, Assessment, Costs
+from ..domain.ports import Environment, SourceUnavailable
+from ..domain.provenance import Provenance
+from ..domain.record import IncidentRecord
+from ..domain.telemetry import MetricSeries, Observations, Topology, Window
+from ..domain.texts import wording as text
+from ..sandbox.assumptions import load_assumptions
+from ..store import Database, Unit
+from .cost_file import CostFileError, load_costs
+from .facts import ending_of
+from .impact import LONGEST_LEAD, Fix, Outage, assess
+
+ROW = "costs"
+"""The name of the cost file's row in /health and `doctor`."""
+NOT_PRODUCTION = frozenset(("staging", "development", "test", "sandbox"))
+"""The environments whose outages cost nothing."""
+PRICES_SECONDS = 30.0
+"""How often the cost file is read."""
+
+_USUAL = timedelta(hours=1)
+_DETAILED = timedelta(hours=6)
+"""The start of a long incident is read apart from its rest, since a source returns a fixed number of points."""
+_OVERLAPPING = 500
+"""How many of the newest assessments are searched for the same services at the same time."""
+_RECHECK_SECONDS = 600.0
+
+
+class Assessor:
+    """Prices real incidents at the prices that the ledger has when they end.
+
+    Args:
+        named: The services that the configuration names, in addition to those of the telemetry.
+        rows: Gets the state of the cost file, for /health.
+    """
+
+    def __init__(
+        self,
+        database: Database,
+        live: Environment,
+        cost_file: Path | None,
+        named: Collection[str],
+        rows: dict[str, HealthRow],
+    ) -> None:
+        self._database = database
+        self._live = live
+        self._file = cost_file
+        self._named = named
+        self._rows = rows
+        self._refused: tuple[Costs, float] | None = None
+        self._lock = asyncio.Lock()
+
+    async def read_prices(self) -> None:
+        """Record the cost file if it has changed. A wrong file is reported, and the recorded prices stay."""
+        async with self._database.read() as unit:
+            recorded = await _prices(unit)
+        try:
+            costs = await asyncio.to_thread(load_costs, self._file)
+            if costs != recorded and not await self._record(costs, recorded):
+                return
+        except CostFileError as error:
+            self._rows[ROW] = HealthRow(name=ROW, state="degraded", detail=f"{error}. The earlier prices apply")
+            return
+        self._refused = None
+        if self._file is not None:
+            self._rows[ROW] = HealthRow(name=ROW, state="ok", detail=text.counted(len(costs.prices), "price"))
+
+    async def assess(self, record: IncidentRecord) -> None:
+        """Record the cost of a real incident that has ended, once for each time that it ends."""
+        incident, spans = record.incident, _spans(record)
+        if incident.practice_run is not None or not spans or not _was_outage(record):
+            return
+        key = f"{incident.id}/impact.assessed/{len(spans)}"
+        if key in record.keys:
+            return
+        if incident.environment in NOT_PRODUCTION:
+            unpriced = Provenance(kind="assumed", source=f"outages of {incident.environment} are not priced")
+            found = Assessment(spans=spans, services=(), cost_usd=NOTHING, provenance=unpriced)
+            await self._write(key, incident.id, found)
+            return
+        metrics, unread = await self._metrics(spans)
+        seen = Observations(spans[0], spans[0].start, topology=await _topology(self._live))
+        graph = call_graph(seen)
+        callers = frozenset(caller.lower() for each in incident.services for caller in graph.dependents(each))
+        alerting = frozenset(each.lower() for each in incident.services)
+        async with self._lock:  # of two incidents that end together, the second must see what the first counted
+            async with self._database.read() as unit:
+                costs, others = await _prices(unit), await unit.ledger.recent("impact.assessed", _OVERLAPPING)
+            outage = Outage(spans, alerting, callers, metrics, _fix(record), tuple(_counted(record, spans, others)))
+            found = await asyncio.to_thread(assess, outage, costs)
+            await self._write(key, incident.id, found.updated({"notes": (*found.notes, *unread)}))
+
+    async def _record(self, costs: Costs, recorded: Costs) -> bool:
+        """Check new services against the telemetry and record the prices; False if they were refused a moment ago."""
+        if self._refused and self._refused[0] == costs and time.monotonic() < self._refused[1]:
+            return False
+        accepted = {price.service for price in recorded.prices}
+        if any(price.service not in accepted for price in costs.prices):
+            self._refused = costs, time.monotonic() + _RECHECK_SECONDS
+            if known := await known_services(self._live, self._named):
+                costs = await asyncio.to_thread(load_costs, self._file, known | accepted)
+        async with self._database.write() as unit:
+            key = f"costs.set/{await unit.ledger.last_of_kinds(('costs.set',))}"
+            await unit.ledger.append(_event(key, INSTALLATION, "costs.set", costs))
+        return True
+
+    async def _metrics(self, spans: Sequence[Window]) -> tuple[list[MetricSeries], list[str]]:
+        """The metrics from an hour before the incident to its end, and why some could not be read."""
+        start, end = spans[0].start, spans[-1].end
+        parts = [Window(start=start - _USUAL, end=min(end, start + _DETAILED))]
+        if end > start + _DETAILED:
+            parts.append(Window(start=start + _DETAILED, end=end))
+        metrics: list[MetricSeries] = []
+        unread: dict[str, None] = {}
+        for part in parts:
+            try:
+                metrics += await self._live.metrics.metrics(part)
+            except SourceUnavailable as error:
+                unread[f"Metrics could not be read: {error}."] = None
+        return metrics, list(unread)
+
+    async def _write(self, key: str, incident_id: IncidentId, found: Assessment) -> None:
+        async with self._database.write() as unit:
+            found = found.updated({"ai_usd": float(await unit.usage.spent(incident_id=incident_id))})
+            await unit.ledger.append_once(_event(key, incident_id, "impact.assessed", found))
+
+
+async def known_services(live: Environment, named: Collection[str]) -> frozenset[str]:
+    """Return the services with metrics in the last hour, those of the topology, and `named`, in lower case.
+
+    Empty if no metrics can be read, since the rest is rarely a full list.
+    """
+    now = datetime.now(UTC)
+    try:
+        measured = [each.service for each in await live.metrics.metrics(Window(start=now - _USUAL, end=now))]
+    except SourceUnavailable:
+        return frozenset()
+    listed = [each.name for each in (await _topology(live)).services]
+    return frozenset(name.lower() for name in (*measured, *listed, *named)) if measured else frozenset()
+
+
+async def _topology(live: Environment) -> Topology:
+    with contextlib.suppress(SourceUnavailable):  # the diagnosis reports that gap
+        return await live.topology.topology()
+    return Topology()
+
+
+async def _prices(unit: Unit) -> Costs:
+    newest = await unit.ledger.recent("costs.set", 1)
+    return Costs.model_validate(newest[0].payload) if newest else Costs()
+
+
+def _spans(record: IncidentRecord) -> tuple[Window, ...]:
+    """The times in which an incident was open, from its alerts on; empty if it is open now."""
+    spans: list[Window] = []
+    began: datetime | None = record.incident.began_at
+    for event in record.of_kind("incident.status_changed"):
+        if event.payload["to"] in ("resolved", "closed"):
+            if began is not None:
+                spans.append(Window(start=min(began, event.occurred_at), end=event.occurred_at))
+            began = None
+        elif began is None:
+            stated = event.payload.get("began_at")
+            began = max(spans[-1].end, datetime.fromisoformat(str(stated))) if stated else event.occurred_at
+    return () if began else tuple(spans)
+
+
+def _counted(record: IncidentRecord, spans: Sequence[Window], assessed: Sequence[Event]) -> Iterator[Assessment]:
+    """The assessments of other incidents that may overlap with one."""
+    own = record.latest("impact.assessed")
+    for event in assessed:
+        if event.incident_id == record.incident.id or event.occurred_at < spans[0].start - LONGEST_LEAD:
+            continue
+        other = Assessment.model_validate(event.payload)
+        if own is not None and own.sequence < event.sequence:
+            # It left out what this incident had counted before it was reopened.
+            since = spans[-1].start
+            other = other.updated(
+                {"spans": tuple(each.updated({"start": max(each.start, since)}) for each in other.spans)}
+            )
+        yield other
+
+
+def _was_outage(record: IncidentRecord) -> bool:
+    ended = record.latest("incident.status_changed")
+    return ended is not None and ending_of(ended.key, ended.payload) == "outage"
+
+
+def _fix(record: IncidentRecord) -> Fix | None:
+    """The action that resolved an incident, unless a person ordered it."""
+    received = record.latest("action.received")
+    if record.incident.status != "resolved" or received is None or record.order is not None:
+        return None
+    assumed = load_assumptions()
+    at_once = assumed.human_notice_seconds.value + assumed.human_acknowledge_seconds.value
+    at_once += assumed.human_repair_seconds.value
+    return Fix(received.occurred_at, (at_once, at_once + assumed.human_diagnose_seconds.value))
+
+
+def _event(key: str, incident_id: IncidentId, kind: EventKind, payload: Value) -> NewEvent:
+    return NewEvent(
+        key=key,
+        incident_id=incident_id,
+        kind=kind,
+        actor="impact model",
+        clock="wall",
+        occurred_at=datetime.now(UTC),
+        payload=payload.model_dump(mode="json"),
+    )

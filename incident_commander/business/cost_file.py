@@ -1,0 +1,156 @@
+"""Reads and checks the cost file: one row for each service and item, with a range and its source."""
+
+import re
+from collections.abc import Collection
+from decimal import Decimal
+from pathlib import Path
+from typing import cast, get_args
+
+from ..domain.impact import ANY_SERVICE, Costs, Item, Price, Range
+from ..domain.settings import BadSettings
+from ..domain.spreadsheet import BadSheet, Column, Row, read_sheet
+from ..domain.spreadsheet.numbers import currency
+from ..domain.texts.toml_text import nearest
+
+MOST_BYTES = 1024 * 1024
+MOST_PRICES = 2000
+MOST_USD_A_MINUTE = Decimal(10_000_000)
+"""Five trillion a year, which is several times the revenue of any company."""
+
+_RATE = "usd_rate"
+_ITEMS = (*get_args(Item), _RATE)
+_BOUNDS = {"slo": (Decimal(50), Decimal("99.99999")), _RATE: (Decimal("0.00001"), Decimal(10))}
+_COLUMNS = (
+    Column("service", ("service name",), required=True),
+    Column("item", required=True),
+    Column("low", ("min", "minimum", "from", "amount", "value"), required=True),
+    Column("high", ("max", "maximum", "to"), required=True),
+    Column("currency"),
+    Column("source", required=True),
+)
+
+
+class CostFileError(BadSettings):
+    """The cost file cannot be used; the message names file, line and cause."""
+
+
+def load_costs(path: Path | None, known: Collection[str] = ()) -> Costs:
+    """Read the cost file; without one there are no prices.
+
+    Args:
+        known: The services that exist, in lower case; empty if they cannot be listed.
+
+    Raises:
+        CostFileError: it cannot be read, or something in it is wrong.
+    """
+    if path is None:
+        return Costs()
+    try:
+        with path.open("rb") as file:
+            return read_costs(file.read(MOST_BYTES + 1), known)
+    except OSError as error:
+        raise CostFileError(f"{path} cannot be read: {error.strerror}; check IC_COST_FILE") from error
+    except BadSheet as error:
+        raise CostFileError(f"{path}{', ' if error.line else ': '}{error}") from error
+
+
+def read_costs(raw: bytes, known: Collection[str] = ()) -> Costs:
+    """Return the prices in USD, sorted. Raises BadSheet for the first thing that is wrong."""
+    rows: dict[tuple[str, str], Row] = {}
+    for row in read_sheet(raw, _COLUMNS, MOST_BYTES):
+        item = _item(row)
+        service = _service(row, item, known)
+        if earlier := rows.get((service, item)):
+            raise row.problem("item", f"is in line {earlier.line} already for this service; remove one")
+        if len(rows) == MOST_PRICES:
+            raise BadSheet(f"the file has more than {MOST_PRICES:,} rows; use the service {ANY_SERVICE}", row.line)
+        rows[service, item] = row
+    rate_row = rows.pop((ANY_SERVICE, _RATE), None)
+    if not rows:
+        raise BadSheet("the file has no prices below its header")
+    rate = _usd_rate([row for (_, item), row in rows.items() if item != "slo"], rate_row)
+    return Costs(prices=tuple(_price(*key, rows[key], rate) for key in sorted(rows)))
+
+
+def _item(row: Row) -> str:
+    item = re.sub(r"[\W_]+", "_", row.text("item").casefold()).strip("_")
+    if item not in _ITEMS:
+        raise row.problem("item", f"is not known{nearest(item, _ITEMS)}")
+    return item
+
+
+def _service(row: Row, item: str, known: Collection[str]) -> str:
+    service = row.text("service").lower()
+    if item == _RATE or (item == "infrastructure" and not service):
+        return ANY_SERVICE
+    if not service or len(service) > 256 or not service.isprintable():
+        raise row.problem("service", f"is not a name; write the service, or {ANY_SERVICE} for all others")
+    if item == "slo" and service == ANY_SERVICE:
+        raise row.problem("service", "cannot have an slo; write a row for each service that has one")
+    if known and service != ANY_SERVICE and service not in known and item != "infrastructure":
+        advice = nearest(service, sorted(known))
+        raise row.problem("service", f"is not known{advice if len(advice) < 300 else '; see `doctor --services`'}")
+    return service
+
+
+def _usd_rate(rows: list[Row], rate_row: Row | None) -> Range:
+    """What one unit of the file's only currency is in USD."""
+    first: dict[str, int] = {}
+    for row in rows:
+        for name in _currencies(row):
+            first.setdefault(name, row.line)
+            if len(first) > 1:
+                other, line = next(iter(first.items()))
+                raise BadSheet(f"this is in {name} and line {line} is in {other}; use one currency", row.line)
+    name, line = next(iter(first.items()), ("USD", 0))
+    if name == "USD":
+        if rate_row is not None:
+            raise rate_row.problem("item", "is given, but no price names a currency other than USD")
+        return Range.of(1, 1)
+    if rate_row is None:
+        raise BadSheet(f"figures are in USD; add a row with the item {_RATE} and what 1 {name} is in USD", line)
+    return _amount(rate_row, _RATE)
+
+
+def _currencies(row: Row) -> list[str]:
+    in_cells = [found.unit for column in ("low", "high") if (found := row.quantity(column))]
+    in_headings = [currency(row.unit(column)) for column in ("low", "high")]
+    names = [name for name in (currency(row.text("currency")), *in_cells) if name]
+    if wrong := [name for name in names if not re.fullmatch("[A-Z]{3}", name)]:
+        raise BadSheet(f"{wrong[0][:20]!r} is not a currency; write its code, such as USD", row.line)
+    return names + [name for name in in_headings if re.fullmatch("[A-Z]{3}", name)]
+
+
+def _price(service: str, item: str, row: Row, rate: Range) -> Price:
+    amount = _amount(row, item)
+    if item == "slo" and amount.low != amount.high:
+        raise row.problem("high", "differs from low; an slo is one percentage")
+    if item != "slo":
+        amount = amount.times(rate, places=6)
+        most, per = (MOST_USD_A_MINUTE * 100, "month") if item == "infrastructure" else (MOST_USD_A_MINUTE, "minute")
+        if amount.high > most:
+            column = "high" if row.quantity("high") else "low"
+            raise row.problem(column, f"is above {most:,} USD; {item} is an amount a {per}")
+    source = " ".join(row.text("source").split())
+    if not 0 < len(source) <= 500:
+        raise row.problem("source", "must say in at most 500 characters where the figure is from")
+    return Price(service=service, item=cast(Item, item), amount=Range.of(amount.low, amount.high, 6), source=source)
+
+
+def _amount(row: Row, item: str) -> Range:
+    """The range of a row, in the file's currency. Without `high` it is one value."""
+    values = []
+    for column in ("low", "high"):
+        found = row.quantity(column)
+        if found is None and column == "low":
+            raise BadSheet(f"low is missing; write the least that {item} can be, or remove the row", row.line)
+        if found is None:
+            continue
+        if found.value < 0:
+            raise row.problem(column, "is negative")
+        if item in _BOUNDS and not (bounds := _BOUNDS[item])[0] <= found.value <= bounds[1]:
+            raise row.problem(column, f"is not from {bounds[0]} to {bounds[1]}, the range of {item}")
+        values.append(abs(found.value))
+    if values[0] > values[-1]:
+        raise row.problem("low", f"is above high, which is {values[-1]}")
+    return Range(low=values[0], high=values[-1])

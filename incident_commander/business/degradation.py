@@ -1,0 +1,89 @@
+"""Bounds the share of a service's requests that were lost at each moment, from its metrics.
+
+Failed requests are lost for certain. Slow ones, traffic that stayed away and times without data may be, so they raise
+only the upper bound.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ..domain.telemetry import FloatArray, MetricSeries
+
+NOTICEABLE_SHARE = 0.01
+"""More failures than this are never taken for a service's usual ones."""
+SLOW_FACTOR, SLOW_LEAST_MS = 2.0, 500.0
+"""A request is slow if it takes twice the usual latency of the slowest kind measured, and at least half a second."""
+_HELD_SECONDS = 30.0
+"""How long the newest sample stands for the time after it, unless samples are further apart."""
+_LATENCIES = ("latency_p99_ms", "latency_mean_ms", "latency_average_ms", "latency_p50_ms")
+
+
+@dataclass(frozen=True, slots=True)
+class Curve:
+    """The bounds of the lost share at some times, each float[n_times] in [0, 1].
+
+    Attributes:
+        seen: The upper bound of what the metrics show.
+        high: The same, but 1 where failures or latency were not measured.
+        measured: 1 where failures were measured, else 0.
+    """
+
+    low: FloatArray
+    seen: FloatArray
+    high: FloatArray
+    measured: FloatArray
+
+    def within(self, counted: FloatArray) -> "Curve":
+        """The curve with nothing lost where `counted` is 0."""
+        return Curve(self.low * counted, self.seen * counted, self.high * counted, self.measured)
+
+
+def curve_of(series: Sequence[MetricSeries], times: FloatArray, alerted_at: float) -> Curve:
+    """Return the curve of one service at `times`, in seconds since the epoch. Samples before `alerted_at` are usual."""
+
+    def at(metric: str) -> FloatArray:
+        return _at([each for each in series if each.metric == metric], times)
+
+    def usual(metric: str, quantile: float) -> float:
+        before = [each.values[each.timestamps < alerted_at] for each in series if each.metric == metric]
+        values = np.concatenate([np.empty(0), *before])
+        return float(np.quantile(values[np.isfinite(values)], quantile)) if np.isfinite(values).any() else 0.0
+
+    errors = at("error_ratio")
+    failed = np.nan_to_num(np.clip(errors - np.clip(usual("error_ratio", 0.5), 0, NOTICEABLE_SHARE), 0, 1))
+
+    # The lower quartile is still a healthy value if the trouble began well before the alert.
+    limit = max(SLOW_LEAST_MS, SLOW_FACTOR * max(usual(metric, 0.25) for metric in _LATENCIES))
+    p99, mean, average, p50 = (at(metric) for metric in _LATENCIES)
+    slowest = np.where(np.isnan(p99), np.fmax(np.fmax(mean, average), p50), p99)
+    slow = np.where(slowest > limit, np.where(p50 <= limit, 0.5, 1.0), 0.0)
+
+    rate, usual_rate = at("request_rate"), usual("request_rate", 0.5)
+    away = np.where(rate < usual_rate / 2, 1 - rate / (usual_rate or 1), 0.0)
+
+    seen = np.clip(failed + slow + away, 0, 1)
+    high = np.where(np.isnan(errors) | np.isnan(slowest), 1.0, seen)
+    return Curve(failed, seen, high, (~np.isnan(errors)).astype(np.float64))
+
+
+def worst_of(curves: Sequence[Curve]) -> Curve:
+    """Return the largest values of several curves at each time."""
+    return Curve(*np.max([(each.low, each.seen, each.high, each.measured) for each in curves], axis=0))
+
+
+def _at(series: Sequence[MetricSeries], times: FloatArray) -> FloatArray:
+    """The values at `times`; NaN where no sample is near. A sample describes the interval that ends with it."""
+    found = np.full(times.shape, np.nan)
+    for each in series:
+        valid = np.isfinite(each.values)
+        stamps, values = each.timestamps[valid], each.values[valid]
+        if not stamps.size:
+            continue
+        # Two samples on either side of a long gap must not cover it, so the spacing counts only among several.
+        step = max(_HELD_SECONDS, float(np.median(np.diff(stamps))) if stamps.size > 3 else 0.0)
+        following = np.minimum(np.searchsorted(stamps, times), stamps.size - 1)
+        near = np.abs(stamps[following] - times) <= step
+        found = np.where(np.isnan(found) & near, values[following], found)
+    return found

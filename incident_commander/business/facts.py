@@ -1,0 +1,197 @@
+"""Reduces the ledger to what metrics need to know of each incident, one event after the other."""
+
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from decimal import Decimal
+from typing import Literal, NamedTuple
+
+from pydantic import TypeAdapter
+
+from ..domain.base import Digest, IncidentId, JsonObject
+from ..domain.findings import Prediction, PredictionOutcome
+from ..domain.impact import Assessment, Costs
+from ..domain.record import Comparison
+from ..store.chain import Archived
+from ..store.milestones import Milestone
+from .impact import DEFAULT_PRICES
+
+Ending = Literal["outage", "no_outage", "merged"]
+
+_OUTCOMES = TypeAdapter(list[PredictionOutcome])
+_PREDICTIONS = TypeAdapter(list[Prediction])
+_DIGESTS = TypeAdapter(list[Digest])
+
+
+class Bounds(NamedTuple):
+    """The least and the most that an amount can be. Unlike a Range it may be negative, and is quick to add."""
+
+    low: Decimal
+    high: Decimal
+
+
+@dataclass(slots=True)
+class Facts:
+    """One incident. Its times are on its own clock, except `counted_at`.
+
+    Attributes:
+        counted_at: When it was opened, on the wall clock. It belongs to the windows that contain this time.
+        began_at: The onset of the trouble where that is known, else the start of the first alert.
+        onset_known: False for a practice incident without a fault, which has no time to detect.
+        worked_at: When the agents began.
+        asked_at, answered_at: When a person was first needed, and when one took it or answered after that.
+        resolved: A verified action ended it.
+        by_people: A person approved or ordered an action.
+        predicted: The deadline of each prediction; `averted`: of those that came true only without a response.
+    """
+
+    id: IncidentId
+    title: str
+    practice: bool
+    counted_at: datetime
+    opened_at: datetime
+    began_at: datetime
+    onset_known: bool = True
+    worked_at: datetime | None = None
+    asked_at: datetime | None = None
+    answered_at: datetime | None = None
+    taken: bool = False
+    ended_at: datetime | None = None
+    ending: Ending = "outage"
+    resolved: bool = False
+    by_people: bool = False
+    alerts: int = 0
+    predicted: dict[Digest, datetime] | None = None
+    scored: int = 0
+    averted: tuple[datetime, ...] = ()
+    cost_usd: Bounds | None = None
+    avoided_usd: Bounds | None = None
+    ai_usd: float = 0
+    default_prices: bool = False
+    lost_minutes: tuple[tuple[str, Bounds], ...] = ()
+
+    def seconds_until(self, moment: datetime) -> float:
+        """The time from its beginning, which a sender's clock may have put too late."""
+        return max(0.0, (moment - self.began_at).total_seconds())
+
+
+@dataclass(slots=True)
+class History:
+    """The facts of all incidents, and of the installation.
+
+    Attributes:
+        costs: Each content of the cost file with the time when it was read, oldest first.
+        archived_at: When incidents were last archived. Those are missing here.
+        last_at: The wall-clock time of the newest event.
+    """
+
+    incidents: dict[IncidentId, Facts] = field(default_factory=dict)
+    costs: list[tuple[datetime, Costs]] = field(default_factory=list)
+    archived_at: datetime | None = None
+    last_at: datetime | None = None
+
+    def add(self, event: Milestone) -> None:
+        """Take in the next event."""
+        self.last_at = event.recorded_at
+        if event.kind == "incident.opened":
+            self.incidents[event.incident_id] = _opened(event)
+        elif event.kind == "costs.set":
+            self.costs.append((event.occurred_at, Costs.model_validate(event.payload)))
+        elif event.kind == "incidents.archived":
+            # A server that starts later cannot read them, and must come to the same figures.
+            for each in Archived.model_validate(event.payload).incidents:
+                self.incidents.pop(each, None)
+            self.archived_at = event.occurred_at
+        elif facts := self.incidents.get(event.incident_id):
+            _add(facts, event)
+
+
+def ending_of(key: str, change: JsonObject) -> Ending:
+    """What the event that ends an incident, given by its key and payload, says that it was."""
+    if "/regrouped/" in key:
+        return "merged"
+    return "no_outage" if change.get("closure") in ("false_alarm", "duplicate") else "outage"
+
+
+def _opened(event: Milestone) -> Facts:
+    practice = event.payload.get("practice_run") is not None
+    began_at = event.payload.get("began_at")
+    return Facts(
+        id=event.incident_id,
+        title=str(event.payload.get("title", "")),
+        practice=practice,
+        counted_at=event.recorded_at if practice else event.occurred_at,
+        opened_at=event.occurred_at,
+        began_at=min(event.occurred_at, datetime.fromisoformat(str(began_at))) if began_at else event.occurred_at,
+    )
+
+
+def _add(facts: Facts, event: Milestone) -> None:
+    payload = event.payload
+    match event.kind:
+        case "alert.grouped":
+            facts.alerts += 1
+        case "alert.moved":
+            facts.alerts -= 1
+        case "stage.started":
+            facts.worked_at = event.occurred_at
+        case "incident.edited" if payload.get("field") == "title":
+            facts.title = str(payload["to"])
+        case "incident.status_changed":
+            _status_changed(facts, event)
+        case "incident.taken" | "alert.acknowledged":
+            _person_came(facts, event)
+        case "approval.answered" | "order.accepted" if payload.get("answer") != "expired":
+            facts.by_people = True
+            _person_came(facts, event)
+        case "predictions.made":
+            facts.predicted = {
+                each.reference(): each.by for each in _PREDICTIONS.validate_python(payload["predictions"])
+            }
+        case "predictions.scored":
+            _scored(facts, payload)
+        case "impact.compared":
+            _compared(facts, Comparison.model_validate(payload))
+        case "impact.assessed":
+            _assessed(facts, Assessment.model_validate(payload))
+
+
+def _status_changed(facts: Facts, event: Milestone) -> None:
+    status = event.payload.get("to")
+    if status in ("escalated", "awaiting_approval") and not facts.taken:
+        facts.asked_at = facts.asked_at or event.occurred_at
+    if status == "closed" and facts.resolved:
+        return
+    ended = status in ("resolved", "closed") or (status == "escalated" and facts.practice)
+    facts.ended_at, facts.resolved = event.occurred_at if ended else None, status == "resolved"
+    facts.ending = ending_of(event.key, event.payload)
+    if facts.ending != "outage":
+        facts.cost_usd, facts.avoided_usd, facts.lost_minutes = None, None, ()
+
+
+def _person_came(facts: Facts, event: Milestone) -> None:
+    if facts.asked_at and not facts.taken:
+        facts.answered_at = event.occurred_at
+    facts.taken = True
+
+
+def _scored(facts: Facts, payload: JsonObject) -> None:
+    outcomes = [each for each in _OUTCOMES.validate_python(payload["outcomes"]) if each.outcome != "unscored"]
+    happened, deadlines = _DIGESTS.validate_python(payload.get("happened", [])), facts.predicted or {}
+    hits = (each.prediction for each in outcomes if each.outcome == "hit" and each.prediction not in happened)
+    facts.scored, facts.averted = len(outcomes), tuple(deadlines[each] for each in hits if each in deadlines)
+
+
+def _compared(facts: Facts, comparison: Comparison) -> None:
+    ours, human = Decimal(str(comparison.ours_usd)), Decimal(str(comparison.human_usd))
+    facts.cost_usd, facts.avoided_usd = Bounds(ours, ours), Bounds(human - ours, human - ours)
+    facts.onset_known = comparison.mttd_seconds is not None
+    if comparison.mttd_seconds is not None:
+        facts.began_at = facts.opened_at - timedelta(seconds=comparison.mttd_seconds)
+
+
+def _assessed(facts: Facts, found: Assessment) -> None:
+    facts.began_at = min(facts.opened_at, found.began_at)
+    facts.cost_usd = Bounds(found.cost_usd.low, found.cost_usd.high)
+    facts.avoided_usd = Bounds(found.avoided_usd.low, found.avoided_usd.high) if found.avoided_usd else None
+    facts.ai_usd, facts.default_prices = found.ai_usd, found.provenance.source == DEFAULT_PRICES.source
+    facts.lost_minutes = tuple((s.service, Bounds(s.lost_minutes.low, s.lost_minutes.high)) for s in found.services)

@@ -1,0 +1,202 @@
+"""Prices a real incident: the lost share of each service over time, multiplied by the ranges of the cost file."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+import numpy as np
+
+from ..domain.impact import ANY_SERVICE, NOTHING, PER_MINUTE, Assessment, Costs, Price, Range, ServiceImpact
+from ..domain.provenance import Provenance
+from ..domain.telemetry import FloatArray, MetricSeries, Window
+from ..domain.texts import wording as text
+from ..domain.texts.messages import some_of
+from .degradation import NOTICEABLE_SHARE, Curve, curve_of, worst_of
+
+BUSINESS = "the business"
+INDUSTRY_DEFAULT = Price(
+    service=BUSINESS,
+    item="revenue",
+    amount=Range.of(137, 427),
+    source="IDC's survey of small businesses, as reported at "
+    "ibsre.com/downtime-is-money-and-smbs-cant-always-pay-the-bill",
+)
+"""What a minute of total outage is taken to cost without a cost file. It applies once, to the worst service."""
+DEFAULT_PRICES = Provenance(kind="assumed", source="industry default", reason=INDUSTRY_DEFAULT.source)
+
+LONGEST_LEAD = timedelta(minutes=30)
+"""How long before its first alert an incident may be found to have begun."""
+SERIOUS_SHARE = 0.05
+"""A service that is not known to depend on the incident counts only if so many of its requests failed."""
+_STEP_SECONDS, _MOST_STEPS = 5.0, 2000
+
+
+@dataclass(frozen=True, slots=True)
+class Fix:
+    """The action of the agents that resolved an incident.
+
+    Attributes:
+        engineer_seconds: From the alert to the same action by an engineer, at the least and at the most.
+    """
+
+    at: datetime
+    engineer_seconds: tuple[float, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Outage:
+    """What is known of an ended incident. Service names are in lower case.
+
+    Attributes:
+        spans: From its first alert to its end; one more for each reopening.
+        callers: The services that depend on the alerting ones.
+        earlier: The assessments of other incidents. What they have counted of a service is not counted again.
+    """
+
+    spans: Sequence[Window]
+    alerting: frozenset[str]
+    callers: frozenset[str] = frozenset()
+    metrics: Sequence[MetricSeries] = ()
+    fix: Fix | None = None
+    earlier: Sequence[Assessment] = ()
+
+
+def assess(outage: Outage, costs: Costs) -> Assessment:
+    """Return what an incident cost, and what the fix avoided."""
+    series: dict[str, list[MetricSeries]] = defaultdict(list)
+    for each in outage.metrics:
+        series[each.service.lower()].append(each)
+    spans = (Window(start=_onset(outage, series), end=outage.spans[0].end), *outage.spans[1:])
+    times, minutes = _steps(spans)
+    prices = _prices(costs, outage.alerting)
+    whole = _curves(outage, series, times, {price.service for price in costs.prices})
+    if not costs.of_items(*PER_MINUTE):
+        whole[BUSINESS] = worst_of(list(whole.values()) or [curve_of((), times, 0)])
+    curves = {name: curve.within(_uncounted(name, times, outage.earlier)) for name, curve in sorted(whole.items())}
+    services = tuple(_service(name, curve, minutes, prices.get(name, ())) for name, curve in curves.items())
+
+    # The same people answer for all services. They certainly work while requests fail, and at most all the time.
+    rates = [price.amount for each in services for price in each.prices if price.item == "people"]
+    people = max(rates, key=lambda rate: rate.high, default=NOTHING)
+    failing = np.max([np.zeros(times.shape), *(each.low for each in curves.values())], axis=0) >= NOTICEABLE_SHARE
+    people_usd = people.times(Range.of(float(minutes[failing].sum()), float(minutes.sum()), 4))
+
+    return Assessment(
+        spans=spans,
+        services=services,
+        people_usd=people_usd,
+        cost_usd=Range.total((people_usd, *(each.cost_usd for each in services))),
+        avoided_usd=_avoided(outage, outage.fix, services, curves, times) if outage.fix else None,
+        provenance=DEFAULT_PRICES if BUSINESS in curves else Provenance(kind="assumed", source="cost file"),
+        notes=tuple(_notes(outage, services, times)),
+    )
+
+
+def _prices(costs: Costs, alerting: frozenset[str]) -> dict[str, tuple[Price, ...]]:
+    """The prices a minute by service. Those for any service fill in the items that an alerting one lacks."""
+    found: dict[str, tuple[Price, ...]] = {}
+    for price in costs.of_items(*PER_MINUTE):
+        found[price.service] = (*found.get(price.service, ()), price)
+    for name in alerting:
+        own = found.get(name, ())
+        found[name] = (*own, *(each for each in found.get(ANY_SERVICE, ()) if each.item not in {p.item for p in own}))
+    return found | {BUSINESS: (INDUSTRY_DEFAULT,)}
+
+
+def _onset(outage: Outage, series: Mapping[str, Sequence[MetricSeries]]) -> datetime:
+    """Since when requests had been failing without a break when the first alert began."""
+    alerted = outage.spans[0].start
+    before = alerted.timestamp() - np.arange(_STEP_SECONDS / 2, LONGEST_LEAD.total_seconds(), _STEP_SECONDS)
+    failing = np.zeros(before.shape, dtype=bool)
+    for name in (outage.alerting | outage.callers) & series.keys():
+        failing |= curve_of(series[name], before, alerted.timestamp()).low >= NOTICEABLE_SHARE
+    steps = failing.size if failing.all() else int(np.argmin(failing))
+    return alerted - timedelta(seconds=steps * _STEP_SECONDS)
+
+
+def _steps(spans: Sequence[Window]) -> tuple[FloatArray, FloatArray]:
+    """The middle of each step of time in seconds since the epoch, and its length in minutes."""
+    length = max(_STEP_SECONDS, sum(span.seconds for span in spans) / _MOST_STEPS)
+    edges = [
+        np.linspace(span.start.timestamp(), span.end.timestamp(), max(1, int(np.ceil(span.seconds / length))) + 1)
+        for span in spans
+    ]
+    return np.concatenate([(e[1:] + e[:-1]) / 2 for e in edges]), np.concatenate([np.diff(e) / 60 for e in edges])
+
+
+def _curves(
+    outage: Outage, series: Mapping[str, Sequence[MetricSeries]], times: FloatArray, listed: set[str]
+) -> dict[str, Curve]:
+    """The curves of the alerting services, and of those of the cost file that depend on them or visibly failed."""
+    found = {}
+    for name in outage.alerting | listed - {ANY_SERVICE}:
+        curve = curve_of(series.get(name, ()), times, outage.spans[0].start.timestamp())
+        # An alert that names no service may be about any.
+        if name in outage.alerting or name in outage.callers or not outage.alerting:
+            found[name] = curve
+        elif curve.low.max() >= SERIOUS_SHARE:
+            found[name] = Curve(curve.low, curve.seen, curve.seen, curve.measured)
+    return found
+
+
+def _uncounted(service: str, times: FloatArray, earlier: Sequence[Assessment]) -> FloatArray:
+    """0 at the times for which another incident has counted the service, else 1."""
+    free = np.ones(times.shape)
+    for other in earlier:
+        if any(each.service == service for each in other.services):
+            for span in other.spans:
+                free[(times >= span.start.timestamp()) & (times < span.end.timestamp())] = 0
+    return free
+
+
+def _service(name: str, curve: Curve, minutes: FloatArray, prices: tuple[Price, ...]) -> ServiceImpact:
+    lost = Range.of(float(curve.low @ minutes), float(curve.high @ minutes), 4)
+    return ServiceImpact(
+        service=name,
+        lost_minutes=lost,
+        worst_share=round(float(curve.low.max()), 4),
+        measured_share=round(float(curve.measured.mean()), 4),
+        cost_usd=_rate(prices).times(lost),
+        prices=prices,
+    )
+
+
+def _rate(prices: Sequence[Price]) -> Range:
+    """What customers' loss costs in a minute of total outage."""
+    return Range.total(price.amount for price in prices if price.item != "people")
+
+
+def _avoided(
+    outage: Outage, fix: Fix, services: Sequence[ServiceImpact], curves: Mapping[str, Curve], times: FloatArray
+) -> Range:
+    """The cost of the last minute before the fix, continued until an engineer would have acted.
+
+    Missing data counts as nothing here: it must widen what an incident cost, never what this system takes credit for.
+    """
+    last_minute = (times <= fix.at.timestamp()) & (times > fix.at.timestamp() - 60)
+    if not last_minute.any():
+        last_minute = np.arange(times.size) == max(0, int(np.searchsorted(times, fix.at.timestamp())) - 1)
+    ours = (fix.at - outage.spans[-1].start).total_seconds()
+    soonest, latest = (max(0.0, seconds - ours) / 60 for seconds in fix.engineer_seconds)
+
+    def of_service(each: ServiceImpact) -> Range:
+        curve = curves[each.service]
+        lost = soonest * float(curve.low[last_minute].mean()), latest * float(curve.seen[last_minute].mean())
+        return _rate(each.prices).times(Range.of(*lost, 4))
+
+    return Range.total(map(of_service, services))
+
+
+def _notes(outage: Outage, services: Sequence[ServiceImpact], times: FloatArray) -> Iterator[str]:
+    if any(each.service == BUSINESS for each in services):
+        yield f"No prices are set, so a minute of total outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}."
+    elif unpriced := [each.service for each in services if not each.prices]:
+        yield f"The cost file has no price for {some_of(unpriced, 5)}."
+    if any(each.measured_share < 1 for each in services):
+        yield "Where nothing was measured, the range runs from no loss to a total outage."
+    if shared := [each.service for each in services if not _uncounted(each.service, times, outage.earlier).all()]:
+        yield f"Part of the loss of {some_of(shared, 5)} is counted in another incident of the same time."
+    if outage.fix is not None:
+        soonest, latest = (text.duration(seconds) for seconds in outage.fix.engineer_seconds)
+        yield f"An engineer is assumed to apply the same fix {soonest} to {latest} after the alert."

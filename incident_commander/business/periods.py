@@ -1,0 +1,109 @@
+"""The periods over which metrics are computed, by the names that addresses, routes and commands use. All are in UTC."""
+
+import re
+from datetime import UTC, datetime, time, timedelta
+
+from ..domain.base import UtcDatetime, Value
+
+ALL = "all"
+EXAMPLES = "all, 7d, week, last-month, 2026-W47, 2026-11, 2026-Q4, 2026-11-23 or 2026-11-01..2026-11-15"
+_DAY = timedelta(days=1)
+_YEARS = range(1970, 2200)
+
+
+class BadPeriod(ValueError):
+    """A text names no period; the message has examples."""
+
+
+class Period(Value):
+    """A time from `start` up to, but without, `end`.
+
+    Attributes:
+        name: Names the same time on any day: `2026-11`, never `month`. The exception is `all`.
+        start: None for `all`, which ends with the current day.
+    """
+
+    name: str
+    start: UtcDatetime | None
+    end: UtcDatetime
+
+    def holds(self, moment: datetime) -> bool:
+        """Whether a time is in it."""
+        return moment < self.end and (self.start is None or self.start <= moment)
+
+    @property
+    def text(self) -> str:
+        """`1 Nov 2026 to 30 Nov 2026`; with the time of day unless it is made of whole days."""
+        if self.start is None:
+            return "all time"
+        if self.start.time() != time.min or self.end.time() != time.min:
+            return f"{self.start:%Y-%m-%d %H:%M:%S} to {self.end:%Y-%m-%d %H:%M:%S} UTC"
+        days = (f"{day.day} {day:%b %Y}" for day in (self.start, self.end - _DAY))
+        return f"{' to '.join(dict.fromkeys(days))}, UTC"
+
+    def before(self) -> "Period | None":
+        """The week, month or quarter before it, or else the same length of time; None for `all`."""
+        if self.start is None or (self.start - (self.end - self.start)).year <= _YEARS.start:
+            return None
+        for kind, form in (("week", r"\d+-W\d+"), ("month", r"\d+-\d+"), ("quarter", r"\d+-Q\d")):
+            if re.fullmatch(form, self.name):
+                return period_of(kind, self.start - _DAY)
+        return _between(self.start - (self.end - self.start), self.start)
+
+
+def period_of(written: str, now: datetime) -> Period:
+    """Return the period that a text names at `now`. `7d` is today and the six days before. Raises BadPeriod."""
+    name = "".join(written[:100].split()).upper()
+    tomorrow = datetime.combine(now.astimezone(UTC).date(), time.min, UTC) + _DAY
+    try:
+        found = _period(name, tomorrow)
+    except (ValueError, OverflowError):
+        found = None
+    if found is None or (found.start and not (found.start < found.end and found.start.year in _YEARS)):
+        raise BadPeriod(f"{written[:60]!r} is not a period; write one such as {EXAMPLES}")
+    return found
+
+
+def _period(name: str, tomorrow: datetime) -> Period | None:
+    today = tomorrow - _DAY
+    current = {
+        "WEEK": f"{today:%G-W%V}",
+        "MONTH": f"{today:%Y-%m}",
+        "QUARTER": f"{today.year}-Q{(today.month + 2) // 3}",
+    }
+    if name in ("", ALL.upper()):
+        return Period(name=ALL, start=None, end=tomorrow)
+    if (kind := name.removeprefix("LAST-")) in current:
+        found = _period(current[kind], tomorrow)
+        return found.before() if found and kind != name else found
+    if match := re.fullmatch(r"(\d{1,4})D", name):
+        return _between(tomorrow - int(match[1]) * _DAY, tomorrow)
+    if match := re.fullmatch(r"(\d{4})-?W(\d\d?)", name):
+        monday = datetime.fromisocalendar(int(match[1]), int(match[2]), 1).replace(tzinfo=UTC)
+        return Period(name=f"{monday:%G-W%V}", start=monday, end=monday + 7 * _DAY)
+    if match := re.fullmatch(r"(\d{4})-?Q([1-4])", name):
+        return _months(f"{match[1]}-Q{match[2]}", int(match[1]), int(match[2]) * 3 - 2, 3)
+    if match := re.fullmatch(r"(\d{4})-(\d\d?)", name):
+        return _months(f"{match[1]}-{int(match[2]):02}", int(match[1]), int(match[2]), 1)
+    first, dots, last = name.partition("..")
+    return _between(_moment(first), _moment(last if dots else first, end=True))
+
+
+def _months(name: str, year: int, month: int, count: int) -> Period:
+    years, following = divmod(month - 1 + count, 12)
+    start, end = datetime(year, month, 1, tzinfo=UTC), datetime(year + years, following + 1, 1, tzinfo=UTC)
+    return Period(name=name, start=start, end=end)
+
+
+def _moment(written: str, *, end: bool = False) -> datetime:
+    """An ISO time. A day at the end of a period is a part of it."""
+    if not re.fullmatch(r"\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d)?(Z|[-+]\d\d:\d\d)?)?", written):
+        raise ValueError(written)
+    found = datetime.fromisoformat(written)
+    return (found.astimezone(UTC) if found.tzinfo else found.replace(tzinfo=UTC)) + _DAY * (end and "T" not in written)
+
+
+def _between(start: datetime, end: datetime) -> Period:
+    if start.time() == end.time() == time.min:
+        return Period(name=f"{start:%Y-%m-%d}..{end - _DAY:%Y-%m-%d}", start=start, end=end)
+    return Period(name=f"{start:%Y-%m-%dT%H:%M:%S}..{end:%Y-%m-%dT%H:%M:%S}", start=start, end=end)

@@ -1,0 +1,38 @@
+"""The row of `doctor` for the cost file."""
+
+import asyncio
+
+from ...actions.policy import DenyAll
+from ...business.assessor import ROW, known_services
+from ...business.cost_file import CostFileError, load_costs
+from ...business.impact import INDUSTRY_DEFAULT
+from ...connections import service_names, sources_of
+from ...domain.health import HealthRow
+from ...domain.settings import Settings
+from ...domain.texts.wording import counted
+from ...telemetry.unconfigured import NoTelemetry
+
+
+def cost_row(settings: Settings) -> HealthRow:
+    """Whether the file can be read, and names only services that the telemetry knows."""
+    if settings.cost_file is None:
+        detail = f"a minute of outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}; set IC_COST_FILE"
+        return HealthRow(name=ROW, state="off", detail=detail)
+    try:
+        known = asyncio.run(_known(settings))
+    except ValueError:  # the rows of the telemetry and of the actions say what is wrong
+        known = frozenset()
+    try:
+        prices = load_costs(settings.cost_file, known).prices
+    except CostFileError as error:
+        return HealthRow(name=ROW, state="down", detail=str(error))
+    unchecked = "" if known else "; without metrics the names of services are not checked"
+    return HealthRow(name=ROW, state="ok", detail=f"{settings.cost_file}: {counted(len(prices), 'price')}{unchecked}")
+
+
+async def _known(settings: Settings) -> frozenset[str]:
+    sources = sources_of(settings, NoTelemetry())
+    try:
+        return await known_services(sources.live(DenyAll()), service_names(settings).values())
+    finally:
+        await sources.close()

@@ -1,0 +1,33 @@
+"""`incident-commander report executive`."""
+
+from datetime import UTC, datetime
+from typing import Annotated
+
+import typer
+
+from ...business.periods import BadPeriod, period_of
+from ...business.results import LedgerResults
+from ...response.people.events import NotPossible
+from ...views.reports.executive import executive_report
+from ..installed import on_database
+from .output import Out, VersionNumber, write_report
+
+
+def executive(
+    period: Annotated[
+        str, typer.Argument(help="week, month, quarter, last-month, 2026-W47, 2026-11, 2026-Q4, ...")
+    ] = "month",
+    out: Out = None,
+    version: VersionNumber = None,
+) -> None:
+    """Write the executive report of a week, a month or a quarter."""
+    try:
+        chosen = period_of(period, datetime.now(UTC))
+        report = on_database(
+            "no report was written",
+            lambda database: executive_report(database, LedgerResults(database), chosen, version),
+        )
+    except (BadPeriod, NotPossible) as error:
+        typer.echo(str(error), err=True)
+        raise typer.Exit(2) from error
+    write_report(report.markdown, out)

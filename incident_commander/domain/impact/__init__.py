@@ -1,0 +1,6 @@
+"""What outages cost: the prices of the cost file, and the assessment of one real incident."""
+
+from .assessment import Assessment, ServiceImpact
+from .costs import ANY_SERVICE, NOTHING, PER_MINUTE, Costs, Item, Price, Range
+
+__all__ = ["ANY_SERVICE", "NOTHING", "PER_MINUTE", "Assessment", "Costs", "Item", "Price", "Range", "ServiceImpact"]

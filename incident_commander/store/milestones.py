@@ -1,0 +1,64 @@
+"""Reads the few ledger events that metrics depend on, without the cost of validating each as an Event."""
+
+from datetime import datetime
+from typing import NamedTuple
+
+from pydantic_core import from_json
+from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, union_all
+
+from ..domain.base import IncidentId, JsonObject
+from ..domain.event import EventKind
+from .repository import Repository
+from .tables import EventRow
+
+
+class Milestone(NamedTuple):
+    """An event. `payload` is empty for the kinds of which only the time or number matters."""
+
+    sequence: int
+    key: str
+    incident_id: IncidentId
+    kind: EventKind
+    occurred_at: datetime
+    recorded_at: datetime
+    payload: JsonObject
+
+
+_EVENT = EventRow.metadata.tables["ledger_events"].c
+_Query = Select[int, str, IncidentId, EventKind, str, str, str]
+
+
+def _of_kinds(*kinds: EventKind, payload: bool = True, where: ColumnElement[bool] | None = None) -> _Query:
+    columns = (_EVENT[name] for name in Milestone._fields[:-1])
+    query = select(*columns, _EVENT.payload if payload else literal("{}")).where(
+        _EVENT.kind.in_(kinds), _EVENT.sequence > bindparam("after"), _EVENT.sequence <= bindparam("last")
+    )
+    return query if where is None else query.where(where)
+
+
+_BETWEEN = union_all(
+    _of_kinds(
+        "incident.opened", "incident.status_changed", "incident.edited", "approval.answered", "impact.compared",
+        "impact.assessed", "costs.set", "incidents.archived",
+    ),
+    _of_kinds("alert.grouped", "alert.moved", "alert.acknowledged", "incident.taken", "order.accepted", payload=False),
+    _of_kinds("stage.started", payload=False, where=_EVENT.key.endswith("/detect/stage.started/1")),
+    _of_kinds("predictions.made", "predictions.scored", where=_EVENT.clock == "simulated"),
+)  # fmt: skip
+
+
+class Milestones(Repository):
+    """The milestones within one reading transaction."""
+
+    async def newest(self) -> int:
+        """The sequence number of the ledger's last event of any kind; 0 if it is empty."""
+        return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
+
+    async def between(self, after: int, last: int) -> list[Milestone]:
+        """The milestones after one sequence number and up to another, oldest first."""
+        rows = await self._session.execute(_BETWEEN, {"after": after, "last": last})
+        time = datetime.fromisoformat
+        return sorted(
+            Milestone(sequence, key, incident, kind, time(occurred), time(recorded), from_json(payload))
+            for sequence, key, incident, kind, occurred, recorded, payload in rows
+        )

@@ -1,0 +1,162 @@
+"""The tabs Results and Report of /ops/automation: the metrics of a period, and its executive report."""
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+
+import reflex as rx
+
+from ...business.periods import period_of
+from ...response.people.requests import LONGEST_POSTMORTEM, PostmortemAsked
+from ...views.board import FigureRow
+from ...views.operations import Operations
+from ...views.pages.address import LONGEST
+from ...views.reports.executive import edit_executive_report
+from ...views.results import BUDGETS_COUNT, BudgetRow, VersionLink
+from ..components.badges import chip, provenance
+from ..components.dialogs import dialog, opener
+from ..components.operator import control_form, for_operators, hidden, problem, submit
+from ..components.panels import empty, panel, scrollable, table
+from ..hosting.links import server_link
+from ..operator import TOAST, OperatorState, act
+from .state import LiveState, OpsState
+
+_SAVING = f"{TOAST}report"
+_WHEN = (("", "This"), ("last-", "Last"))
+
+
+class ReportState(OperatorState):
+    """Saves an operator's edits of the executive report."""
+
+    @rx.event(background=True)
+    async def save(self, form: dict[str, str]) -> None:
+        """Add a version of the report of the period that the form names."""
+
+        async def work(operations: Operations, by: str) -> str:
+            asked = PostmortemAsked.model_validate({name: form.get(name) for name in ("markdown", "revision")})
+            period = period_of(str(form.get("window")), datetime.now(UTC))
+            await edit_executive_report(operations.database, period, by, asked)
+            return "The report is saved as a new version."
+
+        await act(self, _SAVING, work)
+
+
+def results() -> rx.Component:
+    """The figures of real and of practice incidents, each with its provenance, and the error budgets."""
+    choices = {"all": "All time", "7d": "7 days", "30d": "30 days", "month": "This month", "quarter": "This quarter"}
+    budgets = table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
+    return _of_period(
+        "results",
+        choices,
+        _figures("Real incidents", "figures", LiveState.figures),
+        panel(
+            "Error budgets",
+            rx.cond(
+                LiveState.budgets,
+                rx.fragment(scrollable(budgets, panel_name="budgets"), rx.el.p(BUDGETS_COUNT, class_name="row-meta")),
+                empty("No service has an objective in this period. Give one an slo in the cost file: docs/impact.md."),
+            ),
+            name="budgets",
+        ),
+        _figures("Practice", "practice-figures", LiveState.practice_figures),
+    )
+
+
+def report() -> rx.Component:
+    """The executive report, to read, edit and download."""
+    choices = {f"{when}{kind}": f"{word} {kind}" for kind in ("week", "month", "quarter") for when, word in _WHEN}
+    shown = LiveState.executive
+    download = f"/api/reports/executive?{shown.query}&format="
+    buttons = rx.el.div(
+        opener(
+            "Edit",
+            "report",
+            "quiet-button",
+            revision=shown.revision,
+            window=LiveState.period.name,
+            markdown=shown.markdown,
+        ),
+        server_link("Markdown", f"{download}md", "quiet-button"),
+        server_link("PDF", f"{download}pdf", "quiet-button"),
+        class_name="buttons",
+    )
+    versions = rx.el.nav(rx.foreach(shown.versions, _version), class_name="statuses", aria_label="Versions")
+    return _of_period(
+        "report",
+        choices,
+        rx.cond(shown.versions, versions),
+        panel("Report", rx.el.div(rx.html(shown.html), class_name="prose report"), name="report", aside=buttons),
+        _editor(),
+    )
+
+
+def _of_period(tab: str, choices: Mapping[str, str], *content: rx.Component) -> rx.Component:
+    """The choice of a period, and below it the content or why there is none."""
+    period = LiveState.period
+    links = (
+        rx.el.a(label, href=f"?tab={tab}&window={name}", aria_current=period.written == name, prevent_scroll_reset=True)
+        for name, label in choices.items()
+    )
+    other = rx.el.form(
+        hidden("tab", tab),
+        rx.el.input(
+            name="window",
+            placeholder="2026-11-01..2026-11-15",
+            aria_label="Another period",
+            max_length=LONGEST,
+        ),
+        rx.el.button("Show", type="submit", class_name="secondary"),
+        on_submit=OpsState.search,
+        reset_on_submit=False,
+        class_name="list-search",
+    )
+    return rx.el.div(
+        rx.el.div(rx.el.nav(*links, class_name="statuses", aria_label="Period"), other, class_name="period"),
+        rx.cond(
+            period.problem != "",
+            rx.el.p(period.problem, class_name="problem", role="alert"),
+            rx.fragment(rx.el.p(period.text, ". ", period.note, id="period", class_name="muted"), *content),
+        ),
+        class_name="column",
+    )
+
+
+def _figures(title: str, name: str, shown: tuple[FigureRow, ...]) -> rx.Component:
+    listed = rx.el.dl(rx.foreach(shown, _figure), class_name="figures results")
+    return panel(title, rx.cond(shown, listed, empty("None in this period.")), name=name)
+
+
+def _figure(row: FigureRow) -> rx.Component:
+    return rx.el.div(
+        rx.el.dt(row.name),
+        rx.el.dd(row.text, class_name="figure-value", data_known=row.known),
+        rx.el.dd(provenance(row.kind, row.source)),
+        rx.el.dd(row.note, class_name="figure-note"),
+    )
+
+
+def _budget(row: BudgetRow) -> rx.Component:
+    return rx.el.tr(
+        rx.el.th(row.service, scope="row"),
+        *(rx.el.td(cell) for cell in (row.objective, row.allowed, row.lost, row.used)),
+        rx.el.td(chip(row.state_text, row.state, "status")),
+    )
+
+
+def _version(link: VersionLink) -> rx.Component:
+    return rx.el.a(link.label, href=link.href, aria_current=link.shown, prevent_scroll_reset=True)
+
+
+def _editor() -> rx.Component:
+    form = control_form(
+        *(rx.el.input(name=name, hidden=True, read_only=True) for name in ("window", "revision")),
+        rx.el.label(
+            rx.el.span("Markdown (empty: return to the generated report)"),
+            rx.el.textarea(name="markdown", rows=22, max_length=LONGEST_POSTMORTEM),
+            class_name="wide",
+        ),
+        rx.el.p("An edited version keeps the figures that it has now.", class_name="muted"),
+        for_operators(submit("Save the report", _SAVING), to="do this"),
+        on_submit=ReportState.save,
+        reset=False,
+    )
+    return dialog("report", "Edit the report", form, problem(_SAVING))

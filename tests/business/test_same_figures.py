@@ -1,0 +1,164 @@
+"""The page, the API, /metrics, CloudWatch, the report and /demo show the same figures."""
+
+import re
+from pathlib import Path
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from incident_commander.business.periods import period_of
+from incident_commander.business.results import LedgerResults, Results
+from incident_commander.domain.event import NewEvent
+from incident_commander.domain.impact import Range
+from incident_commander.domain.texts.wording import between
+from incident_commander.operating.cloudwatch.metrics import publish
+from incident_commander.ui.demo.assumptions import in_force
+from incident_commander.ui.demo.frames import Played
+from incident_commander.views.markdown import as_html
+from incident_commander.views.ops import OpsView
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.reading import Pages
+
+from ..api.acting import ACTING
+from ..api.conftest import served
+from ..api.served import Served
+from ..store.databases import Home, opened
+from ..ui.recorded import FILES, kept
+from .ledgers import START, compared, costs_set, incident, priced, write
+
+__all__ = ["served"]
+
+HOSTILE = "<img src=x> | **bold** [a](https://example.com) `x`\n# big"
+REPORT = "/api/reports/executive"
+
+
+def month() -> list[NewEvent]:
+    return [
+        costs_set(),
+        *incident("october", -3000, 45, "closed"),
+        *incident("a", 0, 10, alerts=6, title=HOSTILE),
+        priced("a", -1, 1234.56, 5000, Range.of(700.1, 9000)),
+        *incident("b", 100, 33, "closed"),
+        priced("b", 100, 0, 12.5),
+        *incident("open", 500, None, title=HOSTILE),
+        *incident("drill", 0, 7),
+        compared("drill", 20, 90),
+    ]
+
+
+async def tab(served: Served, name: str, window: str, **more: str) -> OpsView:
+    address = Address.of("/ops/automation", {"tab": name, "window": window, **more})
+    return await Pages(served.operations, Mock()).page(address)
+
+
+def reported(markdown: str, section: str) -> dict[str, str]:
+    """The first table of a section, as its first two columns."""
+    table = re.search(r"(\|.*\n)+", markdown.split(f"## {section}\n")[1])[0]
+    return dict(line.split(" | ")[:2] for line in table.replace("\n| ", "\n").splitlines()[2:])
+
+
+@pytest.mark.parametrize("window", ["all", "2026-11", "2026-W44"])
+async def test_every_place_has_the_same_figures_for_a_window(served: Served, window: str) -> None:
+    await write(served.database, *month())
+    query = {"window": window}
+    api = Results.model_validate((await served.client.get("/api/results", params=query)).json())
+    families = text_string_to_metric_families((await served.client.get("/metrics", params=query)).text)
+    samples = [each for family in families for each in family.samples if each.labels.get("window") == window]
+    report = (await served.client.get(REPORT, params=query)).text
+    page = await tab(served, "results", window)
+    assert api.live.incidents
+    assert (await tab(served, "report", window)).executive.markdown == report
+
+    for name, section, rows in (("live", "Figures", page.figures), ("practice", "Practice", page.practice_figures)):
+        found = getattr(api, name)
+        if not found.incidents:
+            continue
+        known = {key: each for key, each in found.figures.items() if each.value is not None}
+        assert [row.text for row in rows if row.known] == [between(f.value, f.high, f.unit) for f in known.values()]
+        assert reported(report, section) == {row.name: row.text for row in rows}
+        gauges = [each.value for each in samples if each.labels.get("environment") == name]
+        assert sorted(gauges) == sorted(v for each in known.values() for v in (each.value, each.high) if v is not None)
+
+    (budget,) = api.error_budgets
+    assert [each.value for each in samples if "service" in each.labels] == [
+        float(budget.used.low),
+        float(budget.used.high),
+    ]
+    assert f"| {page.budgets[0].used} |" in report
+    assert page.budgets[0].used == budget.used.text("ratio")
+
+
+async def test_cloudwatch_has_the_figures_of_all_time(served: Served) -> None:
+    await write(served.database, *month())
+    await publish(aws := AsyncMock(), served.operations, "ours")
+    sent = {(m["MetricName"], m["Dimensions"][0]["Value"]): m["Value"] for m in aws.write.call_args[0][2]["MetricData"]}
+    api = (await served.client.get("/api/results")).json()
+    for name, key in (("MTTR", "mttr"), ("CostSavings", "cost_avoided")):
+        for environment in ("live", "practice"):
+            assert sent[name, environment] == api[environment]["figures"][key]["value"]
+
+
+@pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
+async def test_ops_and_the_report_have_the_figures_that_demo_shows_of_a_run(served: Served, file: Path) -> None:
+    recording = kept(file.name)
+    fields = set(NewEvent.model_fields)
+    await write(served.database, *(NewEvent(**each.model_dump(include=fields)) for each in recording.events))
+    played = Played(recording, in_force(recording.assumptions, {}))
+    end = played.frame(played.seconds)
+    demo = {"MTTD": end.ours.mttd, "MTTA": end.ours.mtta, "MTTR": end.ours.mttr, "Cost of incidents": end.ours.usd}
+    ops = {row.name: row.text for row in (await tab(served, "results", "all")).practice_figures}
+
+    assert {name: ops[name] for name in demo} == {
+        name: cell.text if cell.state == "reached" else "not known yet" for name, cell in demo.items()
+    }
+    assert ops["Cost avoided"] == end.saved
+    assert reported((await served.client.get(REPORT, params={"window": "all"})).text, "Practice") == ops
+
+
+async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served) -> None:
+    await write(served.database, *month())
+    report = (await served.client.get(REPORT, params={"window": "2026-11"})).text
+    assert "**1 incident is still open.**" in report
+    assert reported(report, "Figures")["Cost of incidents"] == "$1,235 to $5,012"
+    assert "| MTTR of all outages | 22 min | 45 min |" in report
+    html = as_html(report)
+    assert html.count("&lt;img src=x&gt; | **bold** [a](https://example.com) `x` # big") == 2
+
+
+async def test_the_same_ledger_gives_the_same_results_however_it_was_read(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.business.results._EVENTS_AT_ONCE", 4)
+    period = period_of("2026-11", START)
+    async with opened(home) as database:
+        running = LedgerResults(database)
+        for event in month():
+            await write(database, event)
+            found = await running.of(period)
+        assert found.live.incidents == 3
+        assert found == await LedgerResults(database).of(period)
+
+
+async def test_edited_versions_are_kept_and_the_pdf_is_the_same_each_time(served: Served) -> None:
+    await write(served.database, *month())
+    query, client = {"window": "2026-11"}, served.client
+    generated = (await client.get(REPORT, params=query)).text
+    for revision, code in ((0, 200), (0, 409), (1, 200)):
+        edit = {"markdown": f"# Edit {revision}", "revision": revision}
+        assert (await client.post(REPORT, params=query, json=edit, headers=ACTING)).status_code == code
+    texts = [(await client.get(REPORT, params=query | {"version": number})).text for number in range(3)]
+    assert texts == [generated, "# Edit 0", "# Edit 1"]
+    assert (await client.get(REPORT, params=query | {"version": 3})).status_code == 404
+    assert (await client.get(REPORT, params={"window": "2026-10"})).text.startswith("# Executive report: 1 Oct")
+    shown = (await tab(served, "report", "2026-11", version="1")).executive
+    assert (shown.html, [each.shown for each in shown.versions]) == ("<h3>Edit 0</h3>\n", [False, True, False])
+
+    one, other = [await client.get(REPORT, params=query | {"version": 0, "format": "pdf"}) for _ in range(2)]
+    assert one.content.startswith(b"%PDF")
+    assert one.content == other.content
+
+
+async def test_a_wrong_window_is_refused_everywhere(served: Served) -> None:
+    for path in ("/api/results", "/metrics", REPORT):
+        answer = await served.client.get(path, params={"window": "2026-13"})
+        assert (answer.status_code, "2026-Q4" in answer.text) == (422, True)
+    assert "'2026-13' is not a period" in (await tab(served, "results", "2026-13")).period.problem
