@@ -1,37 +1,61 @@
-"""Runs Typst on a template of this folder. Data reaches the template as JSON, so no text is ever read as markup."""
+"""Runs Typst on a template of this folder. Data reaches the template as JSON, so no text is ever read as markup.
+
+Typst runs in a process of its own, with this file as its script: it never frees what it has cached of a document.
+"""
 
 import json
+import pickle
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 _TEMPLATES = Path(__file__).parent / "templates"
 _BEYOND_BUILT_IN_FONTS = re.compile(
     "[^\x00-\u04ff\u1e00-\u1fff\u2010-\u2044\u20ac\u2122\u2190-\u2193\u2212\u2264\u2265]"
 )
+_PATIENCE_SECONDS = 300
 
 
 def as_pdf(template: str, data: object) -> bytes:
     """The PDF of a template. It has no creation date, so the same data gives the same bytes."""
-    (document,) = _compiled(template, data, "pdf", None)
+    (document,) = _compiled(template, data, 0)
     return document
 
 
 def as_pictures(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
     """Each page of a template as PNG."""
-    return _compiled(template, data, "png", pixels_per_inch)
+    return _compiled(template, data, pixels_per_inch)
 
 
-def _compiled(template: str, data: object, kind: str, pixels_per_inch: int | None) -> list[bytes]:
-    import typst  # 50 MB, which a server that writes no report need not load
+def _compiled(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
+    ended = subprocess.run(
+        [sys.executable, "-P", __file__, template, str(pixels_per_inch)],
+        input=json.dumps(data, ensure_ascii=False).encode(errors="replace"),
+        capture_output=True,
+        timeout=_PATIENCE_SECONDS,
+    )
+    if ended.returncode:
+        raise RuntimeError(f"Typst ended with {ended.returncode}: {ended.stderr.decode(errors='replace')[-1000:]}")
+    files: list[bytes] = pickle.loads(ended.stdout)
+    return files
 
-    written = json.dumps(data, ensure_ascii=False).encode(errors="replace").decode()
+
+def _compile(template: str, data: str, pixels_per_inch: int) -> list[bytes]:
+    """One PNG for each page, or one PDF if `pixels_per_inch` is 0."""
+    import typst
+
     result = typst.compile(
         str(_TEMPLATES / f"{template}.typ"),
         root=str(_TEMPLATES),
         # The machine's fonts would make the bytes depend on the machine, so only text that needs them gets them.
-        ignore_system_fonts=not _BEYOND_BUILT_IN_FONTS.search(written),
-        format="png" if kind == "png" else "pdf",
-        ppi=pixels_per_inch,
-        sys_inputs={"data": written},
+        ignore_system_fonts=not _BEYOND_BUILT_IN_FONTS.search(data),
+        format="png" if pixels_per_inch else "pdf",
+        ppi=pixels_per_inch or None,
+        sys_inputs={"data": data},
     )
     return [result] if isinstance(result, bytes) else result
+
+
+if __name__ == "__main__":
+    pickle.dump(_compile(sys.argv[1], sys.stdin.buffer.read().decode(), int(sys.argv[2])), sys.stdout.buffer)

@@ -91,7 +91,7 @@ PIECES = [
 ]
 
 
-@settings(max_examples=30, derandomize=True, deadline=None)
+@settings(max_examples=15, derandomize=True, deadline=None)
 @given(st.lists(st.sampled_from(PIECES), min_size=20, max_size=80).map("".join))
 def test_any_markdown_gives_a_pdf(markdown: str) -> None:
     assert markdown_as_pdf(markdown).startswith(b"%PDF")

@@ -54,12 +54,9 @@
     place(dx: width * tick.at / 100 - 35pt, dy: height + 8pt, box(width: 70pt, align(center, tick.text)))
   }
   place(dy: -3pt, box(width: width * at, height: height + 6pt, clip: true, for each in data.chart.curves {
-    let (first, ..rest) = each.points.map(((x, y)) => (x * width, y * height + 3pt))
+    let points = each.points.map(((x, y)) => (x * width, y * height + 3pt))
     let dash = if each.tone == "nobody" { "dotted" } else { "solid" }
-    place(curve(
-      stroke: (paint: tones.at(each.tone), thickness: 3pt, join: "round", dash: dash),
-      curve.move(first), ..rest.map(curve.line),
-    ))
+    place(path(stroke: (paint: tones.at(each.tone), thickness: 3pt, join: "round", dash: dash), ..points))
   }))
   if at < 1 { place(dx: width * at, line(angle: 90deg, length: height, stroke: 0.7pt + soft)) }
 })

@@ -1,5 +1,5 @@
 // What all templates share. The colours are those of assets/tokens.css.
-#let data = json(bytes(sys.inputs.data))
+#let data = json.decode(sys.inputs.data)
 #let ink = rgb("#14181f")
 #let soft = rgb("#4d5866")
 #let rule = rgb("#dfe3e8")
