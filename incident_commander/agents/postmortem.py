@@ -83,6 +83,11 @@ def _summary(record: IncidentRecord) -> str:
         if incident.ended_at is not None
         else "It has not ended"
     )
+    if incident.ended_at is not None and any(
+        event.payload.get("from") in ("resolved", "closed") and event.payload["to"] == "open"
+        for event in record.of_kind("incident.status_changed")
+    ):
+        lasted += ", including the time until it was reopened,"
     clock = "simulated time of a practice run" if incident.clock == "simulated" else "UTC, wall clock"
     named = f"{diagnosis.verdict} cause: {_cause(cause)}" if diagnosis and cause else "no cause is confirmed or likely"
     return (
@@ -103,9 +108,13 @@ def _impact(record: IncidentRecord) -> str:
     felt, compared = impact_now(record.events), record.comparison
     services = ", ".join(f"`{_code(service)}`" for service in record.incident.services) or "none"
     lines = [f"- Services that alerted: {services}"]
-    if felt is None:
+    if assessed := record.assessment:
+        if record.incident.ended_at is None:
+            lines.append("- These figures are those from before it was reopened.")
+        lines.extend(f"- {plain(sentence, 1000)}" for sentence in assessed.sentences())
+    elif felt is None:
         lines.append("- What customers felt was not measured.")
-    else:
+    if felt is not None:
         lines.append(
             f"- {felt.failed_share:.1%} of {felt.requests_per_second:.0f} customer requests a second failed or were "
             "too slow when it was diagnosed."

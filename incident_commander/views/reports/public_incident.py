@@ -4,6 +4,7 @@ import hashlib
 from datetime import datetime
 from typing import Literal
 
+from ...business.facts import ending_of
 from ...domain.base import UtcDatetime, Value
 from ...domain.event import EventKind
 from ...domain.record import IncidentRecord
@@ -109,6 +110,6 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
 
 
 def was_an_outage(record: IncidentRecord) -> bool:
-    """Whether it was not closed as a false alarm or a duplicate."""
+    """Whether it was not closed as a false alarm or a duplicate, or merged into another incident."""
     changed = record.latest("incident.status_changed")
-    return changed is None or changed.payload.get("closure") not in ("false_alarm", "duplicate")
+    return changed is None or ending_of(changed.key, changed.payload) == "outage"
