@@ -69,7 +69,8 @@ def read_costs(raw: bytes, known: Collection[str] = ()) -> Costs:
     if not rows:
         raise BadSheet("the file has no prices below its header")
     rate = _usd_rate([row for (_, item), row in rows.items() if item != "slo"], rate_row)
-    return Costs(prices=tuple(_price(*key, rows[key], rate) for key in sorted(rows)))
+    prices = {key: _price(*key, row, rate) for key, row in rows.items()}
+    return Costs(prices=tuple(prices[key] for key in sorted(prices)))
 
 
 def _item(row: Row) -> str:

@@ -7,12 +7,14 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from heapq import nlargest
 
+import structlog
 from cachetools import LRUCache
 
 from ..domain.base import IncidentId, UtcDatetime, Value
 from ..domain.impact import Costs, Range
 from ..domain.provenance import Figure, Provenance
 from ..store import Database
+from ..store.milestones import Milestone
 from .facts import Bounds, Facts, History
 from .figures import figures, money, total
 from .periods import Period
@@ -21,6 +23,7 @@ LISTED = 10
 """How many of the most expensive incidents are listed, and how many of the open ones."""
 _EVENTS_AT_ONCE = 5000
 _MONTH = timedelta(days=30)
+_log = structlog.get_logger(__name__)
 
 
 class ErrorBudget(Value):
@@ -99,14 +102,20 @@ class LedgerResults:
                 last = min(newest, self._read + _EVENTS_AT_ONCE)
                 async with self._database.read() as unit:
                     events = await unit.milestones.between(self._read, last)
-                self._read = last
                 for event in events:
-                    self._history.add(event)
-                    self._known.clear()
+                    self._add(event)
+                self._read = last
                 await asyncio.sleep(0)  # SQLite is read in the event loop
             if period not in self._known:
                 self._known[period] = results_of(self._history, period)
             return self._known[period]
+
+    def _add(self, event: Milestone) -> None:
+        self._known.clear()
+        try:
+            self._history.add(event)
+        except (ValueError, KeyError, AttributeError) as error:  # one damaged event must not stop /metrics for good
+            _log.error(f"sequence=<{event.sequence}> | left out of the results; run `ledger verify`: {error!r}")
 
 
 def results_of(history: History, period: Period) -> Results:

@@ -3,6 +3,7 @@
 from datetime import datetime
 from typing import NamedTuple
 
+import structlog
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, union_all
 
@@ -24,6 +25,7 @@ class Milestone(NamedTuple):
     payload: JsonObject
 
 
+_log = structlog.get_logger(__name__)
 _EVENT = EventRow.metadata.tables["ledger_events"].c
 _Query = Select[int, str, IncidentId, EventKind, str, str, str]
 
@@ -55,10 +57,17 @@ class Milestones(Repository):
         return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
 
     async def between(self, after: int, last: int) -> list[Milestone]:
-        """The milestones after one sequence number and up to another, oldest first."""
+        """The milestones after one sequence number and up to another, oldest first.
+
+        Damaged ones are logged and left out; `ledger verify` reports them.
+        """
         rows = await self._session.execute(_BETWEEN, {"after": after, "last": last})
-        time = datetime.fromisoformat
-        return sorted(
-            Milestone(sequence, key, incident, kind, time(occurred), time(recorded), from_json(payload))
-            for sequence, key, incident, kind, occurred, recorded, payload in rows
-        )
+        found, time = [], datetime.fromisoformat
+        for sequence, key, incident, kind, occurred, recorded, payload in rows:
+            try:
+                found.append(
+                    Milestone(sequence, key, incident, kind, time(occurred), time(recorded), from_json(payload))
+                )
+            except ValueError as error:
+                _log.error(f"sequence=<{sequence}> | a ledger event cannot be read: {error}")
+        return sorted(found)

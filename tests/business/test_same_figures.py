@@ -23,7 +23,7 @@ from incident_commander.views.pages.reading import Pages
 from ..api.acting import ACTING
 from ..api.conftest import served
 from ..api.served import Served
-from ..store.databases import Home, opened
+from ..store.databases import Home, opened, tamper
 from ..ui.recorded import FILES, kept
 from .ledgers import START, compared, costs_set, incident, priced, write
 
@@ -155,6 +155,15 @@ async def test_edited_versions_are_kept_and_the_pdf_is_the_same_each_time(served
     one, other = [await client.get(REPORT, params=query | {"version": 0, "format": "pdf"}) for _ in range(2)]
     assert one.content.startswith(b"%PDF")
     assert one.content == other.content
+
+
+@pytest.mark.parametrize("payload", ["{", "{}"])
+async def test_a_damaged_event_is_left_out_and_the_others_count(served: Served, payload: str) -> None:
+    await write(served.database, *month())
+    damage = "UPDATE ledger_events SET payload = ? WHERE kind = 'impact.assessed' AND incident_id = 'a'"
+    tamper(served.folder, [(damage, (payload,))])
+    cost = (await served.client.get("/api/results")).json()["live"]["figures"]["cost"]
+    assert (cost["high"], cost["detail"]) == (12.5, "1 of 4 outages priced")
 
 
 async def test_a_wrong_window_is_refused_everywhere(served: Served) -> None:

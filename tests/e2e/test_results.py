@@ -1,0 +1,38 @@
+"""A manager chooses a period, and edits and downloads its executive report."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.conftest import Viewer
+from tests.e2e.operators import press, sign_in
+from tests.e2e.test_on_call import do
+
+pytestmark = pytest.mark.e2e
+
+
+def test_the_period_is_in_the_address_and_its_report_keeps_every_version(viewer: Viewer, axe) -> None:
+    page = viewer.open("/ops/automation?tab=results")
+    for written, where, shown in (("2020-13", "main [role=alert]", "not a period"), ("2020-q1", "#period", "31 Mar")):
+        page.get_by_label("Another period").fill(written)
+        press(page, "Show")
+        expect(page.locator(where)).to_contain_text(shown)
+    expect(page).to_have_url(re.compile(r"tab=results&window=2020-q1$"))
+
+    page = viewer.open("/ops/automation?tab=report&window=2020-q1")
+    report = page.locator("#report .prose")
+    expect(report).to_contain_text("There was no real incident.")
+    sign_in(page)
+    expect(press(page, "Edit").get_by_label("Markdown")).to_have_value(re.compile("^# Executive report: 1 Jan 2020"))
+    press(page, "Cancel")
+    do(page, ["Edit"], {"Markdown": "A <b>quiet</b> quarter"}, "saved")
+    expect(report).to_have_text("A <b>quiet</b> quarter")
+    assert axe(page) == []
+
+    page.get_by_role("link", name="Generated").click()
+    expect(report).to_contain_text("There was no real incident.")
+    with page.expect_download() as download:
+        page.get_by_role("link", name="PDF").click()
+    assert download.value.suggested_filename == "executive-report-2020-Q1.pdf"
+    assert download.value.path().read_bytes().startswith(b"%PDF")
