@@ -71,7 +71,7 @@ class Assessor:
             if costs != recorded and not await self._record(costs, recorded):
                 return
         except CostFileError as error:
-            self._rows[ROW] = HealthRow(name=ROW, state="degraded", detail=f"{error}. The earlier prices apply")
+            self._rows[ROW] = HealthRow(name=ROW, state="degraded", detail=f"the earlier prices apply: {error}")
             return
         self._refused = None
         if self._file is not None:

@@ -188,6 +188,10 @@ def test_a_killed_service_is_restarted_after_approval_and_the_incident_is_over(t
         approve(url, asked)
         over = wait_until(lambda: the_incident(url, "resolved"), 400, "the end of the incident")
         happened = timeline(url, over)
+        figures = wait_until(lambda: priced(url), 120, "the cost of the incident")
+    assert figures["cost"]["high"] > 0
+    assert figures["cost_avoided"]["value"] is not None
+    assert figures["mttr"]["value"] >= figures["mttd"]["value"]
     assert over.services == ("orders",)
     assert len(running.restarts) == 1
     judged = [event.payload for event in happened if event.kind == "check.judged"]
@@ -200,6 +204,12 @@ def question(url: str) -> dict[str, JsonValue] | None:
     """What waits for an approval."""
     waiting = httpx.get(f"{url}/api/approvals").json()["approvals"]
     return waiting[0] if waiting else None
+
+
+def priced(url: str) -> dict[str, dict[str, float]] | None:
+    """The figures of real incidents, once one is priced."""
+    figures = httpx.get(f"{url}/api/results").json()["live"]["figures"]
+    return figures if figures["cost"]["value"] is not None else None
 
 
 def approve(url: str, asked: dict[str, JsonValue]) -> None:
