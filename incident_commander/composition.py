@@ -90,6 +90,7 @@ from .response.voter_processes import VoterProcesses, voter_command
 from .response.voting import Voters, VotersHere
 from .response.workers import Workers
 from .sandbox import POLICY_FILE, Assumptions, PracticeCompany
+from .sandbox.topology import Company
 from .store import Database, migrate, workflow_url
 from .store.url import make_folder
 from .telemetry.recorded_changes import RecordedChanges
@@ -155,6 +156,7 @@ def build(
     *,
     awaited: bool = False,
     assumptions: Assumptions | None = None,
+    services: Company | None = None,
     sns: Sns | None = None,
     without: frozenset[Signal] = frozenset(),
     memory: MemoryMode | None = None,
@@ -164,6 +166,7 @@ def build(
     Args:
         awaited: Someone waits for a practice run's scores, so compute them at once and not only when idle.
         assumptions: The practice company's assumed figures; None for those of the cited file.
+        services: The practice company's services; None for those of its file.
         sns: The client for SNS certificates and subscription confirmations; None for the real SNS.
         without: Signals that are hidden from the agents in practice runs, to measure their value.
         memory: Which incidents are recalled; None for the value in the settings.
@@ -190,9 +193,9 @@ def build(
     live, executor = live_environment_of(settings, sources, catalogue, database, DenyAll())
     own_endpoint = _OwnEndpoint()
     practice_policy = PersonForIrreversible(load_policy(POLICY_FILE), catalogue)
-    hindsight = Hindsight(judges, cache_folder(settings) / "practice")
+    hindsight = Hindsight(judges, cache_folder(settings) / "practice", services)
     company = PracticeCompany(
-        database, practice_policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions
+        database, practice_policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions, services
     )
     environments = _Environments(live, company, without)
 

@@ -1,6 +1,7 @@
 """The `incident-commander bench ...` commands."""
 
 import asyncio
+import itertools
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -69,6 +70,36 @@ def scenarios(
             typer.echo(f"{RESULTS_FILE} cannot be written: {error.strerror}; give this user access to it", err=True)
             raise typer.Exit(1) from error
         typer.echo(f"saved {len(runs)} cases in {RESULTS_FILE}", err=True)
+
+
+@app.command()
+def month(
+    seed: Annotated[int, typer.Option(min=0, help="Decides which problems the month has.")] = 1,
+    days: Annotated[int, typer.Option(min=1, max=366, help="Length of the month.")] = 30,
+    services: Annotated[int, typer.Option(help="Size of the practice company, 16 to 100.")] = 50,
+    as_json: Json = False,
+) -> None:
+    """Compare the same simulated month with this system, with a modelled engineer, and with nobody."""
+    from ..sandbox.brands import with_services
+    from ..sandbox.topology import load_company
+    from .month.problems import Problem, draw_month, run_month
+    from .month.scores import score
+    from .month.tables import month_tables
+
+    try:
+        company = with_services(load_company(), services)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="--services") from error
+    drawn = draw_month(seed, days, services)
+    numbers = itertools.count(1)
+
+    def progress(problem: Problem) -> None:
+        action = f"{problem.action.name} {problem.action.target}" if problem.action else "no action"
+        typer.echo(f"{next(numbers)} of {len(drawn)}: {problem.scenario} seed {problem.seed}: {action}", err=True)
+
+    problems, probes = asyncio.run(run_month(company, drawn, progress))
+    scores = score(problems, probes, seed=seed, days=days, services=services, demand_rps=company.company.demand_rps)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else month_tables(scores))
 
 
 @app.command()

@@ -18,6 +18,7 @@ from ..domain.settings import Settings
 from ..domain.telemetry import Signal, Topology
 from ..ingest import Sns
 from ..replay.run_report import RunReport
+from ..sandbox.topology import Company
 
 STANDSTILL_SECONDS = 120.0
 """A run without any event for longer than this counts as hung (wall clock)."""
@@ -61,7 +62,10 @@ class WatchedRun:
 
 @contextlib.asynccontextmanager
 async def practising(
-    sns: Sns | None = None, without: Collection[Signal] = (), memory: MemoryMode = "off"
+    sns: Sns | None = None,
+    without: Collection[Signal] = (),
+    memory: MemoryMode = "off",
+    services: Company | None = None,
 ) -> AsyncIterator[Commander]:
     """Start the services on a temporary database, with every setting at its default.
 
@@ -69,10 +73,12 @@ async def practising(
         sns: Replaces SNS.
         without: Signals that the practice company's ports refuse to return.
         memory: What is remembered; by default nothing, so that no run depends on earlier ones.
+        services: The practice company's services; None for those of its file.
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder:
         defaults = Settings.model_validate({"data_dir": Path(folder), "cache_dir": Path(folder) / "cache"})
-        async with running(build(defaults, sns=sns, without=frozenset(without), memory=memory)) as commander:
+        built = build(defaults, awaited=True, services=services, sns=sns, without=frozenset(without), memory=memory)
+        async with running(built) as commander:
             await commander.analysts.warm()
             yield commander
 
@@ -85,10 +91,15 @@ async def watch(commander: Commander, scenarios: Sequence[str], seeds: Iterable[
     """
     for seed in seeds:
         for scenario in scenarios:
-            yield await _run(commander, scenario, seed)
+            yield await watch_one(commander, scenario, seed)
 
 
-async def _run(commander: Commander, scenario: str, seed: int) -> WatchedRun:
+async def watch_one(commander: Commander, scenario: str, seed: int) -> WatchedRun:
+    """Run a scenario with a seed to its end.
+
+    Raises:
+        RunHung: nothing happened for two minutes, and it had not ended.
+    """
     lags: list[float] = []
     sampler = asyncio.create_task(_sample_lag(lags))
     begun = time.perf_counter()
@@ -103,11 +114,10 @@ async def _run(commander: Commander, scenario: str, seed: int) -> WatchedRun:
     async with commander.database.read() as unit:
         alerts = await unit.alerts.of_incident(report.incident_id) if report.incident_id else ()
         events = await unit.ledger.of_incident(report.incident_id) if report.incident_id else ()
-    environment = await commander.company.environment(run.id)
     return WatchedRun(
         report=report,
         answer=await commander.company.answer(run.id),
-        topology=await environment.topology.topology(),
+        topology=commander.company.topology(),
         alerts=alerts,
         events=events,
         seconds=seconds,

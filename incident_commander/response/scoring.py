@@ -14,6 +14,7 @@ from ..domain.record import Comparison
 from ..sandbox import Assumptions, PracticeCompany, Received
 from ..sandbox.courses import Escalation
 from ..sandbox.hindsight_cache import cached_hindsight
+from ..sandbox.topology import Company
 from .workers import Workers
 
 SOURCE = Provenance(
@@ -94,13 +95,14 @@ async def compare_run(
 class Hindsight:
     """Computes the baselines and outcomes of ended practice runs in worker processes."""
 
-    def __init__(self, workers: Workers, cache: Path | None = None) -> None:
+    def __init__(self, workers: Workers, cache: Path | None = None, company: Company | None = None) -> None:
         self._workers = workers
+        self._company = company
         self._hindsight = partial(cached_hindsight, cache) if cache else sandbox.hindsight_of
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> sandbox.Hindsight:
         """See sandbox.hindsight_of."""
-        return (await self._workers.run(self._hindsight, scenario, seed, figures)).value
+        return (await self._workers.run(self._hindsight, scenario, seed, figures, self._company)).value
 
     async def outcome(
         self,
@@ -112,6 +114,5 @@ class Hindsight:
         escalation: Escalation | None = None,
     ) -> sandbox.Outcome:
         """See sandbox.outcome_of."""
-        return (
-            await self._workers.run(sandbox.outcome_of, scenario, seed, received, predictions, figures, escalation)
-        ).value
+        outcome = partial(sandbox.outcome_of, company=self._company)
+        return (await self._workers.run(outcome, scenario, seed, received, predictions, figures, escalation)).value

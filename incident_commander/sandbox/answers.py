@@ -140,25 +140,32 @@ def finish(work: Work[T]) -> T:
             return result
 
 
-def answer(scenario: str, seed: int, figures: Assumptions | None = None) -> Work[Answer]:
+def answer(
+    scenario: str, seed: int, figures: Assumptions | None = None, company: Company | None = None
+) -> Work[Answer]:
     """Derive the answer of a scenario and seed by trying every action.
 
     Args:
         figures: The assumptions; None: those of the shipped file.
+        company: None: that of the shipped file.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
+    company = company or load_company()
     episode = draw(company, scenario_named(scenario), seed)
     course, decided = yield from up_to_decision(company, episode, figures)
     control = yield from Control.run(course, decided)
-    tried = yield from _try(_everything(company), course, control, episode)
+    tried = yield from _try(_everything(company, episode), course, control, episode)
     return _answer(episode, course, tried)
 
 
 def answer_on(
-    scenario: str, seed: int, asked: Collection[TargetedAction], figures: Assumptions | None = None
+    scenario: str,
+    seed: int,
+    asked: Collection[TargetedAction],
+    figures: Assumptions | None = None,
+    company: Company | None = None,
 ) -> Work[Answer]:
     """Derive only the part of the answer that judges the given actions and doing nothing: faster than `answer`.
 
@@ -167,19 +174,23 @@ def answer_on(
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
+    company = company or load_company()
     episode = draw(company, scenario_named(scenario), seed)
     course, decided = yield from up_to_decision(company, episode, figures)
     control = yield from Control.run(course, decided)
     tried = yield from _try(asked, course, control, episode)
     if episode.fault is not None and "mends" not in tried.values():
-        rest = [action for action in _everything(company) if action not in tried]
+        rest = [action for action in _everything(company, episode) if action not in tried]
         tried |= yield from _try(rest, course, control, episode)
     return _answer(episode, course, tried)
 
 
-def _everything(company: Company) -> list[TargetedAction]:
-    return [(name, service.name) for name in get_args(ActionName) for service in company.services]
+def _everything(company: Company, episode: Episode) -> list[TargetedAction]:
+    """Every action at every service. With several brands that takes too long: then at the fault and the edge only."""
+    targets = [service.name for service in company.services]
+    if any(service.brand for service in company.services):
+        targets = [name for name in targets if name in (episode.service, targets[0])] if episode.fault else []
+    return [(name, target) for name in get_args(ActionName) for target in targets]
 
 
 def _try(
@@ -214,7 +225,7 @@ def cost_of(rate_failed: float, rate_slow: float, assumptions: Assumptions) -> D
     return failed + Decimal(str(round(rate_slow * 60 * assumptions.usd_per_slow_request.value, 4)))
 
 
-_reached: dict[tuple[str, int, Assumptions], tuple[Course, float]] = {}
+_reached: dict[tuple[str, int, Assumptions, int], tuple[Course, float]] = {}
 
 
 def up_to_decision(
@@ -226,7 +237,7 @@ def up_to_decision(
     fork it and not change it.
     """
     figures = figures or load_assumptions()
-    asked = (episode.scenario, episode.seed, figures)
+    asked = (episode.scenario, episode.seed, figures, len(company.services))
     if asked in _reached:
         return _reached[asked]
     course = Course.start(company, episode, figures)

@@ -16,6 +16,7 @@ from ..domain.findings import Prediction
 from ..domain.incident import Incident
 from ..domain.ports import Environment, Policy
 from ..domain.practice import Answer, ApproverKind, Baseline, Courses, PracticeRun
+from ..domain.telemetry import Topology
 from ..store import Database
 from .alarms import Alarms
 from .archive import Archive
@@ -33,7 +34,7 @@ from .signals.traces import sampled
 from .simulation_requests import Line
 from .simulation_server import STRETCH_TICKS, keep
 from .state import TICK_SECONDS
-from .topology import load_company
+from .topology import Company, load_company
 from .world import DAY_SECONDS, HISTORY_SECONDS, World
 
 POLICY_FILE = Path(__file__).parent / "policy.toml"
@@ -41,6 +42,8 @@ TRUST_FILE = Path(__file__).parent / "trust.toml"
 """What is allowed in the practice company, in the format of the action policy."""
 FASTEST_PACE = 600.0
 _REMEMBERED = 64
+ENDED_IN_MEMORY = 4
+"""How many ended runs stay restored after someone has read their telemetry; each takes several megabytes."""
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -66,9 +69,12 @@ class Compute(Protocol):
         ...
 
 
+@dataclass(frozen=True, slots=True)
 class _Here:
+    company: Company
+
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
-        return await asyncio.to_thread(hindsight_of, scenario, seed, figures)
+        return await asyncio.to_thread(hindsight_of, scenario, seed, figures, self.company)
 
     async def outcome(
         self,
@@ -79,10 +85,9 @@ class _Here:
         figures: Assumptions,
         escalation: Escalation | None = None,
     ) -> Outcome:
-        return await asyncio.to_thread(outcome_of, scenario, seed, received, predictions, figures, escalation)
-
-
-_HERE = _Here()
+        return await asyncio.to_thread(
+            outcome_of, scenario, seed, received, predictions, figures, escalation, self.company
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +110,7 @@ class PracticeCompany:
         wall: The wall clock.
         compute: Where hindsight is computed, minutes of simulated trials; None: in a thread of this process.
         assumptions: The assumptions for every run of this company; None: those of the shipped file.
+        company: Its services, the same that `compute` simulates; None: those of the shipped file.
     """
 
     def __init__(
@@ -115,9 +121,11 @@ class PracticeCompany:
         wall: Callable[[], datetime],
         compute: Compute | None = None,
         assumptions: Assumptions | None = None,
+        company: Company | None = None,
     ) -> None:
         self.assumptions = assumptions or load_assumptions()
-        self._compute = compute or _HERE
+        self._company = company or load_company()
+        self._compute = compute or _Here(self._company)
         self._runs = Runs(database)
         self._policy = policy
         self._post_alerts = post_alerts
@@ -131,6 +139,10 @@ class PracticeCompany:
     def scenarios(self) -> tuple[Scenario, ...]:
         """Return all scenarios."""
         return load_scenarios()
+
+    def topology(self) -> Topology:
+        """Return who calls whom."""
+        return self._company.topology()
 
     async def start(
         self,
@@ -156,8 +168,7 @@ class PracticeCompany:
         if external_alerting and pace is None:
             raise ValueError("external alerting needs a run with a pace: set one")
         chosen = scenario_named(scenario) if scenario is not None else secrets.choice(load_scenarios())
-        company = load_company()
-        world = World(company, draw(company, chosen, seed), self.assumptions)
+        world = World(self._company, draw(self._company, chosen, seed), self.assumptions)
         opened_at = world.moment(HISTORY_SECONDS)
         run = PracticeRun(
             id=RunId(f"run-{secrets.token_hex(6)}"),
@@ -319,8 +330,8 @@ class PracticeCompany:
                 return simulation
             run = await self._runs.get(run_id)
             dial = self._dial(run)
-            company = load_company()
-            world = World(company, draw(company, scenario_named(run.scenario), run.seed), self.assumptions)
+            episode = draw(self._company, scenario_named(run.scenario), run.seed)
+            world = World(self._company, episode, self.assumptions)
             for received in await self._journal(run):
                 world.replay(received)
             alarms = Alarms(world.archive, world.assumptions)
@@ -339,6 +350,8 @@ class PracticeCompany:
             )
             task.add_done_callback(lambda _: line.close())
             simulation = self._running[run_id] = _Simulation(run, line, dial, world.archive, task)
+            for ended in [each for each in self._running.values() if each.run.ended][:-ENDED_IN_MEMORY]:
+                await _stop(self._running.pop(ended.run.id))
             return simulation
 
     def _dial(self, run: PracticeRun) -> Dial:

@@ -24,7 +24,7 @@ from .answers import (
 from .assumptions import Assumed, Assumptions, assumed, load_assumptions
 from .remedies import Impossible, Received
 from .scenarios import draw, scenario_named
-from .topology import load_company
+from .topology import Company, load_company
 from .world import DAY_SECONDS
 
 _DIGITS = 6
@@ -73,13 +73,15 @@ class _Repair:
     recovered: float
 
 
-def untouched(scenario: str, seed: int, right: Answer, figures: Assumptions | None = None) -> Work[SeedWithoutUs]:
+def untouched(
+    scenario: str, seed: int, right: Answer, figures: Assumptions | None = None, company: Company | None = None
+) -> Work[SeedWithoutUs]:
     """Simulate the same seed with the modelled human, who finds the right action, and without any response.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
+    company = company or load_company()
     episode = draw(company, scenario_named(scenario), seed)
     course, decided = yield from up_to_decision(company, episode, figures or load_assumptions())
     figures = course.world.assumptions
@@ -126,6 +128,7 @@ def fared(
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
     escalation: Escalation | None = None,
+    company: Company | None = None,
 ) -> Work[CourseResult]:
     """Simulate the customer impact of these actions, from the onset on and over the same time as a baseline.
 
@@ -134,11 +137,14 @@ def fared(
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
+    company = company or load_company()
     episode = draw(company, scenario_named(scenario), seed)
     before, decided = yield from up_to_decision(company, episode, figures)
     end = _costs_end(before, decided)
-    course = Course.start(company, episode, figures)
+    undisturbed = all(each.received_at >= decided for each in received) and (
+        escalation is None or before.world.seconds_at(escalation.at) >= decided
+    )
+    course = before.fork() if undisturbed else Course.start(company, episode, figures)
     for each in received:
         course.world.replay(each)
     handover = None
@@ -162,7 +168,9 @@ def cost_usd(course: ShownCourse, interval_seconds: float, figures: Assumptions)
     return total
 
 
-def untouched_crosses(scenario: str, seed: int, predictions: Sequence[Prediction]) -> Work[tuple[bool, ...]]:
+def untouched_crosses(
+    scenario: str, seed: int, predictions: Sequence[Prediction], company: Company | None = None
+) -> Work[tuple[bool, ...]]:
     """Return whether each predicted metric crosses its threshold in time if nobody acts.
 
     Only times after the first alarm count: what happened before is no prediction.
@@ -170,8 +178,9 @@ def untouched_crosses(scenario: str, seed: int, predictions: Sequence[Prediction
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
-    course = Course.start(company, draw(company, scenario_named(scenario), seed))
+    company = company or load_company()
+    before, _ = yield from up_to_decision(company, draw(company, scenario_named(scenario), seed))
+    course = before.fork()
     alarmed = yield from course.run_to_alarm(DAY_SECONDS)
     if predictions:
         yield from course.run(max(_by(course, prediction) for prediction in predictions))

@@ -9,6 +9,7 @@ from .answers import answer, finish
 from .assumptions import Assumptions
 from .courses import Escalation, fared, untouched, untouched_crosses
 from .remedies import Received
+from .topology import Company
 
 
 class Hindsight(Value):
@@ -44,17 +45,20 @@ class Outcome(Value):
     happened: tuple[bool, ...]
 
 
-def hindsight_of(scenario: str, seed: int, figures: Assumptions | None = None) -> Hindsight:
+def hindsight_of(
+    scenario: str, seed: int, figures: Assumptions | None = None, company: Company | None = None
+) -> Hindsight:
     """Derive the answer by trying every action, and the baselines with it.
 
     Args:
         figures: The assumptions; None: those of the shipped file.
+        company: None: that of the shipped file.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    right = finish(answer(scenario, seed, figures))
-    others = finish(untouched(scenario, seed, right, figures))
+    right = finish(answer(scenario, seed, figures, company))
+    others = finish(untouched(scenario, seed, right, figures, company))
     return Hindsight(
         answer=right,
         baseline=others.baseline,
@@ -73,14 +77,15 @@ def outcome_of(
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
     escalation: Escalation | None = None,
+    company: Company | None = None,
 ) -> Outcome:
     """Compute the cost of a run with the actions it received, and score predictions against a run without actions.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    ours = finish(fared(scenario, seed, received, predictions, figures, escalation))
-    crossed = finish(untouched_crosses(scenario, seed, predictions)) if predictions else ()
+    ours = finish(fared(scenario, seed, received, predictions, figures, escalation, company))
+    crossed = finish(untouched_crosses(scenario, seed, predictions, company)) if predictions else ()
     return Outcome(cost_usd=ours.cost_usd, course=ours.course, untouched=crossed, happened=ours.happened)
 
 

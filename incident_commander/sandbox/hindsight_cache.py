@@ -13,20 +13,23 @@ from pydantic import ValidationError
 from ..domain.settings import PACKAGE
 from .assumptions import Assumptions
 from .hindsight import Hindsight, hindsight_of
+from .topology import Company
 
 log = logging.getLogger(__name__)
 
 MOST_FILES = 200
 
 
-def cached_hindsight(folder: Path, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
+def cached_hindsight(
+    folder: Path, scenario: str, seed: int, figures: Assumptions, company: Company | None = None
+) -> Hindsight:
     """What `hindsight_of` returns; from `folder` if this very code has computed it before."""
-    key = hashlib.sha256(repr((_code(), scenario, seed, figures.model_dump_json())).encode()).hexdigest()
+    key = hashlib.sha256(repr((_code(), scenario, seed, figures, company)).encode()).hexdigest()
     file = folder / f"{key}.json"
     try:
         return Hindsight.model_validate_json(file.read_bytes())
     except (OSError, ValidationError):  # not there, or not yet written to its end
-        found = hindsight_of(scenario, seed, figures)
+        found = hindsight_of(scenario, seed, figures, company)
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         file.touch(0o600)

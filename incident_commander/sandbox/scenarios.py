@@ -199,6 +199,8 @@ def draw(company: Company, scenario: Scenario, seed: int) -> Episode:
     weights = np.array([v.weight for v in variants], dtype=np.float64)
     variant = variants[int(rng.choice(len(variants), p=weights / weights.sum()))]
     candidate = variant.candidates[int(rng.integers(len(variant.candidates)))]
+    copies = [service.name for service in company.services if service.role == candidate]
+    candidate = copies[int(stream(seed, 12).integers(len(copies)))]
     onset = 60.0 * _within(rng, scenario.onset_minutes)
     position = company.index[candidate]
     start_hour = float(rng.integers(9, 16))

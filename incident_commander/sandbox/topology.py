@@ -52,6 +52,7 @@ class ServiceSpec(Value):
         calls: Mean calls per request, by callee.
         standby: Whether it can fail over.
         external: Operated by another company: no action is possible.
+        brand: In an enlarged company, the brand whose copy of a service this is.
     """
 
     name: ServiceName
@@ -77,6 +78,12 @@ class ServiceSpec(Value):
     consumes: ServiceName | None = None
     standby: bool = False
     external: bool = False
+    brand: str = ""
+
+    @property
+    def role(self) -> str:
+        """The name without the brand."""
+        return self.name.removeprefix(f"{self.brand}-")
 
 
 class CompanySpec(Value):

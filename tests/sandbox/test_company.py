@@ -338,3 +338,16 @@ async def test_computing_never_holds_up_the_event_loop_for_long(place: Office) -
     watching.cancel()
     assert turns >= 15
     await company.close()
+
+
+async def test_only_the_last_read_of_the_ended_runs_stay_in_memory(
+    place: Office, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("incident_commander.sandbox.company.ENDED_IN_MEMORY", 1)
+    company = place.company()
+    runs = [await company.start("database_cascade", seed) for seed in (3, 4)]
+    await company.reset()
+    first, _ = [await company.environment(run.id) for run in runs]
+    simulating = {task.get_name() for task in asyncio.all_tasks() if task.get_name().startswith("practice world")}
+    assert simulating == {f"practice world {runs[1].id}"}
+    assert await first.metrics.metrics(await last_minutes(first, 5))

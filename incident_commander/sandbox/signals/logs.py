@@ -79,7 +79,7 @@ def _said(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list
     request = f"{int(draw.integers(16**8)):08x}"
     rate, p50, p99 = now("request_rate"), now("latency_p50_ms"), now("latency_p99_ms")
     if spec.kind in ("edge", "api"):
-        route = _ROUTES.get(spec.name, "GET /")
+        route = _ROUTES.get(spec.role, "GET /")
         said.append(("INFO", f"{route} 200 in {p50 * draw.uniform(0.7, 1.4):.0f} ms request={request}"))
     elif spec.kind == "worker" and draw.random() < 0.6:
         said.append(("INFO", f"handled order event {request} in {p50 * draw.uniform(0.7, 1.4):.0f} ms"))

@@ -117,7 +117,6 @@ def audit(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list
 
 
 def _reads(archive: Archive, row: int, store: int, draw: np.random.Generator) -> list[Said]:
-    name = archive.services[store].name
     said: list[Said] = []
     callers = [k for k, callee, _ in archive.edges if callee == store and archive.services[k].kind in ("api", "worker")]
     if callers and draw.random() < 0.25:
@@ -127,7 +126,7 @@ def _reads(archive: Archive, row: int, store: int, draw: np.random.Generator) ->
         said.append((
             "INFO", f"audit: identity=svc-{own} source={address} call={call} rows={int(draw.integers(1, 40))} allowed"
         ))  # fmt: skip
-    table = _TABLES.get(name, "objects")
+    table = _TABLES.get(archive.services[store].role, "objects")
     for k, rate in enumerate(archive.rows[row, :, COLUMN["intruder_reads"]]):
         if rate > 0 and _first_store(archive, k) == store and draw.random() < 0.6:
             rows, source = int(draw.integers(8_000, 60_000)), _foreign(archive, draw)
@@ -159,10 +158,10 @@ def _routed(archive: Archive, row: int) -> float:
 
 def _path(archive: Archive, row: int) -> str:
     """The path requested most by clients that failed the challenge: that of the route whose load grew most."""
-    routes = [k for k, s in enumerate(archive.services) if s.name in _PATHS]
+    routes = [k for k, s in enumerate(archive.services) if s.role in _PATHS]
     usual = np.maximum(archive.rows[: max(1, min(row, 200)), routes, 0].mean(axis=0), 1e-9)
     grown = archive.rows[row, routes, 0] - usual
-    return _PATHS[archive.services[routes[int(np.argmax(grown))]].name]
+    return _PATHS[archive.services[routes[int(np.argmax(grown))]].role]
 
 
 def _some(draw: np.random.Generator, expected: float) -> int:

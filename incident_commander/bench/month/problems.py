@@ -1,0 +1,202 @@
+"""Draws the problems of a month, runs the whole response on each, and judges what it meant for customers."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+
+import httpx
+import numpy as np
+
+from ...api.guards.gate import in_process
+from ...composition import Commander
+from ...domain.base import ServiceName, Value
+from ...domain.findings import FaultKind
+from ...domain.plan import ActionName
+from ...domain.practice import Answer, Course, Courses
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import FloatArray
+from ...replay.run_report import RunReport
+from ...response.stage_context import load_record
+from ...sandbox import Assumptions, load_scenarios
+from ...sandbox.answers import NORMAL_SHARE, answer_on, finish
+from ...sandbox.courses import cost_usd
+from ...sandbox.load import stream
+from ...sandbox.topology import Company
+from ..practice import practising, watch_one
+
+DAYS_BETWEEN_PROBLEMS = 30
+"""For each service, on average; assumed, without a source. One problem in five needs no action, or none helps."""
+PROBE_SECONDS = 1.0
+"""How often the running system is asked whether it can accept alerts, and how long it has to answer."""
+
+_REQUESTS = ("failed requests", "slow requests", "late order events")
+_FIRST_SEED = 1_000_000
+"""Above the seeds that the diagnosis was developed on."""
+_MINUTE = 60.0
+_NORMAL_FOR_SECONDS = 1800.0
+"""Customers must have been served normally for this long when the simulation ends: a leak comes back in waves."""
+
+
+class Damage(Value):
+    """What a problem did to customers with one responder.
+
+    Attributes:
+        outage: Whether they noticed: over 1 % of a minute's requests failed or were slow, or an intruder was at work.
+        repair_seconds: From the first alert until they were served normally for good, at least 0. None if that did not
+            happen within the simulated time, or if there was no alert.
+        requests: Number of failed, slow and late requests.
+    """
+
+    outage: bool
+    repair_seconds: float | None
+    requests: float
+    cost_usd: float
+
+
+class ActionTaken(Value):
+    """An action of this system.
+
+    Attributes:
+        after_seconds: From the first alert until it began, including the wait for an approval.
+        takes_seconds: Its assumed duration.
+        harmful: Customers were worse off than without it, in the minutes after it or in total.
+        false: There was no fault, or it is not one of the actions that fix the fault.
+    """
+
+    name: ActionName
+    target: ServiceName
+    after_seconds: float
+    takes_seconds: float
+    harmful: bool
+    false: bool
+
+
+class Problem(Value):
+    """One problem of the month with its three outcomes.
+
+    Attributes:
+        service, fault: What was really wrong; None if nothing was.
+        agreed: Whether four of five agents agreed in the last vote; None if there was no vote.
+        handed_over: Whether this system called the engineer, who then takes the usual time.
+    """
+
+    scenario: str
+    seed: int
+    service: ServiceName | None
+    fault: FaultKind | None
+    alerted: bool
+    agreed: bool | None
+    handed_over: bool
+    action: ActionTaken | None
+    commander: Damage
+    engineer: Damage
+    nobody: Damage
+
+
+def draw_month(seed: int, days: int, services: int) -> list[tuple[str, int]]:
+    """Return the scenario and seed of each problem. Their number follows a Poisson distribution."""
+    rng = stream(seed, 30)
+    names = [scenario.name for scenario in load_scenarios()]
+    count = int(rng.poisson(days * services / DAYS_BETWEEN_PROBLEMS))
+    return [(names[int(rng.integers(len(names)))], int(rng.integers(_FIRST_SEED, 2**32))) for _ in range(count)]
+
+
+async def run_month(
+    company: Company, drawn: Sequence[tuple[str, int]], on_problem: Callable[[Problem], None]
+) -> tuple[list[Problem], list[bool]]:
+    """Answer the problems one after another on one new installation.
+
+    Returns:
+        The judged problems, and whether the system was ready at each probe meanwhile.
+
+    Raises:
+        RunHung: a response did not end.
+    """
+    problems: list[Problem] = []
+    probes: list[bool] = []
+    async with practising(services=company) as commander, asyncio.TaskGroup() as tasks:
+        probing = tasks.create_task(_probe(commander, probes))
+        for scenario, seed in drawn:
+            run = await watch_one(commander, scenario, seed)
+            incident_id = run.report.incident_id
+            record = await load_record(commander.database, incident_id) if incident_id else None
+            courses = await commander.company.courses(
+                run.report.run_id, record.predictions if record else (), record and record.incident
+            )
+            answer = run.answer
+            if run.report.plan.executed and not run.report.plan.acceptable:
+                answer = (await commander.judges.run(_answer_on, run.report, company)).value
+            problems.append(judge(scenario, seed, answer, record, courses, commander.company.assumptions))
+            on_problem(problems[-1])
+        probing.cancel()
+    return problems, probes
+
+
+def judge(
+    scenario: str, seed: int, answer: Answer, record: IncidentRecord | None, courses: Courses, figures: Assumptions
+) -> Problem:
+    """Judge an ended run; `record` is None if no alert fired."""
+    ours, engineer, nobody = (damage(courses, each, figures) for each in (courses.ours, courses.human, courses.nobody))
+    action = None
+    if record and (receipt := record.receipt) and receipt.applied and courses.alerted_at:
+        done = (receipt.action.name, receipt.action.target)
+        noise = NORMAL_SHARE * _MINUTE * float(np.mean(courses.ours.requests_per_second))
+        action = ActionTaken(
+            name=receipt.action.name,
+            target=receipt.action.target,
+            after_seconds=(receipt.received_at - courses.alerted_at).total_seconds(),
+            takes_seconds=figures.action_seconds(receipt.action.name),
+            harmful=done in answer.harmful or ours.requests > nobody.requests + noise,
+            false=done not in answer.acceptable,
+        )
+    return Problem(
+        scenario=scenario,
+        seed=seed,
+        service=answer.service,
+        fault=answer.fault,
+        alerted=record is not None,
+        agreed=record.tally.certificate is not None if record and record.tally else None,
+        handed_over=courses.ours.handover is not None,
+        action=action,
+        commander=ours,
+        engineer=engineer,
+        nobody=nobody,
+    )
+
+
+def damage(courses: Courses, course: Course, figures: Assumptions) -> Damage:
+    """Return what one of the three courses did to customers."""
+    interval = courses.interval_seconds
+    hurt: FloatArray = np.sum([flow.per_second for flow in course.flows if flow.name in _REQUESTS], axis=0)
+    intruder = np.sum([flow.per_second for flow in course.flows if flow.name not in _REQUESTS], axis=0) > 0
+    share = hurt / np.asarray(course.requests_per_second)
+    minute = round(_MINUTE / interval)
+    outage = bool(intruder.any() or np.convolve(share, np.ones(minute) / minute, "valid").max() > NORMAL_SHARE)
+    normal_from = int(np.flatnonzero((share > NORMAL_SHARE) | intruder)[-1]) + 1 if outage else 0
+    repair = None
+    if courses.alerted_at is not None and (len(share) - normal_from) * interval >= _NORMAL_FOR_SECONDS:
+        repair = max(0.0, (courses.start - courses.alerted_at).total_seconds() + normal_from * interval)
+    return Damage(
+        outage=outage,
+        repair_seconds=repair,
+        requests=round(float(hurt.sum()) * interval),
+        cost_usd=round(cost_usd(course, interval, figures), 2),
+    )
+
+
+def _answer_on(report: RunReport, company: Company) -> Answer:
+    """Try the executed action by itself: a large company's answer covers only the service at fault and the edge."""
+    plan = report.plan
+    asked = [(plan.action, plan.target)] if plan.action != "none" and plan.target else []
+    return finish(answer_on(report.scenario, report.seed, asked, company=company))
+
+
+async def _probe(commander: Commander, probes: list[bool]) -> None:
+    clock = asyncio.get_running_loop().time
+    async with httpx.AsyncClient(transport=in_process(commander.api), base_url="http://practice.local") as client:
+        while True:
+            due = clock() + PROBE_SECONDS
+            await asyncio.sleep(PROBE_SECONDS)
+            answer = await client.get("/health/ready")
+            # Counted from when it was due: a blocked event loop would keep a real sender waiting too.
+            missed = int((clock() - due) / PROBE_SECONDS)
+            probes += [False] * missed + [answer.is_success]

@@ -1,0 +1,64 @@
+"""Enlarges the practice company: more brands behind the same gateway, each with its own copy of the shop's services."""
+
+from ..domain.base import ServiceName
+from .topology import Company, ServiceSpec
+
+BRANDS = ("outlet", "garden", "sports", "books", "toys", "music")
+_FILE_STORE = ServiceName("media-store")
+
+
+def with_services(shop: Company, count: int) -> Company:
+    """Return a company of `count` services, in which every brand has as many customers as `shop`.
+
+    The gateway and external services are shared. Services that do not make a whole brand are file stores behind the
+    gateway, where no problem starts.
+
+    Raises:
+        ValueError: `count` is fewer than the shop has, or more than there are brands for.
+    """
+    gateway, *behind = shop.services
+    own = [service for service in behind if not service.external]
+    most = len(shop.services) + len(BRANDS) * len(own)
+    if not len(shop.services) <= count <= most:
+        raise ValueError(f"the practice company can have {len(shop.services)} to {most} services, not {count}")
+    brands, left_over = divmod(count - len(shop.services), len(own))
+    copied = {service.name for service in own}
+    added = [_copy(service, brand, copied) for brand in BRANDS[:brands] for service in own]
+    routes = dict(shop.company.routes)
+    for brand in BRANDS[:brands]:
+        routes |= {ServiceName(f"{brand}-{route}"): share for route, share in shop.company.routes.items()}
+    for letter in "abcdefghijklm"[:left_over]:
+        added.append(shop.service(_FILE_STORE).model_copy(update={"name": f"files-{letter}"}))
+        routes[added[-1].name] = shop.company.routes[_FILE_STORE]
+    if not added:
+        return shop
+    growth = sum(routes.values())
+    routes = {route: share / growth for route, share in routes.items()}
+    return Company(
+        company=shop.company.model_copy(update={"routes": routes, "demand_rps": shop.company.demand_rps * growth}),
+        services=(
+            gateway.model_copy(update={"calls": routes, "capacity_rps": gateway.capacity_rps * growth}),
+            *own,
+            *added,
+            *(service for service in behind if service.external),
+        ),
+    )
+
+
+def _copy(service: ServiceSpec, brand: str, copied: set[ServiceName]) -> ServiceSpec:
+    """A brand's own copy of a service, which uses the brand's copies of the others."""
+
+    def named(name: ServiceName) -> ServiceName:
+        return ServiceName(f"{brand}-{name}") if name in copied else name
+
+    pool, cached = service.pool, service.cached
+    return service.model_copy(
+        update={
+            "name": named(service.name),
+            "brand": brand,
+            "calls": {named(callee): weight for callee, weight in service.calls.items()},
+            "consumes": service.consumes and named(service.consumes),
+            "pool": pool and pool.model_copy(update={"holds": tuple(map(named, pool.holds))}),
+            "cached": cached and cached.model_copy(update={"by": named(cached.by), "callee": named(cached.callee)}),
+        }
+    )
