@@ -120,7 +120,7 @@ async def run_month(
             incident_id = run.report.incident_id
             record = await load_record(commander.database, incident_id) if incident_id else None
             courses = await commander.company.courses(
-                run.report.run_id, record.predictions if record else (), record and record.incident
+                run.report.run_id, record.predictions if record else (), record.incident if record else None
             )
             answer = run.answer
             if run.report.plan.executed and not run.report.plan.acceptable:

@@ -166,7 +166,7 @@ def _ratio_of_medians(rows: FloatArray) -> float:
 
 def _total(amounts: Sequence[float], start: float = 0.0) -> Estimate:
     """A sum over the month. Each problem is resampled a Poisson number of times, since their number varies too."""
-    times = stream(0, 31).poisson(1.0, (RESAMPLES, len(amounts)))
+    times = stream(0, 31).poisson(1.0, (RESAMPLES, len(amounts))).astype(np.float64)
     return _estimate(start + sum(amounts), start + times @ np.asarray(amounts, dtype=np.float64))
 
 
