@@ -104,7 +104,7 @@ def live_environment(
         traces=traces or nothing,
         changes=changes or nothing,
         topology=topology or nothing,
-        impact=NoTelemetry(remedy="customer impact and its cost are known only for practice runs"),
+        impact=NoTelemetry(remedy="the cost of a real incident is computed when it has ended"),
         executor=None,
         policy=policy,
         approver=None,
