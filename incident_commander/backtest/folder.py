@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import re
 import secrets
+import shutil
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass
@@ -151,25 +152,29 @@ class Backtests:
         return sorted(filter(_ID.fullmatch, found), reverse=True)
 
     def folder(self, id: str = "") -> Folder:
-        """The folder of a backtest; of the newest without an id. Raises UnknownBacktest."""
+        """The folder of a backtest; without an id, the newest, preferably finished. Raises UnknownBacktest."""
         ids = self.ids()
         if not ids:
             raise UnknownBacktest("there is no backtest yet; run `incident-commander backtest`")
         if id and id not in ids:
             raise UnknownBacktest(f"there is no backtest {id[:40]!r}; the newest is {ids[0]}")
-        return Folder(self._path / (id or ids[0]))
+        folders = [Folder(self._path / each) for each in ((id,) if id else ids)]
+        return folders[0] if id else next((each for each in folders if each.backtest().finished_at), folders[0])
 
     def unfinished(self, request: Request) -> Folder | None:
         """The newest backtest, if it was asked for in the same way and has replayed a part of its alerts."""
         with contextlib.suppress(UnknownBacktest):
-            folder = self.folder()
+            folder = self.folder(max(self.ids(), default=""))
             backtest = folder.backtest()
             if backtest.request == request and backtest.finished_at is None and folder.history() is not None:
                 return folder
         return None
 
     def create(self, request: Request, window: Window) -> Folder:
-        """The folder of a new backtest."""
+        """The folder of a new backtest. Those that stopped before they had read their alerts are removed."""
+        for each in (self._path / id for id in self.ids()):
+            if not (each / "history.json").exists():
+                shutil.rmtree(each)
         now = utc_now()
         folder = Folder(self._path / f"{now:%Y%m%dT%H%M%S}{now.microsecond * 256 // 10**6:02x}")
         folder.path.mkdir(mode=0o700)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
+from heapq import nsmallest
 from typing import Literal
 
 from ..domain.base import UtcDatetime, Value
@@ -20,6 +21,7 @@ BEFORE_END = timedelta(minutes=15)
 
 Fix = ActionName | Literal["none", "other"]
 Rating = Literal["right", "harmless", "harmful"]
+_CANDIDATES = 10
 _SAYS: tuple[tuple[ActionName, re.Pattern[str]], ...] = (
     ("rollback", re.compile(r"\broll(ed|ing)?[ -]?back\b|\brevert", re.IGNORECASE)),
     ("restart", re.compile(r"\brestart|\breboot", re.IGNORECASE)),
@@ -57,18 +59,22 @@ class Outcomes(Value):
     outcomes: tuple[Outcome, ...] = ()
 
 
-def matched(episodes: Sequence[Episode], outcomes: Iterable[Outcome]) -> tuple[dict[str, Outcome], list[Outcome]]:
-    """The outcome of each episode by its name, and the outcomes that belong to none."""
+def matched(episodes: Sequence[Episode], outcomes: Sequence[Outcome]) -> tuple[dict[str, Outcome], list[Outcome]]:
+    """The outcome of each episode by its name, and the outcomes that belong to none. The nearest in time come first."""
     names = {episode.name for episode in episodes}
+    pairs: list[tuple[timedelta, int, str]] = []
+    for place, outcome in enumerate(outcomes):
+        if outcome.episode in names:
+            pairs.append((timedelta.min, place, outcome.episode))
+        elif (at := outcome.paged_at) is not None:
+            during = (each for each in episodes if at - each.paged_at >= -BEFORE_PAGE and at <= (each.ended_at or at))
+            pairs += nsmallest(_CANDIDATES, ((abs(each.paged_at - at), place, each.name) for each in during))
     found: dict[str, Outcome] = {}
-    left: list[Outcome] = []
-    for outcome in sorted(outcomes, key=lambda each: each.episode not in names):
-        name = outcome.episode if outcome.episode in names else _at_that_time(episodes, outcome, found.keys())
-        if name is None or name in found:
-            left.append(outcome)
-        else:
-            found[name] = outcome
-    return found, left
+    left = dict(enumerate(outcomes))
+    for _, place, name in sorted(pairs):
+        if name not in found and place in left:
+            found[name] = left.pop(place)
+    return found, list(left.values())
 
 
 def from_changes(episode: Episode, changes: Iterable[Change]) -> Outcome | None:
@@ -92,14 +98,3 @@ def from_changes(episode: Episode, changes: Iterable[Change]) -> Outcome | None:
         fixed_at=change.at,
         note=f"{change.kind} of {change.service}: {change.summary[:200]}",
     )
-
-
-def _at_that_time(episodes: Sequence[Episode], outcome: Outcome, taken: Iterable[str]) -> str | None:
-    if (at := outcome.paged_at) is None:
-        return None
-    during = [
-        each
-        for each in episodes
-        if each.paged_at - BEFORE_PAGE <= at <= (each.ended_at or at) and each.name not in taken
-    ]
-    return min(during, key=lambda each: abs(each.paged_at - at)).name if during else None

@@ -95,5 +95,11 @@ def test_a_change_counts_as_the_fix_only_shortly_before_the_end(minutes, service
     assert (found.fix if found else "nothing") == fix
 
 
+def test_a_fault_without_an_alert_does_not_take_the_incident_of_the_next() -> None:
+    stated = [Outcome(source="person", paged_at=at(m), cause_service=name) for m, name in ((50, "quiet"), (58, "loud"))]
+    report = report_of(DAY, [episode(1)], [], stated)
+    assert (report.rows[0].outcome, report.unmatched) == (stated[1], (stated[0],))
+
+
 def test_text_from_outside_cannot_steer_a_terminal() -> None:
     assert "\x1b" not in "".join(report_lines(report_of(DAY, [episode(title="a\x1b[2Jb")], [])))

@@ -28,7 +28,7 @@ from .running import run
 app = typer.Typer(invoke_without_command=True)
 
 AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object and nothing else.")]
-Id = Annotated[str, typer.Option("--id", help="Which backtest. [default: the newest]", show_default=False)]
+Id = Annotated[str, typer.Option("--id", help="Which backtest. [default: the newest finished]", show_default=False)]
 
 
 @app.callback()
