@@ -116,8 +116,8 @@ def _progress_bar() -> Iterator[Progress]:
     with typer.progressbar(length=100, file=sys.stderr, hidden=hidden, show_eta=False, label="Starting") as bar:
 
         def show(step: str, done: float) -> None:
-            bar.label, bar.finished = f"{step:22}", False
-            bar.update(round(100 * done) - bar.pos)
+            bar.label, bar.pos = f"{step:22}", round(100 * done)  # `update` cannot go back for the next step
+            bar.render_progress()
             if hidden and (line := f"{step}: {int(done * 10) * 10} %") not in said:
                 said.add(line)
                 typer.echo(line, err=True)
