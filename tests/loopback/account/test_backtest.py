@@ -15,7 +15,7 @@ from ...forked import run_command
 from ..aws.client import REGION
 from ..aws.cloud import Cloud, metric, moment
 from ..aws.front import Front
-from ..aws.test_reading_incident import Company, cloud, company  # noqa: F401
+from ..aws.reading.test_incident import Company, cloud, company  # noqa: F401
 from ..receiver import receiving
 
 pytestmark = pytest.mark.loopback
