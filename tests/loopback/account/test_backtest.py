@@ -67,7 +67,7 @@ def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
         assert (outside.posted("/do"), outside.posted("/chat")) == ([], [])
     assert ran.returncode == 0, ran.stderr
     (episode,) = (row["episode"] for row in json.loads(ran.stdout)["rows"])
-    assert (episode["title"], episode["cause"]["service"]) == ("checkout fails of checkout", "accounts")
+    assert (episode["services"], episode["cause"]["service"]) == (["checkout"], "accounts")
     assert episode["action"]["target"] == "accounts"
     assert datetime.fromisoformat(episode["ended_at"]) == changes[1][0]
     called = {f"{IAM_NAMES.get(of, of)}:{name}" for of, _, name in (call.partition(":") for call in cloud.front.calls)}
