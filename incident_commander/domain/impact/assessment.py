@@ -62,9 +62,10 @@ class Assessment(Value):
         """The assessment in words. They quote service names and sources, so escape them where they become markup."""
         said = [f"It cost {self.cost_usd.text()} ({self.provenance.kind}: {self.provenance.source})."]
         said += [
-            f"{each.service} lost the requests of {each.lost_minutes.text('minutes')}, which cost "
-            f"{each.cost_usd.text()}; failures were measured for {text.quantity(each.measured_share, 'ratio')} of the "
-            f"time" + (f", at worst {text.quantity(each.worst_share, 'ratio')}." if each.measured_share else ".")
+            f"{each.service} lost the requests of {each.lost_minutes.text('minutes')}"
+            + (f", which cost {each.cost_usd.text()}" if each.prices else "")
+            + f"; failures were measured for {text.quantity(each.measured_share, 'ratio')} of the time"
+            + (f", at worst {text.quantity(each.worst_share, 'ratio')}." if each.measured_share else ".")
             for each in self.services
         ]
         if self.people_usd.high:
