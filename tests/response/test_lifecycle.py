@@ -62,7 +62,7 @@ async def test_a_last_stage_that_always_fails_is_left_out_and_says_so(
 async def test_a_practice_run_taken_up_before_its_first_alert_has_its_incident_answered(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.composition.TIDY_SECONDS", 3600)
+    monkeypatch.setattr("incident_commander.composition.lifetime.TIDY_SECONDS", 3600)
     async with commander(home) as serving:
         run = await serving.company.start("database_cascade", 2)
         await serving.company.close()  # as after a restart: the world is rebuilt by the step that drives the run

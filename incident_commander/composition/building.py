@@ -1,32 +1,25 @@
-"""The composition root: builds every service from the settings, and starts and stops them. No Reflex here."""
+"""Creates every service from the settings and connects them."""
 
-import asyncio
-import contextlib
-import secrets
-from collections.abc import AsyncIterator
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
-from typing import TYPE_CHECKING
 
 import httpx
 from fastapi import FastAPI
 
-from .access import Attempts, Authenticator, TokenSource, token_source
-from .access.identity import Identity
-from .access.slack_signature import SlackSignatures
-from .actions.catalogue import load_catalogue
-from .actions.gate import Gate
-from .actions.irreversible import PersonForIrreversible
-from .actions.policy import DenyAll
-from .actions.policy_file import load_policy
-from .actions.register import StoredRegister
-from .api import ApiServices, LostAlerts, SlackApp, build_api
-from .api.guards.gate import in_process
-from .backtest import shadow
-from .backtest.service import Backtesting
-from .business.assessor import PRICES_SECONDS, Assessor
-from .connections import (
+from ..access import Attempts, Authenticator, token_source
+from ..access.identity import Identity
+from ..access.slack_signature import SlackSignatures
+from ..actions.catalogue import load_catalogue
+from ..actions.gate import Gate
+from ..actions.irreversible import PersonForIrreversible
+from ..actions.policy import DenyAll
+from ..actions.policy_file import load_policy
+from ..actions.register import StoredRegister
+from ..api import ApiServices, LostAlerts, SlackApp, build_api
+from ..api.guards.gate import in_process
+from ..backtest.service import Backtesting
+from ..business.assessor import Assessor
+from ..connections import (
     consumers,
     faculties_of,
     live_environment_of,
@@ -37,118 +30,64 @@ from .connections import (
     sources_of,
     usage_of,
 )
-from .consensus.certificate import verify_certificate
-from .consensus.keys import GivenKeys, Keyring, key_source
-from .consensus.quarantine import load_rules
-from .consensus.rule import rule
-from .domain.ballot import Certificate
-from .domain.base import IncidentId, JsonObject, RunId
-from .domain.findings import Prediction
-from .domain.health import HealthRow
-from .domain.incident import Incident
-from .domain.memory import MemoryMode
-from .domain.plan import Plan
-from .domain.ports import Environment
-from .domain.record import Comparison
-from .domain.settings import Settings
-from .domain.telemetry import Signal
-from .health import health
-from .ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
-from .notify import AppriseNotifier, Slack
-from .notify.pagerduty import alert_keys
-from .notify.trackers import tracker_of
-from .operating import retention
-from .operating.data_folder import prepare_data_folder
-from .operating.jobs import Job, every, in_background
-from .operating.keys import database_of, given_voter_keys
-from .operating.leader import election, leader_lock
-from .operating.traces import tracing
-from .process import AlreadyRunning, installation_id, log_to_stderr
-from .reasoning.services import configured
-from .replay.stored_votes import StoredVotes
-from .response.ai_advisor import AiAdvisor
-from .response.approvals import Approvals
-from .response.faults import Faults
-from .response.follow_up import FollowUp
-from .response.lifecycle import Lifecycle
-from .response.manual import ManualControl
-from .response.memory import LocalMemory, Remembering
-from .response.notifying.service import Notifications
-from .response.people.action_items import ActionItems
-from .response.people.assistance import Assistance
-from .response.people.orders import Orders
-from .response.people.pagerduty import PagerDutyWebhooks
-from .response.people.permission import Permission
-from .response.practice import PracticeDriver
-from .response.quarantine import Quarantine
-from .response.same_cause import SameCause
-from .response.scoring import Hindsight, compare_run, score_predictions
-from .response.slack.questions import SlackAsking
-from .response.stages import Stages
-from .response.trust import Trust, installed_ladder
-from .response.voter_processes import VoterProcesses, voter_command
-from .response.voting import Voters, VotersHere
-from .response.workers import Workers
-from .sandbox import POLICY_FILE, Assumptions, PracticeCompany
-from .sandbox.topology import Company
-from .store import Database, migrate, workflow_url
-from .store.url import make_folder
-from .telemetry.recorded_changes import RecordedChanges
-from .telemetry.sources import Sources
-from .telemetry.unconfigured import blindfolded
-from .ui.hosting.cache import cache_folder
-from .views.operations import Operations
-from .views.recording.recorder import Recorder
-
-if TYPE_CHECKING:
-    from .actions.journal import JournalExecutor
-    from .actions.routing import RoutingExecutor
-    from .ingest.sqs import SqsConsumers
-    from .reasoning.ai_services import AiServices
-    from .reasoning.model_catalogue import EndOfLifeCheck
-
-__all__ = ["AlreadyRunning", "Commander", "build", "log_to_stderr", "running"]
+from ..consensus.certificate import verify_certificate
+from ..consensus.keys import GivenKeys, Keyring, key_source
+from ..consensus.quarantine import load_rules
+from ..consensus.rule import rule
+from ..domain.ballot import Certificate
+from ..domain.base import IncidentId, JsonObject, RunId
+from ..domain.findings import Prediction
+from ..domain.health import HealthRow
+from ..domain.incident import Incident
+from ..domain.memory import MemoryMode
+from ..domain.plan import Plan
+from ..domain.ports import Environment
+from ..domain.record import Comparison
+from ..domain.settings import Settings
+from ..domain.telemetry import Signal
+from ..health import health
+from ..ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
+from ..notify import AppriseNotifier, Slack
+from ..notify.pagerduty import alert_keys
+from ..notify.trackers import tracker_of
+from ..operating.keys import database_of, given_voter_keys
+from ..reasoning.services import configured
+from ..replay.stored_votes import StoredVotes
+from ..response.ai_advisor import AiAdvisor
+from ..response.approvals import Approvals
+from ..response.faults import Faults
+from ..response.follow_up import FollowUp
+from ..response.lifecycle import Lifecycle
+from ..response.manual import ManualControl
+from ..response.memory import LocalMemory, Remembering
+from ..response.notifying.service import Notifications
+from ..response.people.action_items import ActionItems
+from ..response.people.assistance import Assistance
+from ..response.people.orders import Orders
+from ..response.people.pagerduty import PagerDutyWebhooks
+from ..response.people.permission import Permission
+from ..response.practice import PracticeDriver
+from ..response.quarantine import Quarantine
+from ..response.same_cause import SameCause
+from ..response.scoring import Hindsight, compare_run, score_predictions
+from ..response.slack.questions import SlackAsking
+from ..response.stages import Stages
+from ..response.trust import Trust, installed_ladder
+from ..response.voter_processes import VoterProcesses, voter_command
+from ..response.voting import Voters, VotersHere
+from ..response.workers import Workers
+from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
+from ..sandbox.topology import Company
+from ..store import Database, workflow_url
+from ..telemetry.recorded_changes import RecordedChanges
+from ..telemetry.unconfigured import blindfolded
+from ..ui.hosting.cache import cache_folder
+from ..views.operations import Operations
+from ..views.recording.recorder import Recorder
+from .commander import Commander
 
 JUDGES_REST_SECONDS = 30.0
 """How long the process that scores practice runs stays alive after the last one."""
-TIDY_SECONDS = 1.0
-"""How often alerts are expired, running practice simulations advanced and missing workflows started, wall clock."""
-OTHERS_SECONDS = 0.5
-"""How often a worker looks for the changes of other processes."""
-RESUME_SECONDS = 4.0
-"""How often the leader looks for workflows that nobody runs."""
-
-
-@dataclass(frozen=True, slots=True)
-class Commander:
-    """The services of one process, built but not started."""
-
-    settings: Settings
-    database: Database
-    company: PracticeCompany
-    intake: Intake
-    lifecycle: Lifecycle
-    follow_up: FollowUp
-    manual: ManualControl
-    operations: Operations
-    recorder: Recorder
-    analysts: Workers
-    judges: Workers
-    voters: Voters
-    token: TokenSource
-    access: Authenticator
-    api: FastAPI
-    executor: "JournalExecutor | RoutingExecutor | None"
-    asking: SlackAsking | None
-    sources: Sources
-    queues: "SqsConsumers | None"
-    ai_services: "AiServices | None"
-    end_of_life: "EndOfLifeCheck | None"
-    notifications: Notifications
-    lost_alerts: LostAlerts
-    permission: Permission
-    exports: dict[str, HealthRow]
-    assessor: Assessor
 
 
 def build(
@@ -346,97 +285,6 @@ def build(
         exports,
         assessor,
     )
-
-
-@contextlib.asynccontextmanager
-async def running(commander: Commander) -> AsyncIterator[Commander]:
-    """Migrate the database and run as a worker until the block ends: as the leader whenever no other worker is.
-
-    Raises:
-        UnusableKey, LedgerKeyUnusable: a key cannot be used.
-    """
-    settings, database = commander.settings, commander.database
-    prepare_data_folder(settings)
-    await asyncio.to_thread(migrate, settings.resolved_database_url())
-    await asyncio.to_thread(commander.voters.public_keys)
-    await commander.company.lead(False)
-    await database.open()
-    async with contextlib.AsyncExitStack() as stack:
-        stack.push_async_callback(database.close)
-        for pool in (commander.analysts, commander.judges):
-            pool.open()
-            stack.callback(pool.close)
-        jobs: list[Job] = [
-            every(OTHERS_SECONDS, database.announce_others),
-            every(TIDY_SECONDS, commander.company.tick),
-            commander.analysts.warm,
-            commander.sources.check,
-            commander.lost_alerts.run,
-            lambda: commander.notifications.stand_by(lambda: commander.lifecycle.engine.launched),
-        ]
-        if commander.ai_services is not None:
-            await commander.ai_services.open()
-            stack.callback(commander.ai_services.close)
-            jobs.append(commander.ai_services.warm)
-        if commander.end_of_life is not None:
-            stack.callback(commander.end_of_life.close)
-            jobs.append(commander.end_of_life.look)
-        if commander.queues is not None:
-            stack.callback(commander.queues.close)
-            jobs.append(commander.queues.run)
-        if commander.executor is not None:
-            stack.push_async_callback(commander.executor.close)
-        stack.push_async_callback(commander.sources.close)
-        stack.push_async_callback(commander.company.close)
-        commander.lifecycle.tracer = await stack.enter_async_context(tracing(settings))
-        duties = partial(_leading, commander, installation_id(settings.data_dir))
-        async with election(leader_lock(settings), database.require_own_key, duties), in_background(*jobs):
-            yield commander
-
-
-@contextlib.asynccontextmanager
-async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
-    """Run what only one worker may run at a time."""
-    lifecycle, follow_up, intake = commander.lifecycle, commander.follow_up, commander.intake
-    jobs: list[Job] = [
-        every(TIDY_SECONDS, intake.expire, lifecycle.take_up, lambda: follow_up.look(storm=intake.in_storm)),
-        every(RESUME_SECONDS, lifecycle.engine.resume_idle),
-        every(PRICES_SECONDS, commander.assessor.read_prices),
-        commander.notifications.run,
-        every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
-        lambda: follow_up.watch(commander.sources),
-    ]
-    if commander.asking is not None:
-        jobs.append(commander.asking.run)
-    if (days := commander.settings.retention_days) is not None:
-        jobs.append(every(retention.EVERY_SECONDS, partial(_retire, commander, days)))
-    make_folder(lifecycle.engine.url)
-    await commander.company.lead(True)
-    follow_up.open()
-    try:
-        async with lifecycle.running(lifecycle.engine.url, f"{name}-{secrets.token_hex(4)}"):
-            await lifecycle.take_up()
-            async with _exporting(commander), in_background(*jobs):
-                try:
-                    yield
-                finally:
-                    lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
-    finally:
-        follow_up.close()
-        await commander.company.lead(False)
-
-
-def _exporting(commander: Commander) -> contextlib.AbstractAsyncContextManager[None]:
-    if not (commander.settings.ledger_mirror_table or commander.settings.cloudwatch_installation):
-        return contextlib.nullcontext()
-    from .operating.exports import exporting  # the AWS client loads slowly
-
-    return exporting(commander.settings, commander.operations, commander.exports)
-
-
-async def _retire(commander: Commander, days: int) -> None:
-    await retention.archive(commander.settings, commander.database, retention.cutoff(days))
-    await commander.lifecycle.engine.forget(retention.cutoff(days))
 
 
 def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:

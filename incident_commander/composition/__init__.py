@@ -1,0 +1,8 @@
+"""The composition root: builds every service from the settings, and starts and stops them. No Reflex here."""
+
+from ..process import AlreadyRunning, log_to_stderr
+from .building import build
+from .commander import Commander
+from .lifetime import running
+
+__all__ = ["AlreadyRunning", "Commander", "build", "log_to_stderr", "running"]

@@ -1,0 +1,65 @@
+"""The services of one process."""
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from fastapi import FastAPI
+
+from ..access import Authenticator, TokenSource
+from ..api import LostAlerts
+from ..business.assessor import Assessor
+from ..domain.health import HealthRow
+from ..domain.settings import Settings
+from ..ingest import Intake
+from ..response.follow_up import FollowUp
+from ..response.lifecycle import Lifecycle
+from ..response.manual import ManualControl
+from ..response.notifying.service import Notifications
+from ..response.people.permission import Permission
+from ..response.slack.questions import SlackAsking
+from ..response.voting import Voters
+from ..response.workers import Workers
+from ..sandbox import PracticeCompany
+from ..store import Database
+from ..telemetry.sources import Sources
+from ..views.operations import Operations
+from ..views.recording.recorder import Recorder
+
+if TYPE_CHECKING:
+    from ..actions.journal import JournalExecutor
+    from ..actions.routing import RoutingExecutor
+    from ..ingest.sqs import SqsConsumers
+    from ..reasoning.ai_services import AiServices
+    from ..reasoning.model_catalogue import EndOfLifeCheck
+
+
+@dataclass(frozen=True, slots=True)
+class Commander:
+    """The services of one process, built but not started."""
+
+    settings: Settings
+    database: Database
+    company: PracticeCompany
+    intake: Intake
+    lifecycle: Lifecycle
+    follow_up: FollowUp
+    manual: ManualControl
+    operations: Operations
+    recorder: Recorder
+    analysts: Workers
+    judges: Workers
+    voters: Voters
+    token: TokenSource
+    access: Authenticator
+    api: FastAPI
+    executor: "JournalExecutor | RoutingExecutor | None"
+    asking: SlackAsking | None
+    sources: Sources
+    queues: "SqsConsumers | None"
+    ai_services: "AiServices | None"
+    end_of_life: "EndOfLifeCheck | None"
+    notifications: Notifications
+    lost_alerts: LostAlerts
+    permission: Permission
+    exports: dict[str, HealthRow]
+    assessor: Assessor
