@@ -5,12 +5,12 @@ from functools import partial
 
 from ..domain.alert import Alert
 from ..domain.telemetry import Window
-from ..sandbox.past import PastIncident, PracticePast
 from ..telemetry.unconfigured import live_environment
 from .episodes import Episode
 from .history import alerts_of
 from .outcomes import NOBODY, Outcome, Rating
 from .past import Patience
+from .practice_past import PastIncident, PracticePast
 from .running import ASK_FIRST, Subject
 
 

@@ -80,8 +80,8 @@ def month(
     as_json: Json = False,
 ) -> None:
     """Compare the same simulated month with this system, with a modelled engineer, and with nobody."""
-    from ..sandbox.brands import with_services
     from ..sandbox.topology import load_company
+    from .month.brands import with_services
     from .month.problems import Problem, draw_month, run_month
     from .month.scores import score
     from .month.tables import month_tables

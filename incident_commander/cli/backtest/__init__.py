@@ -13,6 +13,7 @@ from ...actions.catalogue import load_catalogue
 from ...backtest.confirming import Confirmation, NotConfirmed
 from ...backtest.folder import MOST_DAYS, Backtests, Folder, Request, UnknownBacktest
 from ...backtest.past import Stopped
+from ...backtest.practice_past import MOST_INCIDENTS
 from ...backtest.service import Backtesting, fill_in, report_in
 from ...backtest.sheet import file_bytes, sheet_of
 from ...backtest.wording import period, report_lines
@@ -20,7 +21,6 @@ from ...domain.settings import read_settings
 from ...domain.spreadsheet import BadSheet
 from ...domain.texts.wording import counted
 from ...response.trust import installed_ladder
-from ...sandbox.past import MOST_INCIDENTS
 from ...store import Database
 from ..installed import on_database, person, why
 from .running import run

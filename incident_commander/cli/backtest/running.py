@@ -17,6 +17,7 @@ from ...backtest.history import read_connected
 from ...backtest.outcomes import Outcomes
 from ...backtest.past import Patience
 from ...backtest.practice import practice_subject
+from ...backtest.practice_past import PERIOD, PracticePast
 from ...backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
 from ...backtest.sheet import outcomes_in
 from ...connections import live_environment_of, service_names, sources_of
@@ -28,7 +29,6 @@ from ...operating.data_folder import prepare_data_folder
 from ...operating.keys import database_of
 from ...process import log_to_stderr
 from ...response.workers import Workers
-from ...sandbox.past import PERIOD, PracticePast
 from ...store import Database, migrate
 from ...telemetry.recorded_changes import RecordedChanges
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from incident_commander.bench.month.brands import with_services
 from incident_commander.sandbox.answers import Course, finish
-from incident_commander.sandbox.brands import with_services
 from incident_commander.sandbox.scenarios import draw, scenario_named
 from incident_commander.sandbox.topology import load_company
 from incident_commander.sandbox.world import World

@@ -9,15 +9,15 @@ from itertools import chain, count, cycle
 from ..domain.plan import Action
 from ..domain.practice import Answer
 from ..domain.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
-from .alarms import Alarms
-from .answers import HORIZON_SECONDS, Course, answer, finish
-from .archive import Archive
-from .remedies import Impossible
-from .scenarios import draw, load_scenarios
-from .signals.logs import lines
-from .signals.traces import spans
-from .topology import load_company
-from .world import CALENDAR_STARTS, DAY_SECONDS
+from ..sandbox.alarms import Alarms
+from ..sandbox.answers import HORIZON_SECONDS, Course, answer, finish
+from ..sandbox.archive import Archive
+from ..sandbox.remedies import Impossible
+from ..sandbox.scenarios import draw, load_scenarios
+from ..sandbox.signals.logs import lines
+from ..sandbox.signals.traces import spans
+from ..sandbox.topology import load_company
+from ..sandbox.world import CALENDAR_STARTS, DAY_SECONDS
 
 MOST_INCIDENTS = 24
 PERIOD = Window(start=CALENDAR_STARTS, end=CALENDAR_STARTS + timedelta(days=90))

@@ -1,7 +1,7 @@
 """Enlarges the practice company: more brands behind the same gateway, each with its own copy of the shop's services."""
 
-from ..domain.base import ServiceName
-from .topology import Company, ServiceSpec
+from ...domain.base import ServiceName
+from ...sandbox.topology import Company, ServiceSpec
 
 BRANDS = ("outlet", "garden", "sports", "books", "toys", "music")
 _FILE_STORE = ServiceName("media-store")
