@@ -101,6 +101,7 @@ class _Keeper:
         end = world.seconds_at(until)
         if stop_at_alert and self._posted_at is not None:
             return True
+        paused_at = world.tick
         while world.seconds + TICK_SECONDS <= end:
             scrape = (self._alarms.scrapes + 1) * world.archive.interval
             world.advance(min(end, scrape, world.seconds + STRETCH_TICKS * TICK_SECONDS))
@@ -114,7 +115,8 @@ class _Keeper:
                     await self._post_alerts(world.seconds)
                     if stop_at_alert and not self._post_pending:
                         end = world.seconds
-            if world.tick % STRETCH_TICKS == 0:
+            if world.tick - paused_at >= STRETCH_TICKS:
+                paused_at = world.tick
                 await give_way()
         reached = world.moment(max(end, world.seconds)) if self._posted_at != world.seconds else world.moment(end)
         if self._dial.pace is None:

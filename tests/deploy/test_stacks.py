@@ -221,7 +221,7 @@ def test_a_deployment_publishes_the_pages_and_the_dashboard_and_can_be_repeated(
     done = client("cloudfront").list_invalidations(DistributionId=outputs()["DistributionId"])
     assert done["InvalidationList"]["Quantity"] >= 2
     widgets = json.loads(client("cloudwatch").get_dashboard(DashboardName=PREFIX)["DashboardBody"])["widgets"]
-    assert len(widgets) == 12
+    assert len(widgets) == 13
     policy = json.loads(client("cloudformation").get_stack_policy(StackName=f"{PREFIX}-data")["StackPolicyBody"])
     assert all(name in str(policy["Statement"][1]) for name in ("Deny", "/Database", "/LedgerMirror", "/SecretKey"))
 
