@@ -121,7 +121,7 @@ def test_the_tables_say_what_is_missed_and_which_duration_stands_in_the_way():
     for missed in ("median MTTR at most 0.1 of the engineer's", "no harmful action", "MTTR from 30 to 2.5 minutes"):
         assert lines[missed].endswith("MISSED")
     assert lines["consensus above 95%"].endswith("met, but not surely")
-    assert "ready in 1 of this run's 2 seconds" in text
+    assert "ready at 1 of 2 probes" in text
     assert "by their assumed durations, in 1 of 1 outages: scale_out." in text
 
 

@@ -89,7 +89,7 @@ def _promises(scores: MonthScores) -> str:
             ),
             (
                 "99.9% uptime of the tool",
-                f"ready in {scores.ready_probes} of this run's {scores.probes} seconds",
+                f"ready at {scores.ready_probes} of {scores.probes} probes during this run",
                 "too short to tell",
             ),
         ],
