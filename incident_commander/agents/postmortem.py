@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from datetime import timedelta
 
 from ..actions.catalogue import load_catalogue
 from ..analysis.words import amount
@@ -92,10 +93,26 @@ def _summary(record: IncidentRecord) -> str:
     named = f"{diagnosis.verdict} cause: {_cause(cause)}" if diagnosis and cause else "no cause is confirmed or likely"
     return (
         f"It began at {text.date_time(incident.began_at)}. "
-        f"{lasted} and is **{text.words(incident.status)}**: {end_reason(record)}. "
+        f"{lasted} and is **{text.words(incident.status)}**: {end_reason(record)}. {_from_onset(record)}"
         f"Severity {incident.severity}; {named}.\n\n"
         f"*Incident {plain(incident.id, 100)}. Times are in {clock}. "
         "This postmortem is blameless: it asks what in the system allowed the incident, not who.*"
+    )
+
+
+def _from_onset(record: IncidentRecord) -> str:
+    """The duration as the metrics count it, if the trouble began before its first alert."""
+    incident, comparison = record.incident, record.comparison
+    onset = incident.began_at
+    if assessed := record.assessment:
+        onset = assessed.began_at
+    elif comparison is not None and comparison.mttd_seconds is not None:
+        onset = incident.opened_at - timedelta(seconds=comparison.mttd_seconds)
+    if incident.ended_at is None or onset >= incident.began_at:
+        return ""
+    return (
+        f"The trouble began before the first alert, at {text.date_time(onset)}, which is "
+        f"{text.duration((incident.ended_at - onset).total_seconds())} before the end. "
     )
 
 

@@ -7,6 +7,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from incident_commander.agents.communication import postmortem
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults, Results
 from incident_commander.domain.event import NewEvent
@@ -114,6 +115,8 @@ async def test_ops_and_the_report_have_the_figures_that_demo_shows_of_a_run(serv
     }
     assert ops["Cost avoided"] == end.saved
     assert reported((await served.client.get(REPORT, params={"window": "all"})).text, "Practice") == ops
+    if end.ours.mttr.state == "reached":
+        assert f"which is {ops['MTTR']} before the end" in postmortem(recording.incident, recording.events)
 
 
 async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served) -> None:

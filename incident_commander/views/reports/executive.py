@@ -64,7 +64,8 @@ def executive_markdown(results: Results, before: Results | None) -> str:
         "An incident belongs to the period in which it was opened. Its cost is the share of requests that were lost, "
         "at the prices that applied when it ended. A range runs from the failures that were measured, at the low "
         "prices, to all that may have been lost, at the high ones. Cost avoided is an estimate: what an engineer "
-        "would have done cannot be measured.",
+        "would have done cannot be measured. Durations run from the onset of the trouble where that is known, which "
+        "can be long before the first alert.",
     ]
     return "\n\n".join(parts) + "\n"
 
@@ -129,7 +130,7 @@ def _incidents(incidents: Iterable[ListedIncident]) -> str:
         ]
         for each in incidents
     )
-    return _table(["Opened (UTC)", "Incident", "Lasted", "Cost", "Avoided"], rows)
+    return _table(["Opened (UTC)", "Incident", "Onset to end", "Cost", "Avoided"], rows)
 
 
 def _open(live: EnvironmentResults) -> str:
