@@ -144,7 +144,8 @@ def test_an_impossible_size_is_refused():
 
 @pytest.mark.full
 def test_some_days_of_two_brands_are_the_same_each_time_and_better_with_the_commander():
-    command = [sys.executable, "-m", "incident_commander", "bench", "month", "--days=3", "--services=30", "--json"]
+    options = ["--seed=100", "--days=3", "--services=30", "--json"]
+    command = [sys.executable, "-m", "incident_commander", "bench", "month", *options]
     first, second = (json.loads(subprocess.check_output(command)) for _ in range(2))
     assert first["problems"] == second["problems"]
     assert first["actions"] > 0
