@@ -30,7 +30,7 @@ class Episode(Value):
     """An incident from a page until its alerts ended. One that was reopened has several.
 
     Only its first action counts: after that, the past would have been another. Without an action, the first named cause
-    counts, since people would have been told that.
+    counts, since the notification would have named it.
 
     Attributes:
         round: The first round of the investigation that counts; `through`: its last event; `at`: its time.

@@ -55,7 +55,7 @@ class Patience:
 
 @dataclass(slots=True)
 class PastClock:
-    """A clock that stands at a past moment until it is moved. See the Clock port."""
+    """A clock that is stopped at a past moment until it is advanced. See the Clock port."""
 
     moment: datetime
     kind: ClockKind = "wall"

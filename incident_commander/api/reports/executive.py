@@ -47,7 +47,7 @@ def executive_router(services: ApiServices) -> APIRouter:
     @router.post(
         _PATH,
         responses=GUARDED,
-        summary="Save an edited version of the executive report; earlier ones are kept",
+        summary="Save an edited version of the executive report; earlier versions remain",
         openapi_extra=body_of(PostmortemAsked),
     )
     async def edit_executive(request: Request, operator: Acting, window: WindowQuery = "month") -> ExecutiveReport:
