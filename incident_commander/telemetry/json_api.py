@@ -6,8 +6,6 @@ After status 429 a request is repeated when the server allows it (RFC 9110, Retr
 import asyncio
 import time
 from collections.abc import Callable, Mapping
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from typing import Literal, NoReturn, TypeVar
 from urllib.parse import urlsplit
 
@@ -16,6 +14,7 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from ..domain.breaker import Breaker, BreakerOpen
 from ..domain.texts.messages import first_mistake
+from .http_answers import Answer, TooLarge, answer_to, asked_pause, no_answer
 from .source import SourceMisconfigured
 
 A = TypeVar("A", bound=BaseModel)
@@ -91,18 +90,19 @@ class JsonApi:
         Raises:
             ApiError: the request failed, or the answer does not have that form.
         """
+        request = self._http.build_request(method, f"{self._url}{path}", params=query, json=body)
         async with self._places:
             for attempt in range(TRIES):
                 await self._pause()
-                status, headers, document = await self._send(method, path, query, body)
-                if status != 429:
+                answer = await self._send(request)
+                if answer.status != 429:
                     break
-                self._allowed_at = time.monotonic() + _pause_seconds(headers, 2.0**attempt)
-        if status == 429:
+                self._allowed_at = time.monotonic() + _pause_seconds(answer.headers, 2.0**attempt)
+        if answer.status == 429:
             self._limited()
-        if status != 200:
-            raise ApiError(*self._refusal(status, document))
-        return await asyncio.to_thread(self._read, kind, document)
+        if answer.status != 200:
+            raise ApiError(*self._refusal(answer.status, answer.body))
+        return await asyncio.to_thread(self._read, kind, answer.body)
 
     async def close(self) -> None:
         """Close the connections."""
@@ -123,38 +123,21 @@ class JsonApi:
             "raise its rate limit, or send it fewer requests",
         )
 
-    async def _send(
-        self, method: str, path: str, query: Mapping[str, str] | None, body: Mapping[str, JsonValue] | None
-    ) -> tuple[int, httpx.Headers, bytes]:
+    async def _send(self, request: httpx.Request) -> Answer:
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
-                answer = await self._fetch(method, f"{self._url}{path}", query, body)
+                answer = await answer_to(self._http, request, MOST_BYTES)
         except BreakerOpen as rest:
             raise ApiError(str(rest), self._reach) from rest
+        except TooLarge as size:
+            raise ApiError(f"an answer of {self.name} is {size}", self._smaller) from size
         except (httpx.HTTPError, TimeoutError) as error:
-            self._failed(error)
+            reason = no_answer(self.name, error, self._seconds)
+            self._breaker.failed(reason)
+            raise ApiError(reason, self._reach) from error
         self._breaker.worked()
         return answer
-
-    async def _fetch(
-        self, method: str, url: str, query: Mapping[str, str] | None, body: Mapping[str, JsonValue] | None
-    ) -> tuple[int, httpx.Headers, bytes]:
-        async with self._http.stream(method, url, params=query, json=body) as response:
-            document = bytearray()
-            async for part in response.aiter_bytes():
-                document += part
-                if len(document) > MOST_BYTES:
-                    raise ApiError(f"an answer of {self.name} is larger than {MOST_BYTES // 2**20} MiB", self._smaller)
-            return response.status_code, response.headers, bytes(document)
-
-    def _failed(self, error: Exception) -> NoReturn:
-        if isinstance(error, TimeoutError | httpx.TimeoutException):
-            reason = f"{self.name} gave no answer in time ({self._seconds:g} s)"
-        else:
-            reason = f"{self.name} did not answer: {str(error) or type(error).__name__}"
-        self._breaker.failed(reason)
-        raise ApiError(reason, self._reach) from error
 
     def _read(self, kind: type[A], document: bytes) -> A:
         try:
@@ -200,14 +183,5 @@ def checked_secret(setting: str, secret: str) -> str:
 
 def _pause_seconds(headers: httpx.Headers, otherwise: float) -> float:
     """How long the server asks to wait, in seconds; `otherwise` if it does not say."""
-    for name in ("retry-after", "x-ratelimit-reset"):
-        given = headers.get(name, "").strip()
-        if given.isascii() and given.replace(".", "", 1).isdigit():
-            return min(float(given), 86400.0)
-        try:
-            until = parsedate_to_datetime(given)
-        except ValueError:
-            continue
-        until = until if until.tzinfo is not None else until.replace(tzinfo=UTC)
-        return max(0.0, (until - datetime.now(UTC)).total_seconds())
-    return otherwise
+    asked = (asked_pause(headers, name) for name in ("retry-after", "x-ratelimit-reset"))
+    return next((pause for pause in asked if pause is not None), otherwise)

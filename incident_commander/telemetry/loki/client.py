@@ -6,8 +6,6 @@ https://grafana.com/docs/loki/latest/reference/loki-http-api/
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from typing import Literal, NoReturn, TypeVar
 from urllib.parse import quote, urlsplit
 
@@ -16,6 +14,7 @@ from pydantic import BaseModel, Field, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.texts.messages import first_mistake
+from ..http_answers import Answer, TooLarge, answer_to, asked_pause, is_late, no_answer
 
 A = TypeVar("A", bound=BaseModel)
 
@@ -107,47 +106,38 @@ class LokiClient:
 
     async def _ask(self, path: str, parameters: Mapping[str, str], *, heavy: bool = False) -> bytes:
         """The body of an answer. A heavy query that takes too long does not mean that the server is down."""
+        request = self._http.build_request("GET", f"{self._url}/loki/api/v1/{path}", params=parameters)
         async with self._places:
             try:
                 self._breaker.enter()
                 async with asyncio.timeout(self._seconds):
-                    status, body = await self._patiently(f"{self._url}/loki/api/v1/{path}", parameters)
+                    answer = await self._patiently(request)
             except BreakerOpen as pause:
                 raise LokiError(str(pause), _REACH) from pause
-            except (httpx.TimeoutException, TimeoutError) as error:
-                reason = f"{self.name} gave no answer in time ({self._seconds:g} s)"
-                if heavy:
+            except TooLarge as size:
+                raise LokiError(f"an answer of {self.name} is {size}", _NARROW) from size
+            except (httpx.HTTPError, TimeoutError) as error:
+                reason = no_answer(self.name, error, self._seconds)
+                if heavy and is_late(error):
                     raise LokiError(reason, _NARROW) from error
-                self._down(reason, error)
-            except httpx.HTTPError as error:
-                self._down(f"{self.name} did not answer: {str(error) or type(error).__name__}", error)
+                self._breaker.failed(reason)
+                raise LokiError(reason, _REACH) from error
         self._breaker.worked()
-        if status != 200:
-            self._refuse(status, body)
-        return body
+        if answer.status != 200:
+            self._refuse(answer.status, answer.body)
+        return answer.body
 
-    async def _patiently(self, url: str, parameters: Mapping[str, str]) -> tuple[int, bytes]:
-        """The status and body of an answer; repeats the request after 429, as long as there is time for it."""
+    async def _patiently(self, request: httpx.Request) -> Answer:
+        """The answer to a request, which is repeated after status 429 as long as there is time for it."""
         deadline = time.monotonic() + self._seconds
         for retry in range(MOST_RETRIES + 1):
-            async with self._http.stream("GET", url, params=parameters) as response:
-                status, pause, body = response.status_code, _pause(response), await self._body(response)
-            if status != 429 or retry == MOST_RETRIES or time.monotonic() + pause >= deadline:
+            answer = await answer_to(self._http, request, MOST_BYTES)
+            asked = asked_pause(answer.headers)
+            pause = _RETRY_SECONDS if asked is None else asked
+            if answer.status != 429 or retry == MOST_RETRIES or time.monotonic() + pause >= deadline:
                 break
             await asyncio.sleep(pause)
-        return status, body
-
-    async def _body(self, response: httpx.Response) -> bytes:
-        body = bytearray()
-        async for part in response.aiter_bytes():
-            body += part
-            if len(body) > MOST_BYTES:
-                raise LokiError(f"an answer of {self.name} is larger than {MOST_BYTES // 2**20} MiB", _NARROW)
-        return bytes(body)
-
-    def _down(self, reason: str, error: Exception) -> NoReturn:
-        self._breaker.failed(reason)
-        raise LokiError(reason, _REACH) from error
+        return answer
 
     def _refuse(self, status: int, body: bytes) -> NoReturn:
         """Raise the error of a status. Loki explains most of them in a line of plain text."""
@@ -195,14 +185,3 @@ class _NamesAnswer(BaseModel):
 
 def _span(start: int, end: int) -> dict[str, str]:
     return {"start": str(start * _NANOSECONDS), "end": str(end * _NANOSECONDS)}
-
-
-def _pause(response: httpx.Response) -> float:
-    """The seconds to wait before a retry: `Retry-After` holds them, or a date."""
-    asked = response.headers.get("Retry-After", "").strip()
-    if asked.isdecimal():
-        return float(asked)
-    try:
-        return max(0.0, (parsedate_to_datetime(asked) - datetime.now(UTC)).total_seconds())
-    except (ValueError, TypeError):  # no date, or one without an offset
-        return _RETRY_SECONDS

@@ -17,6 +17,7 @@ from pydantic import BaseModel, Field, ValidationError
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.telemetry import FloatArray
 from ...domain.texts.messages import first_mistake
+from ..http_answers import TooLarge, answer_to, no_answer
 
 A = TypeVar("A", bound=BaseModel)
 Parameters = Mapping[str, str | Sequence[str]]
@@ -166,41 +167,26 @@ class PrometheusClient:
         return RangeAnswer(tuple(found), answer.warnings)
 
     async def _ask(self, path: str, parameters: Parameters, method: Literal["GET", "POST"] = "POST") -> bytes:
+        asked, form = (parameters, None) if method == "GET" else (None, parameters)
+        request = self._http.build_request(method, f"{self._url}/api/v1/{path}", params=asked, data=form)
         async with self._places:
             try:
                 self._breaker.enter()
                 async with asyncio.timeout(self._seconds):
-                    status, body = await self._fetch(method, f"{self._url}/api/v1/{path}", parameters)
+                    answer = await answer_to(self._http, request, MOST_BYTES)
             except BreakerOpen as rest:
                 raise PrometheusError(str(rest), _REACH, down=True) from rest
+            except TooLarge as size:
+                remedy = "restrict what is read with IC_PROMETHEUS_MATCH or IC_PROMETHEUS_QUERIES"
+                raise PrometheusError(f"an answer of {self.name} is {size}", remedy) from size
             except (httpx.HTTPError, TimeoutError) as error:
-                self._failed(error)
+                reason = no_answer(self.name, error, self._seconds)
+                self._breaker.failed(reason)
+                raise PrometheusError(reason, _REACH, down=True) from error
         self._breaker.worked()
-        if status != 200:
-            self._refuse(status, body)
-        return body
-
-    async def _fetch(self, method: str, url: str, parameters: Parameters) -> tuple[int, bytes]:
-        asked, form = (parameters, None) if method == "GET" else (None, parameters)
-        async with self._http.stream(method, url, params=asked, data=form) as response:
-            body = bytearray()
-            async for part in response.aiter_bytes():
-                body += part
-                if len(body) > MOST_BYTES:
-                    raise PrometheusError(
-                        f"an answer of {self.name} is larger than {MOST_BYTES // 2**20} MiB",
-                        "restrict what is read with IC_PROMETHEUS_MATCH or IC_PROMETHEUS_QUERIES",
-                    )
-            return response.status_code, bytes(body)
-
-    def _failed(self, error: Exception) -> NoReturn:
-        what = (
-            "gave no answer in time" if isinstance(error, TimeoutError | httpx.TimeoutException) else "did not answer"
-        )
-        said = str(error) or type(error).__name__
-        reason = f"{self.name} {what}" + (f": {said}" if what == "did not answer" else f" ({self._seconds:g} s)")
-        self._breaker.failed(reason)
-        raise PrometheusError(reason, _REACH, down=True) from error
+        if answer.status != 200:
+            self._refuse(answer.status, answer.body)
+        return answer.body
 
     def _refuse(self, status: int, body: bytes) -> NoReturn:
         if status in (401, 403):

@@ -4,8 +4,6 @@ import asyncio
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from typing import TypeVar
 
 import httpx
@@ -13,6 +11,7 @@ from pydantic import BaseModel, SecretStr, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.texts.messages import first_mistake
+from ..http_answers import Answer, TooLarge, answer_to, asked_pause, is_late
 from .host import RepositoryError
 
 A = TypeVar("A", bound=BaseModel)
@@ -26,6 +25,7 @@ LONGEST_WAIT_SECONDS = 5.0
 """The longest wait before a retry. If the host asks for a longer one, requests fail until it has passed."""
 _UNSTATED_WAIT_SECONDS = 60.0
 _MOST_REDIRECTS = 3
+_REDIRECTS = (301, 302, 303, 307, 308)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,10 +91,10 @@ class RestClient:
         async with self._places:
             for attempt in range(MOST_RETRIES + 1):
                 self._check_limit()
-                answer, body = await self._ask(url, headers or {})
+                answer = await self._ask(url, headers or {})
                 wait = _wait_seconds(answer)
                 if wait is None:
-                    return self._judged(answer, body)
+                    return self._judged(answer)
                 if wait > LONGEST_WAIT_SECONDS or attempt == MOST_RETRIES:
                     self._limited_until = self._clock() + wait
                 else:
@@ -120,15 +120,18 @@ class RestClient:
         """Close the connections."""
         await self._http.aclose()
 
-    async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> tuple[httpx.Response, bytes]:
+    async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> Answer:
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
-                answer, body = await self._fetch(url, headers)
+                answer = await self._fetch(url, headers)
         except BreakerOpen as rest:
             raise RepositoryError(str(rest), self._reach()) from rest
+        except TooLarge as size:
+            remedy = "use a local clone in IC_REPOSITORIES, or send the diff with the deploy"
+            raise RepositoryError(f"an answer of {self._api.title} is {size}", remedy) from size
         except (httpx.HTTPError, httpx.InvalidURL, TimeoutError) as error:
-            late = isinstance(error, TimeoutError | httpx.TimeoutException)
+            late = is_late(error)
             said = (
                 f"gave no answer in {self._seconds:g} s" if late else f"did not answer: {error or type(error).__name__}"
             )
@@ -136,15 +139,15 @@ class RestClient:
             self._breaker.failed(reason)
             raise RepositoryError(reason, self._reach()) from error
         self._breaker.worked()
-        return answer, body
+        return answer
 
-    async def _fetch(self, url: httpx.URL, headers: Mapping[str, str]) -> tuple[httpx.Response, bytes]:
+    async def _fetch(self, url: httpx.URL, headers: Mapping[str, str]) -> Answer:
         """The answer, also of a repository that was renamed: the host then redirects to another path of its own."""
         for _ in range(_MOST_REDIRECTS + 1):
-            async with self._http.stream("GET", url, headers=headers) as answer:
-                if not answer.has_redirect_location:
-                    return answer, await self._body(answer)
-                target = url.join(answer.headers["location"])
+            answer = await answer_to(self._http, self._http.build_request("GET", url, headers=headers), MOST_BYTES)
+            if answer.status not in _REDIRECTS or "location" not in answer.headers:
+                return answer
+            target = url.join(answer.headers["location"])
             if (target.scheme, target.host, target.port) != (url.scheme, url.host, url.port):
                 raise RepositoryError(
                     f"{self._api.title} at {url.host} redirects to {target.netloc.decode('ascii', 'replace')}",
@@ -153,21 +156,10 @@ class RestClient:
             url = target
         raise RepositoryError(f"{self._api.title} at {url.host} redirects in a circle", self._reach())
 
-    async def _body(self, answer: httpx.Response) -> bytes:
-        body = bytearray()
-        async for part in answer.aiter_bytes():
-            body += part
-            if len(body) > MOST_BYTES:
-                raise RepositoryError(
-                    f"an answer of {self._api.title} is larger than {MOST_BYTES // 2**20} MiB",
-                    "use a local clone in IC_REPOSITORIES, or send the diff with the deploy",
-                )
-        return bytes(body)
-
-    def _judged(self, answer: httpx.Response, body: bytes) -> Reply:
-        status = answer.status_code
-        if answer.is_success or status in (400, 404, 409, 422):
-            return Reply(status, body)
+    def _judged(self, answer: Answer) -> Reply:
+        status = answer.status
+        if httpx.codes.is_success(status) or status in (400, 404, 409, 422):
+            return Reply(status, answer.body)
         if status in (401, 403):
             given = "refused the token" if self._api.token is not None else "needs a token"
             raise RepositoryError(
@@ -191,17 +183,13 @@ class RestClient:
         return f"check the server, the network and {self._api.setting}_URL"
 
 
-def _wait_seconds(answer: httpx.Response) -> float | None:
+def _wait_seconds(answer: Answer) -> float | None:
     """How long the host asks to wait; None if it does not limit the rate. GitHub also uses status 403 for that."""
     headers = answer.headers
     exhausted = headers.get("x-ratelimit-remaining") == "0"
-    if answer.status_code != 429 and not (answer.status_code == 403 and (exhausted or "retry-after" in headers)):
+    if answer.status != 429 and not (answer.status == 403 and (exhausted or "retry-after" in headers)):
         return None
-    stated = headers.get("retry-after", "").strip()
-    if stated.isdecimal():
-        return float(stated[:9])
-    try:
-        return max(0.0, (parsedate_to_datetime(stated) - datetime.now(UTC)).total_seconds())
-    except (ValueError, TypeError):
-        reset = headers.get("x-ratelimit-reset", headers.get("ratelimit-reset", "")).strip()
+    if (asked := asked_pause(headers)) is not None:
+        return asked
+    reset = headers.get("x-ratelimit-reset", headers.get("ratelimit-reset", "")).strip()
     return max(0.0, float(reset[:12]) - time.time()) if reset.isdecimal() else _UNSTATED_WAIT_SECONDS

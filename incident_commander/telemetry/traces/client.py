@@ -3,7 +3,6 @@
 import asyncio
 import time
 from collections.abc import Mapping
-from email.utils import parsedate_to_datetime
 from typing import NoReturn, TypeVar
 from urllib.parse import urlsplit
 
@@ -12,6 +11,7 @@ from pydantic import BaseModel, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.texts.messages import first_mistake
+from ..http_answers import Answer, TooLarge, answer_to, asked_pause, is_late, no_answer
 
 A = TypeVar("A", bound=BaseModel)
 
@@ -25,6 +25,7 @@ LONGEST_PAUSE_SECONDS = 5.0
 """The longest `Retry-After` that is waited for; after a longer one the request is given up."""
 
 _BUSY = (429, 503)
+_UNSTATED_PAUSE_SECONDS = 1.0
 
 
 class TracesError(Exception):
@@ -75,57 +76,49 @@ class TracesClient:
             TracesError: the request failed, or the answer does not match the model.
         """
         async with self._places:
-            status, body = await self._ask(path, parameters or {})
-        if status != 200:
-            self._refuse(status, body)
-        return await asyncio.to_thread(self._read, kind, body)
+            answer = await self._ask(self._http.build_request("GET", f"{self._url}{path}", params=parameters))
+        if answer.status != 200:
+            self._refuse(answer.status, answer.body)
+        return await asyncio.to_thread(self._read, kind, answer.body)
 
     async def close(self) -> None:
         """Close the connections."""
         await self._http.aclose()
 
-    async def _ask(self, path: str, parameters: Mapping[str, str]) -> tuple[int, bytes]:
+    async def _ask(self, request: httpx.Request) -> Answer:
         for left in reversed(range(TRIES)):
-            begun_at = time.monotonic()
-            try:
-                self._breaker.enter()
-                async with asyncio.timeout(self._seconds):
-                    status, wait, body = await self._fetch(f"{self._url}{path}", parameters)
-            except BreakerOpen as rest:
-                raise TracesError(str(rest), self._reach, down=True) from rest
-            except (httpx.HTTPError, TimeoutError) as error:
-                self._failed(error, begun_at)
-            self._worked()
-            if status not in _BUSY or not left or wait > LONGEST_PAUSE_SECONDS:
+            answer = await self._send(request)
+            pause = asked_pause(answer.headers)
+            if answer.status not in _BUSY or not left or (pause or 0.0) > LONGEST_PAUSE_SECONDS:
                 break
-            await asyncio.sleep(wait)
-        return status, body
+            await asyncio.sleep(_UNSTATED_PAUSE_SECONDS if pause is None else pause)
+        return answer
 
-    async def _fetch(self, url: str, parameters: Mapping[str, str]) -> tuple[int, float, bytes]:
-        async with self._http.stream("GET", url, params=parameters) as response:
-            body = bytearray()
-            async for part in response.aiter_bytes():
-                body += part
-                if len(body) > MOST_BYTES:
-                    self._worked()
-                    raise TracesError(
-                        f"an answer of {self.name} is larger than {MOST_BYTES // 2**20} MiB",
-                        "look at the largest traces there: an application may record too many spans",
-                        status=response.status_code,
-                    )
-            return response.status_code, _pause(response.headers.get("retry-after", "")), bytes(body)
+    async def _send(self, request: httpx.Request) -> Answer:
+        begun_at = time.monotonic()
+        try:
+            self._breaker.enter()
+            async with asyncio.timeout(self._seconds):
+                answer = await answer_to(self._http, request, MOST_BYTES)
+        except BreakerOpen as rest:
+            raise TracesError(str(rest), self._reach, down=True) from rest
+        except TooLarge as size:
+            self._worked()
+            remedy = "look at the largest traces there: an application may record too many spans"
+            raise TracesError(f"an answer of {self.name} is {size}", remedy, status=200) from size
+        except (httpx.HTTPError, TimeoutError) as error:
+            self._failed(error, begun_at)
+        self._worked()
+        return answer
 
     def _worked(self) -> None:
         self._answered_at = time.monotonic()
         self._breaker.worked()
 
     def _failed(self, error: Exception, begun_at: float) -> NoReturn:
-        if isinstance(error, TimeoutError | httpx.TimeoutException):
-            reason = f"{self.name} gave no answer in time ({self._seconds:g} s)"
-            if self._answered_at > begun_at:  # a search may take long on a server that answers others
-                raise TracesError(reason, "check its load, or how much it searches at once") from error
-        else:
-            reason = f"{self.name} did not answer: {str(error) or type(error).__name__}"
+        reason = no_answer(self.name, error, self._seconds)
+        if is_late(error) and self._answered_at > begun_at:  # a search may take long on a server that answers others
+            raise TracesError(reason, "check its load, or how much it searches at once") from error
         self._breaker.failed(reason)
         raise TracesError(reason, self._reach, down=True) from error
 
@@ -164,18 +157,6 @@ class TracesClient:
                 f"set {self._settings}_URL to the HTTP API of a {self._product}",
                 status=200,
             ) from error
-
-
-def _pause(asked: str) -> float:
-    """The seconds that a Retry-After header asks for, which may also hold a date; 1 if it has neither."""
-    try:
-        return max(0.0, float(int(asked)))
-    except ValueError:
-        pass
-    try:
-        return max(0.0, parsedate_to_datetime(asked).timestamp() - time.time())
-    except (ValueError, TypeError, OverflowError):
-        return 1.0
 
 
 def _message(body: bytes) -> str:

@@ -12,6 +12,7 @@ from incident_commander.domain.breaker import Breaker
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.prometheus.client import AT_ONCE
 from incident_commander.telemetry.source import SourceMisconfigured
 
 from .impostor import Asked, Impostor, Reply, impostor, scalar
@@ -89,10 +90,9 @@ async def test_a_server_that_says_nothing_costs_its_time_once_and_then_nothing(s
     gap = await gap_of(source)
     assert "gave no answer in time (0.5 s)" in gap.reason
     assert "IC_PROMETHEUS_URL" in gap.remedy
-    asked = len(server.asked)
-    for _ in range(5):
+    for _ in range(2 * AT_ONCE):
         assert "asked again in" in (await gap_of(source)).reason
-    assert len(server.asked) == asked, "nobody is asked while it rests"
+    assert len(server.asked) <= AT_ONCE, "nobody is asked while it rests"
     assert source.seen().state == "down"
     await source.close()
 

@@ -22,13 +22,14 @@ class Reply:
     """One answer.
 
     Attributes:
-        cut: Close the connection after half of the body. silent: Never answer.
+        cut: Close the connection after half of the body. dropped: Close it at once. silent: Never answer.
     """
 
     body: str | bytes
     status: int = 200
     headers: Mapping[str, str] = field(default_factory=dict)
     cut: bool = False
+    dropped: bool = False
     silent: bool = False
 
 
@@ -48,6 +49,7 @@ def serving() -> Iterator[Server]:
 
     class Requests(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
+        disable_nagle_algorithm = True
 
         def handle(self) -> None:
             with suppress(ConnectionError):  # the client has closed the connection
@@ -61,6 +63,7 @@ def serving() -> Iterator[Server]:
             reply = server.answer(asked)
             if reply.silent:
                 over.wait()
+            if reply.silent or reply.dropped:
                 self.close_connection = True
                 return
             body = reply.body.encode() if isinstance(reply.body, str) else reply.body

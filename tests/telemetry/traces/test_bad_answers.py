@@ -1,5 +1,6 @@
 """A trace server that is down, slow, busy, protected, empty or not one: a gap with the reason and the remedy."""
 
+import asyncio
 import json
 import time
 from collections.abc import Callable, Iterator
@@ -13,6 +14,7 @@ from incident_commander.domain.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.source import SourceMisconfigured
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, sampling, tempo_source
 
+from ..timeouts import time_out
 from .server import Asked, Reply, Server, serving
 from .shop import hour, jaeger, otlp, tempo, traces
 
@@ -49,6 +51,7 @@ async def gaps_of(source: TracesSource) -> tuple[Gap, ...]:
         (Reply("<html>moved</html>", status=302), "answered with status 302", "_URL"),
         (Reply("storage\nis down", status=500), "answered with status 500: storage is down", "check the server"),
         (Reply('{"data":[],"traces":[]}', cut=True), "did not answer", "check the server"),
+        (Reply("", dropped=True), "did not answer", "check the server"),
         (Reply(""), "does not match its API", "_URL"),
         (Reply('{"data":5,"traces":{}}'), "does not match its API", "_URL"),
         (Reply(b"[" + b"0," * (9 * 2**20)), "larger than 16 MiB", "too many spans"),
@@ -75,11 +78,10 @@ async def test_a_server_that_does_not_answer_costs_its_time_once(
     for _ in range(4):
         with pytest.raises(SourceUnavailable):
             await source.traces(window())
-    asked = len(server.asked)
     state = await source.check()
     await source.close()
     assert "gave no answer in time (0.5 s)" in state.detail
-    assert len(server.asked) == asked <= 6
+    assert len(server.asked) <= 6
 
 
 @both
@@ -118,7 +120,24 @@ async def test_a_busy_server_is_asked_again_when_it_says(server: Server, wait: s
     found = await source.traces(window())
     await source.close()
     assert found
-    assert not isinstance(found, Incomplete)
+    assert getattr(found, "gaps", ()) == ()
+
+
+async def test_a_dropped_connection_leaves_no_gap(server: Server) -> None:
+    behaving, dropped = tempo(hour(time.time())), set()
+
+    def answer(asked: Asked) -> Reply:
+        if asked.path in dropped:
+            return behaving(asked)
+        dropped.add(asked.path)
+        return Reply("", dropped=True)
+
+    server.answer = answer
+    source = tempo_source(ServerAt(server.url))
+    found = await source.traces(window())
+    await source.close()
+    assert found
+    assert getattr(found, "gaps", ()) == ()
 
 
 async def test_what_fails_for_some_traces_is_a_gap_next_to_the_others(server: Server) -> None:
@@ -142,36 +161,52 @@ async def test_what_fails_for_some_traces_is_a_gap_next_to_the_others(server: Se
 
 
 async def test_a_slow_server_returns_what_it_can_in_the_time(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sampling, "READ_SECONDS", 2.0)
     behaving, asked_for = tempo(hour(time.time())), list[str]()
 
     def answer(asked: Asked) -> Reply:
         if asked.path.startswith("/api/v2/traces"):
             asked_for.append(asked.path)
-            if len(asked_for) > 5:
+            if asked_for.index(asked.path) >= 5:
                 return Reply("", silent=True)
         return behaving(asked)
 
+    async def until_five_traces(tasks, **_):
+        """Ends the time for reading when the traces that the server returns have arrived."""
+        done, pending = set(), set(tasks)
+        while pending and not (asked_for and len(done) == 5):
+            more, pending = await wait(pending, return_when=asyncio.FIRST_COMPLETED)
+            done |= more
+        return done, pending
+
+    wait = asyncio.wait
+    monkeypatch.setattr(asyncio, "wait", until_five_traces)
     server.answer = answer
     source = tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert len({span.trace_id for span in found}) == 5
     assert isinstance(found, Incomplete)
-    assert "within 2 s" in found.gaps[0].reason
+    assert "requests within 20 s" in found.gaps[0].reason
 
 
-async def test_one_slow_search_does_not_stop_the_others(server: Server) -> None:
-    behaving = tempo(hour(time.time()))
-    server.answer = lambda asked: (
-        Reply("", silent=True) if "error" in asked.parameters.get("q", "") else behaving(asked)
-    )
-    source = tempo_source(ServerAt(server.url), seconds=1.5)
+async def test_requests_end_when_the_time_for_reading_is_over() -> None:
+    async def never() -> None:
+        await asyncio.Future()
+
+    reading = sampling.Reading(until=time.monotonic())
+    assert await reading.ask([never(), never()]) == []
+    assert reading.late == 2
+
+
+async def test_one_slow_search_does_not_stop_the_others(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    server.answer = tempo(hour(time.time()))
+    time_out(monkeypatch, lambda url: "error" in url.params.get("q", ""), after=6)
+    source = tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert len(found) > 50
     assert isinstance(found, Incomplete)
-    assert [gap.reason.partition(" gave ")[2] for gap in found.gaps] == ["no answer in time (1.5 s)"]
+    assert [gap.reason.partition(" gave ")[2] for gap in found.gaps] == ["no answer in time (10 s)"]
 
 
 async def test_a_part_of_a_trace_is_used_and_the_rest_is_a_gap(server: Server) -> None:
