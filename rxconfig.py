@@ -1,4 +1,4 @@
-"""Reflex's configuration, made from the settings; see docs/hosting.md."""
+"""Reflex's configuration, made from the settings; see docs/running/hosting.md."""
 
 from incident_commander.ui.hosting.config import reflex_config
 

@@ -1,4 +1,4 @@
-# Settings and secrets are read from .env next to this file; see docs/install.md.
+# Settings and secrets are read from .env next to this file; see docs/running/install.md.
 name: incident-commander
 
 x-commander: &commander

@@ -1,4 +1,4 @@
-"""Deploys the product to AWS; see docs/deploy.md. Only `stacks` imports CDK, in a process of its own."""
+"""Deploys the product to AWS; see docs/running/deploy.md. Only `stacks` imports CDK, in a process of its own."""
 
 
 class DeployFailed(Exception):

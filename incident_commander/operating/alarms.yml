@@ -8,60 +8,60 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus cannot reach a worker
-          runbook: docs/runbook.md#incidentcommanderdown
+          runbook: docs/running/runbook.md#incidentcommanderdown
       - alert: IncidentCommanderNotReady
         expr: ic_ready == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A worker cannot accept alerts
-          runbook: docs/runbook.md#incidentcommandernotready
+          runbook: docs/running/runbook.md#incidentcommandernotready
       - alert: IncidentCommanderNoLeader
         expr: sum by (job) (ic_leader) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: There is no leader, or more than one
-          runbook: docs/runbook.md#incidentcommandernoleader
+          runbook: docs/running/runbook.md#incidentcommandernoleader
       - alert: IncidentCommanderLeaderChangesOften
         expr: sum by (job) (increase(ic_leader_terms_total[15m])) > 5
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: The leader keeps changing
-          runbook: docs/runbook.md#incidentcommanderleaderchangesoften
+          runbook: docs/running/runbook.md#incidentcommanderleaderchangesoften
       - alert: IncidentCommanderAlertsRefused
         expr: increase(ic_alerts_refused_total[5m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Valid alerts could not be stored
-          runbook: docs/runbook.md#incidentcommanderalertsrefused
+          runbook: docs/running/runbook.md#incidentcommanderalertsrefused
       - alert: IncidentCommanderNotificationsLate
         expr: max by (job) (ic_notification_age_seconds) > 300
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A message to people has waited for five minutes
-          runbook: docs/runbook.md#incidentcommandernotificationslate
+          runbook: docs/running/runbook.md#incidentcommandernotificationslate
       - alert: IncidentCommanderDiskLow
         expr: ic_disk_free_bytes < 1e9
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The disk of SQLite has less than 1 GB free
-          runbook: docs/runbook.md#incidentcommanderdisklow
+          runbook: docs/running/runbook.md#incidentcommanderdisklow
       - alert: IncidentCommanderWorkFails
         expr: increase(ic_job_failures_total[15m]) > 0 or increase(ic_stage_failures_total[15m]) > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A background job or a stage fails
-          runbook: docs/runbook.md#incidentcommanderworkfails
+          runbook: docs/running/runbook.md#incidentcommanderworkfails
       - alert: IncidentCommanderDependencyFails
         expr: ic_dependencies_failing > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A configured dependency does not work
-          runbook: docs/runbook.md#incidentcommanderdependencyfails
+          runbook: docs/running/runbook.md#incidentcommanderdependencyfails

@@ -20,8 +20,8 @@ from incident_commander.domain.findings import Remediation
 from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.telemetry import Change, LogRecord, LogSummary, MetricSeries, Observations, Window
 
-FOLDER = Path(__file__).with_name("incidents")
-NAMES = tuple(sorted(path.stem for path in FOLDER.glob("*.toml")))
+FILES = {path.stem: path for path in Path(__file__).with_name("incidents").glob("*/*.toml")}
+NAMES = tuple(sorted(FILES))
 _START = datetime(2026, 3, 2, 9, 0, tzinfo=UTC)
 _MINUTES = 120
 Level = Literal["INFO", "WARN", "ERROR", "FATAL"]
@@ -108,7 +108,7 @@ class Incident:
 
 def incident(name: str) -> Incident:
     """The incident of a file."""
-    given = _File.model_validate(tomllib.loads((FOLDER / f"{name}.toml").read_text(encoding="utf-8")))
+    given = _File.model_validate(tomllib.loads(FILES[name].read_text(encoding="utf-8")))
     commits = tuple(sorted((*given.commits, *_ORDINARY), key=lambda c: c.minute))
     records = sorted((record for line in given.logs for record in _lines(*line)), key=lambda r: (r.at, r.service))
     alert = _at(given.alert[1])

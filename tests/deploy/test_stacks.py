@@ -1,4 +1,4 @@
-"""The stacks keep what docs/deploy.md promises. One file, so that one worker synthesises them once."""
+"""The stacks keep what docs/running/deploy.md promises. One file, so that one worker synthesises them once."""
 
 import contextlib
 import json
@@ -86,7 +86,7 @@ def actions(policy) -> set[str]:
 
 def test_a_plan_shows_every_resource_and_the_documented_cost(plan, templates):
     assert plan.count("  + AWS::") == sum(len(each["Resources"]) for each in templates.values())
-    assert plan[plan.index("Estimated") :].strip() in (REPOSITORY / "docs/deploy.md").read_text()
+    assert plan[plan.index("Estimated") :].strip() in (REPOSITORY / "docs/running/deploy.md").read_text()
 
 
 def test_cdk_nag_and_cfn_lint_find_nothing(stages, plan):

@@ -64,5 +64,5 @@ def test_the_command_names_a_missing_file_and_the_missing_extra(capsys, monkeypa
 
 
 def test_every_key_is_documented():
-    text = (REPOSITORY / "docs/deploy.md").read_text()
+    text = (REPOSITORY / "docs/running/deploy.md").read_text()
     assert [key for key in Stage.model_fields if f"`{key}`" not in text] == ["name"]

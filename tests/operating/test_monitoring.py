@@ -44,7 +44,7 @@ def test_an_incident_is_in_the_logs_metrics_and_traces_of_a_worker(tmp_path: Pat
 
 
 def test_every_alarm_has_a_runbook() -> None:
-    assert re.findall(r"^## (\w+)$", (REPOSITORY / "docs" / "runbook.md").read_text(), re.MULTILINE) == NAMES
+    assert re.findall(r"^## (\w+)$", (REPOSITORY / "docs/running/runbook.md").read_text(), re.MULTILINE) == NAMES
     assert re.findall(r"runbook.md#(\w+)", ALARMS.read_text()) == [name.lower() for name in NAMES]
 
 

@@ -24,7 +24,7 @@ from incident_commander.telemetry.topology_file import TopologyFile
 
 from ..running import REPOSITORY
 
-DOCUMENTS = [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").glob("*.md"))]
+DOCUMENTS = [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").rglob("*.md"))]
 
 
 def test_the_policy_shown_is_a_valid_policy(tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.full
 
 def run(program, *arguments, **variables):
     if not shutil.which(program):
-        pytest.skip(f"{program} is not installed; see docs/install.md")
+        pytest.skip(f"{program} is not installed; see docs/running/install.md")
     done = subprocess.run([program, *arguments], capture_output=True, text=True, env=os.environ | variables)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
