@@ -1,16 +1,34 @@
 """Running real programs in tests: what a test needs beside the process groups of `bench`."""
 
+import os
+import random
 import shutil
+import socket
+from contextlib import suppress
+from itertools import cycle
 from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.process_group import EndedTooSoon, NeverHappened, ProcessGroup, free_port, wait_until
+from incident_commander.bench.process_group import EndedTooSoon, NeverHappened, ProcessGroup, wait_until
 
 __all__ = ["REPOSITORY", "EndedTooSoon", "NeverHappened", "ProcessGroup", "free_port", "require_program", "wait_until"]
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 """The checkout under test."""
+
+_WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+_OWN_PORTS = range(20_000 + _WORKER, 32_768, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")))
+_PORTS = cycle(random.SystemRandom().sample(_OWN_PORTS, len(_OWN_PORTS)))
+
+
+def free_port() -> int:
+    """A free TCP port of 127.0.0.1 that neither the kernel nor another worker gives away before a server takes it."""
+    while True:
+        port = next(_PORTS)
+        with suppress(OSError), socket.socket() as probe:
+            probe.bind(("127.0.0.1", port))
+            return port
 
 
 def require_program(name: str, package: str | None = None) -> str:

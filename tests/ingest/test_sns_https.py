@@ -1,14 +1,13 @@
 """What is asked of SNS is asked once, at the very address that was checked; no answer is told apart from a refusal."""
 
-import threading
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
 from incident_commander.ingest.sources.sns_https import MAX_ANSWER_BYTES, SnsOverHttps
 from incident_commander.ingest.sources.sns_trust import SnsRefused, SnsUnavailable
 
+from ..http_server import QuietHandler, http_server
 from ..running import free_port
 
 ANSWERS = {
@@ -25,7 +24,7 @@ ANSWERS = {
 def url() -> Iterator[str]:
     """A server that has the answers above; it redirects to the certificate."""
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         def do_GET(self) -> None:
             status, body = ANSWERS[self.path]
             self.send_response(status)
@@ -34,18 +33,8 @@ def url() -> Iterator[str]:
             self.end_headers()
             self.wfile.write(body)
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Quiet."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
-    thread.start()
-    try:
-        yield f"http://127.0.0.1:{server.server_address[1]}"
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()
+    with http_server(Requests) as url:
+        yield url
 
 
 async def test_a_certificate_is_fetched_and_a_subscription_confirmed(url: str) -> None:

@@ -3,9 +3,10 @@
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from pydantic import JsonValue, TypeAdapter
+
+from ..http_server import QuietHandler, http_server
 
 JSON: TypeAdapter[JsonValue] = TypeAdapter(JsonValue)
 
@@ -36,7 +37,7 @@ def receiving() -> Iterator[Receiver]:
     """A Receiver that listens on a free port while the context lasts."""
     receiver = Receiver()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         def do_POST(self) -> None:
             receiver.keep(self.path, self.rfile.read(int(self.headers["Content-Length"])))
             self.send_response(200)
@@ -51,16 +52,6 @@ def receiving() -> Iterator[Receiver]:
             self.end_headers()
             self.wfile.write(body)
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Quiet: what arrived is in `posted`."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    receiver.url = f"http://127.0.0.1:{server.server_address[1]}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
-    thread.start()
-    try:
+    with http_server(Requests) as url:
+        receiver.url = url
         yield receiver
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()

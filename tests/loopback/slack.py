@@ -6,7 +6,6 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import urlencode
 
 import httpx
@@ -15,6 +14,7 @@ from pydantic import SecretStr
 from incident_commander.access.slack_signature import sign
 from incident_commander.domain.base import JsonObject
 
+from ..http_server import QuietHandler, http_server
 from .receiver import JSON
 
 SIGNING_SECRET = SecretStr("8f742231b10e8888abcd99yyyzzz85a5")
@@ -117,7 +117,7 @@ def slack() -> Iterator[LoopbackSlack]:
     """A Slack that listens on a free port while the context lasts."""
     served = LoopbackSlack()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
             status, answer = served.take(self.path, {k.lower(): v for k, v in self.headers.items()}, body)
@@ -126,19 +126,9 @@ def slack() -> Iterator[LoopbackSlack]:
             self.end_headers()
             self.wfile.write(answer.encode())
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Quiet: what arrived is in `messages` and `replies`."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    served.url = f"http://127.0.0.1:{server.server_address[1]}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
-    thread.start()
-    try:
+    with http_server(Requests) as url:
+        served.url = url
         yield served
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()
 
 
 def _elements(message: JsonObject) -> list[JsonObject]:

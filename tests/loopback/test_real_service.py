@@ -13,7 +13,6 @@ import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import httpx
@@ -24,6 +23,7 @@ from incident_commander.api.incidents import IncidentPage, Timeline
 from incident_commander.domain.event import Event
 from incident_commander.domain.incident import Incident
 
+from ..http_server import QuietHandler, http_server
 from ..running import REPOSITORY, ProcessGroup, free_port, wait_until
 from .installation import installation
 from .monitoring import Rule, alertmanager, prometheus
@@ -109,7 +109,7 @@ def team(folder: Path) -> Iterator[Team]:
 def runbook(running: Team) -> Iterator[str]:
     """The URL of the endpoint that restarts a service, as docs/actions.md describes it."""
 
-    class Endpoint(BaseHTTPRequestHandler):
+    class Endpoint(QuietHandler):
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
             key = self.headers["Idempotency-Key"]
@@ -128,18 +128,8 @@ def runbook(running: Team) -> Iterator[str]:
 
         do_GET = do_POST
 
-        def log_message(self, *_: object) -> None:
-            """Say nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Endpoint)
-    thread = threading.Thread(target=server.serve_forever)
-    thread.start()
-    try:
-        yield f"http://127.0.0.1:{server.server_port}/"
-    finally:
-        server.shutdown()
-        thread.join()
-        server.server_close()
+    with http_server(Endpoint) as url:
+        yield f"{url}/"
 
 
 def settings(folder: Path, metrics: str, endpoint: str) -> dict[str, str]:

@@ -1,13 +1,13 @@
 """A calendar and PagerDuty's list of who is on call, on 127.0.0.1."""
 
 import json
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
+
+from ..http_server import QuietHandler, http_server
 
 
 @dataclass
@@ -35,7 +35,7 @@ def site() -> Iterator[Site]:
     """One that runs while the context lasts."""
     held = Site()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         def do_GET(self) -> None:
             asked = urlsplit(self.path)
             body = held.calendar
@@ -50,16 +50,6 @@ def site() -> Iterator[Site]:
             self.end_headers()
             self.wfile.write(body.encode())
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Quiet."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    held.url = f"http://127.0.0.1:{server.server_address[1]}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
-    thread.start()
-    try:
+    with http_server(Requests) as url:
+        held.url = url
         yield held
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()

@@ -5,12 +5,13 @@ import logging
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
 from incident_commander.domain.event import Update
 from incident_commander.notify import AppriseNotifier, BadChannel, channels_of
+
+from ..http_server import QuietHandler, http_server
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -31,7 +32,7 @@ class Receiver:
 def receiver() -> Iterator[Receiver]:
     held = Receiver()
 
-    class Handler(BaseHTTPRequestHandler):
+    class Handler(QuietHandler):
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
             if self.path.startswith("/silent"):
@@ -42,18 +43,12 @@ def receiver() -> Iterator[Receiver]:
             self.send_header("Content-Length", "0")
             self.end_headers()
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Silent."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    held.port = server.server_address[1]
-    thread = threading.Thread(target=server.serve_forever, daemon=True)
-    thread.start()
-    yield held
-    held.released.set()
-    server.shutdown()
-    server.server_close()
-    thread.join()
+    with http_server(Handler) as url:
+        held.port = int(url.rpartition(":")[2])
+        try:
+            yield held
+        finally:
+            held.released.set()
 
 
 async def test_a_channel_that_takes_the_message_is_named_and_got_it(receiver: Receiver) -> None:

@@ -6,8 +6,9 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
+
+from ..http_server import QuietHandler, http_server
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,7 @@ def json_server() -> Iterator[JsonServer]:
     server = JsonServer()
     over = threading.Event()
 
-    class Handler(BaseHTTPRequestHandler):
+    class Handler(QuietHandler):
         protocol_version = "HTTP/1.1"
 
         def do_POST(self) -> None:
@@ -86,18 +87,9 @@ def json_server() -> Iterator[JsonServer]:
 
         do_GET = do_POST
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    listening = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    listening.daemon_threads = True
-    server.url = f"http://127.0.0.1:{listening.server_port}"
-    thread = threading.Thread(target=listening.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield server
-    finally:
-        over.set()
-        listening.shutdown()
-        thread.join()
-        listening.server_close()
+    with http_server(Handler) as url:
+        server.url = url
+        try:
+            yield server
+        finally:
+            over.set()

@@ -3,9 +3,7 @@
 import hmac
 import json
 import re
-import threading
 from hashlib import sha256
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, quote, unquote
 
 import httpx
@@ -19,6 +17,7 @@ from incident_commander.telemetry.prometheus.readings import Reading
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 from incident_commander.telemetry.source import SourceMisconfigured
 
+from ...http_server import QuietHandler, http_server
 from ...telemetry.prometheus.past import remembering
 from .test_fixtures import doctor
 
@@ -51,7 +50,7 @@ def write(past):
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory):
-    class Aws(BaseHTTPRequestHandler):
+    class Aws(QuietHandler):
         def do_GET(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             service, form = "aps" if self.path.startswith(WORKSPACE) else "monitoring", parse_qs(body.decode())
@@ -70,11 +69,9 @@ def servers(tmp_path_factory):
     with (
         remembering(tmp_path_factory.mktemp("signed"), write) as (past, url),
         httpx.Client(base_url=url, timeout=60) as real,
-        ThreadingHTTPServer(("127.0.0.1", 0), Aws) as server,
+        http_server(Aws) as aws,
     ):
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield past.window, url, f"http://127.0.0.1:{server.server_port}"
-        server.shutdown()
+        yield past.window, url, aws
 
 
 async def read(window, url, sigv4=""):

@@ -10,12 +10,12 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Literal
 from uuid import uuid4
 
 import httpx
 
+from ...http_server import QuietHandler, http_server
 from . import protocol
 from .protocol import Answer, Refusal, Request, Response
 
@@ -193,7 +193,7 @@ def front_of(moto: str) -> Iterator[Front]:
     client = httpx.Client(base_url=moto, timeout=30)
     front = Front(moto, client)
 
-    class Handler(BaseHTTPRequestHandler):
+    class Handler(QuietHandler):
         protocol_version = "HTTP/1.1"
 
         def handle_any(self) -> None:
@@ -220,19 +220,10 @@ def front_of(moto: str) -> Iterator[Front]:
 
         do_GET = do_POST = do_PUT = do_DELETE = handle_any
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.daemon_threads = True
-    front.url = f"http://127.0.0.1:{server.server_port}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield front
-    finally:
-        front.reset()
-        server.shutdown()
-        thread.join()
-        server.server_close()
-        client.close()
+    with http_server(Handler) as url:
+        front.url = url
+        try:
+            yield front
+        finally:
+            front.reset()
+            client.close()

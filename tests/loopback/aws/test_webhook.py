@@ -4,8 +4,6 @@ import json
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from threading import Thread
 
 import httpx
 import pytest
@@ -20,6 +18,7 @@ from incident_commander.domain.base import JsonObject
 from incident_commander.domain.plan import ActionName, Argument
 from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
 
+from ...http_server import QuietHandler, http_server
 from .cases import SERVICE
 from .conftest import MakeExecutor
 
@@ -74,7 +73,7 @@ class Receiver:
 def receiver() -> Iterator[Receiver]:
     receiver = Receiver()
 
-    class Handler(BaseHTTPRequestHandler):
+    class Handler(QuietHandler):
         def do_GET(self) -> None:
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             key, signature = self.headers["Idempotency-Key"], self.headers["Incident-Commander-Signature"]
@@ -90,17 +89,9 @@ def receiver() -> Iterator[Receiver]:
 
         do_POST = do_GET
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    receiver.url = f"http://127.0.0.1:{server.server_port}/runbooks/clear"
-    thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    yield receiver
-    server.shutdown()
-    thread.join()
-    server.server_close()
+    with http_server(Handler) as url:
+        receiver.url = f"{url}/runbooks/clear"
+        yield receiver
 
 
 def resources(receiver: Receiver, secret: str = "ops", action: ActionName = "runbook") -> Resources:

@@ -8,8 +8,9 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, unquote, urlsplit
+
+from ...http_server import QuietHandler, http_server
 
 _MATCHER = re.compile(r'\s*(\w+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*")\s*(?:,|$)')
 _STAGE = re.compile(r"\s*(?:(\|~|!~)\s*`([^`]*)`|\|((?:\s*(?:or |and )?\w+(?:=~|!~)`[^`]*`)+))\s*")
@@ -151,7 +152,7 @@ def fake_loki() -> Iterator[FakeLoki]:
     loki = FakeLoki()
     over = threading.Event()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         protocol_version = "HTTP/1.1"
 
         def do_GET(self) -> None:
@@ -176,18 +177,9 @@ def fake_loki() -> Iterator[FakeLoki]:
                     self.close_connection = True
                     self.connection.shutdown(socket.SHUT_RDWR)
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    server.daemon_threads = True
-    loki.url = f"http://127.0.0.1:{server.server_port}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield loki
-    finally:
-        over.set()
-        server.shutdown()
-        thread.join()
-        server.server_close()
+    with http_server(Requests) as url:
+        loki.url = url
+        try:
+            yield loki
+        finally:
+            over.set()

@@ -5,8 +5,9 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs
+
+from ...http_server import QuietHandler, http_server
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +53,7 @@ def impostor() -> Iterator[Impostor]:
     posing = Impostor()
     over = threading.Event()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         protocol_version = "HTTP/1.1"
 
         def do_POST(self) -> None:
@@ -81,18 +82,9 @@ def impostor() -> Iterator[Impostor]:
 
         do_GET = do_POST
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    server.daemon_threads = True
-    posing.url = f"http://127.0.0.1:{server.server_port}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield posing
-    finally:
-        over.set()
-        server.shutdown()
-        thread.join()
-        server.server_close()
+    with http_server(Requests) as url:
+        posing.url = url
+        try:
+            yield posing
+        finally:
+            over.set()

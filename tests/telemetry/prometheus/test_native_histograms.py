@@ -1,11 +1,9 @@
 """Native histograms, which have no `_count` and no `_bucket`, give the same metrics as classic ones."""
 
 import struct
-import threading
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import httpx
@@ -15,6 +13,8 @@ from incident_commander.domain.telemetry import Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from tests.loopback.monitoring import prometheus
 from tests.running import wait_until
+
+from ...http_server import QuietHandler, http_server
 
 RATES = {"200": 9, "500": 1}
 """Requests a second by status; each takes 100 ms."""
@@ -61,7 +61,7 @@ def application() -> Iterator[str]:
     """Host and port of an application that exports native histograms."""
     began = time.monotonic()
 
-    class Metrics(BaseHTTPRequestHandler):
+    class Metrics(QuietHandler):
         def do_GET(self) -> None:
             body = exported(time.monotonic() - began + 60)
             self.send_response(200)
@@ -70,16 +70,8 @@ def application() -> Iterator[str]:
             self.end_headers()
             self.wfile.write(body)
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Metrics)
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
-    thread.start()
-    yield f"127.0.0.1:{server.server_port}"
-    server.shutdown()
-    thread.join()
-    server.server_close()
+    with http_server(Metrics) as url:
+        yield url.removeprefix("http://")
 
 
 async def test_a_native_histogram_gives_rate_errors_and_latency(application: str, tmp_path: Path) -> None:

@@ -8,9 +8,10 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qs, unquote, urlsplit
+
+from ...http_server import QuietHandler, http_server
 
 TOKEN = "a-token-that-may-read"
 FIRST = {
@@ -149,7 +150,7 @@ def code_host(repository: Repository) -> Iterator[CodeHost]:
     host = CodeHost(repository)
     over = threading.Event()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         protocol_version = "HTTP/1.1"
 
         def do_GET(self) -> None:
@@ -168,18 +169,9 @@ def code_host(repository: Repository) -> Iterator[CodeHost]:
                 self.wfile.write(body[: len(body) // 2] if reply.cut else body)
                 self.close_connection = reply.cut
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Nothing."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    server.daemon_threads = True
-    host.url = f"http://127.0.0.1:{server.server_port}"
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield host
-    finally:
-        over.set()
-        server.shutdown()
-        thread.join()
-        server.server_close()
+    with http_server(Requests) as url:
+        host.url = url
+        try:
+            yield host
+        finally:
+            over.set()

@@ -4,8 +4,9 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlsplit
+
+from ...http_server import QuietHandler, http_server
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,9 +48,8 @@ def serving() -> Iterator[Server]:
     """A server that runs while the context lasts."""
     server, over = Server(), threading.Event()
 
-    class Requests(BaseHTTPRequestHandler):
+    class Requests(QuietHandler):
         protocol_version = "HTTP/1.1"
-        disable_nagle_algorithm = True
 
         def handle(self) -> None:
             with suppress(ConnectionError):  # the client has closed the connection
@@ -75,18 +75,9 @@ def serving() -> Iterator[Server]:
             self.wfile.write(body[: len(body) // 2] if reply.cut else body)
             self.close_connection = self.close_connection or reply.cut
 
-        def log_message(self, format: str, *args: object) -> None:
-            """Print nothing."""
-
-    listening = ThreadingHTTPServer(("127.0.0.1", 0), Requests)
-    listening.daemon_threads = True
-    server.url = f"http://127.0.0.1:{listening.server_port}"
-    thread = threading.Thread(target=listening.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-    thread.start()
-    try:
-        yield server
-    finally:
-        over.set()
-        listening.shutdown()
-        thread.join()
-        listening.server_close()
+    with http_server(Requests) as url:
+        server.url = url
+        try:
+            yield server
+        finally:
+            over.set()
