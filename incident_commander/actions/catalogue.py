@@ -2,10 +2,11 @@
 
 import math
 import tomllib
+from functools import lru_cache
 from pathlib import Path
 from typing import Annotated, Literal, Self, get_args
 
-from pydantic import Field, StringConstraints, TypeAdapter, ValidationError, model_validator
+from pydantic import Field, StringConstraints, ValidationError, model_validator
 
 from ..domain.base import ServiceName, Value
 from ..domain.findings import FaultKind, Remediation
@@ -266,14 +267,19 @@ def load_catalogue(path: Path = ACTIONS_FILE) -> Catalogue:
         CatalogueError: the file is not TOML, or a value in it is wrong; the message names the file and the key.
     """
     try:
-        tables = TypeAdapter(dict[str, object]).validate_python(tomllib.loads(path.read_text("utf-8")))
-        return Catalogue.model_validate({"actions": tables})
+        return _parsed(path.read_text("utf-8"))
     except tomllib.TOMLDecodeError as error:
         raise CatalogueError(f"{path}: {error}; correct the file") from error
     except ValidationError as error:
         first = error.errors()[0]
         where = ".".join(str(part) for part in first["loc"][1:])
         raise CatalogueError(f"{path}: {where}: {first['msg']}; correct the file") from error
+
+
+@lru_cache(maxsize=1)
+def _parsed(text: str) -> Catalogue:
+    """The catalogue with this text. Every vote and every view of a decision asks for it."""
+    return Catalogue.model_validate({"actions": tomllib.loads(text)})
 
 
 def _fault(spec: NumberArgument | ChoiceArgument | TextArgument, value: Argument) -> str:
