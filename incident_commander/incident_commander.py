@@ -6,6 +6,7 @@ import sys
 from collections.abc import AsyncIterator
 
 from .access import require_safe_bind
+from .api import shortcut_of
 from .composition import build, running
 from .domain.settings import Settings
 from .operating.logs import configure_logs
@@ -29,7 +30,7 @@ allow_many_connections()
 settings = with_reflex_addresses(Settings())
 configure_logs(settings)
 commander = build(settings)
-app = app_of(commander.api, settings)
+app = app_of(commander.api, settings, shortcut_of(commander.api).before)
 
 
 @contextlib.asynccontextmanager

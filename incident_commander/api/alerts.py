@@ -2,18 +2,15 @@
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
-from functools import partial
 from typing import Literal
 
 from fastapi import APIRouter, Request, Response
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
-from starlette.routing import Route
 
 from ..ingest import BadAlert, Parsed, TooManyAlerts
 from ..ingest.sources import ENDPOINTS, Endpoint, Post, prometheus
 from .alert_requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
-from .guards.gate import RequestGate
 from .problems import Fault, Refused, fault_of
 from .services import ApiServices
 
@@ -59,7 +56,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
     async def prometheus_v1(request: Request) -> Response:
         try:
             taken = await take_in(
-                request, services, await read_alerts(request, services, _reader(prometheus.ENDPOINT, request))
+                request, services, await read_alerts(request, services, reader(prometheus.ENDPOINT, request))
             )
         except Refused as error:
             return _refuse_v1(error.status, error.fault)
@@ -72,24 +69,15 @@ def alerts_router(services: ApiServices) -> APIRouter:
     return router
 
 
-def direct_routes(services: ApiServices, gate: RequestGate) -> list[Route]:
-    """The routes of the alert sources without FastAPI's layers that take a tenth of an alert's time."""
-
-    async def post_alerts(endpoint: Endpoint, request: Request) -> Response:
-        await gate(request)
-        return await take(request, services, _reader(endpoint, request))
-
-    return [Route(endpoint.path, partial(post_alerts, endpoint), methods=["POST"]) for endpoint in ENDPOINTS]
-
-
 def _route(endpoint: Endpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:
     async def post_alerts(request: Request) -> Response:
-        return await take(request, services, _reader(endpoint, request))
+        return await take(request, services, reader(endpoint, request))
 
     return post_alerts
 
 
-def _reader(endpoint: Endpoint, request: Request) -> Callable[[JsonValue], Parsed]:
+def reader(endpoint: Endpoint, request: Request) -> Callable[[JsonValue], Parsed]:
+    """The endpoint's parser for the body of a request."""
     return lambda body: endpoint.read(Post(body, request.headers, datetime.now(UTC)))
 
 

@@ -8,7 +8,8 @@ from ..domain.settings import Settings
 from ..response.people.permission import Permission
 from ..views.reports.status.file import load_status_file
 from .action_items import action_items_router
-from .alerts import alerts_router, direct_routes
+from .alert_shortcut import AlertShortcut
+from .alerts import alerts_router
 from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
@@ -63,7 +64,8 @@ def build_api(services: ApiServices) -> FastAPI:
     map_errors(app)
     app.add_middleware(NearMisses)
     app.add_middleware(SecurityHeaders)
-    app.router.routes[:0] = direct_routes(services, gate)  # `alerts_router` documents them
+    shortcut = app.state.alert_shortcut = AlertShortcut(app, services, gate)
+    app.add_middleware(shortcut.before)
     for router in (
         alerts_router(services),
         pagerduty_router(services),

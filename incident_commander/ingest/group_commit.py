@@ -30,6 +30,9 @@ TRANSACTIONS_IN_A_ROW = 50
 STORM_ALERTS, STORM_SECONDS = 200, 5.0
 """So many alerts within this time are an alert storm."""
 
+RUSH_ALERTS, RUSH_SECONDS = 25, 0.25
+"""While so many alerts are written within this time, investigations take turns with their senders."""
+
 _log = structlog.get_logger(__name__)
 
 
@@ -66,7 +69,10 @@ class GroupCommit:
     @property
     def in_storm(self) -> bool:
         """Whether alerts arrive so fast that their senders compete with other work."""
-        return len(self._written) == STORM_ALERTS and time.monotonic() - self._written[0] < STORM_SECONDS
+        return self._has_written(STORM_ALERTS, STORM_SECONDS)
+
+    def _has_written(self, alerts: int, seconds: float) -> bool:
+        return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
 
     async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
         """Place alerts, each in the context of its practice run, and return their outcomes once they are durable.
@@ -92,6 +98,8 @@ class GroupCommit:
                 begun = time.monotonic()
                 await self._write(parts)
                 self._written.extend(begun for part in parts for _ in part.alerts)
+                if self._has_written(RUSH_ALERTS, RUSH_SECONDS):
+                    self._database.right_of_way.claim()
                 took = time.monotonic() - begun
                 waiting = sum(len(request.alerts) - request.taken for request in self._requests)
                 if (len(parts) > 1 or waiting) and waiting < ALERTS_PER_TRANSACTION:

@@ -29,7 +29,7 @@ APART = timedelta(seconds=30)
 LOOK_AT_ALL_EVERY = timedelta(minutes=1)
 """How often every unfinished incident is checked, since other processes may have changed it."""
 
-APART_IN_STORM = timedelta(seconds=4)
+APART_IN_STORM = timedelta(seconds=10)
 """In an alert storm, repeated investigations start so far apart, since senders wait for the same core."""
 
 RETRY_AFTER = timedelta(seconds=5)

@@ -243,6 +243,7 @@ class Lifecycle:
         """Run a stage as a durable step. A stage that finished before the process died is not run again."""
 
         async def run() -> Next:
+            await self._database.right_of_way.give_way()
             record = await load_record(self._database, incident_id)
             finished = record.stage_event("stage.finished", stage, round)
             if finished is not None:

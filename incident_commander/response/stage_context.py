@@ -141,18 +141,20 @@ class StageContext:
 
     async def flush(self) -> None:
         """Write the drafted events in one transaction and reload the record."""
-        await self._flush()
+        await self._flush(self.stage)
+        await self._database.right_of_way.give_way()
         self.record = await load_record(self._database, self.incident.id)
 
     async def begin(self) -> None:
         """Write that the stage has started, and add that event to the record without reloading it."""
         await self.note("stage.started", "response", {"stage": self.stage, "round": self.round})
-        incident, events = await self._flush()
+        incident, events = await self._flush(self.stage)
         self.record = IncidentRecord(incident, (*self.record.events, *events))
 
-    async def _flush(self) -> tuple[Incident, list[Event]]:
+    async def _flush(self, stage: Stage | None) -> tuple[Incident, list[Event]]:
+        await self._database.right_of_way.give_way()
         async with self._database.write() as unit:
-            return await self._write(unit, stage=self.stage)
+            return await self._write(unit, stage)
 
     async def finish(self, following: Next) -> None:
         """Advance the incident's clock by the stage's assumed duration, then write the remaining events."""
@@ -173,8 +175,7 @@ class StageContext:
                 "error": self.error,
             },
         )
-        async with self._database.write() as unit:
-            await self._write(unit, stage=None)
+        await self._flush(stage=None)
 
     async def _write(self, unit: Unit, stage: Stage | None) -> tuple[Incident, list[Event]]:
         incident = await unit.incidents.get(self.incident.id)

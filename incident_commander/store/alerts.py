@@ -24,6 +24,7 @@ from sqlmodel import col
 
 from ..domain.alert import Alert, AlertSource, AlertStatus
 from ..domain.base import Fingerprint, IncidentId, UtcDatetime, Value
+from .prepared import Prepared
 from .sqlite import SCANS
 from .tables import AlertRow, IncidentRow
 
@@ -40,10 +41,10 @@ _Key = tuple[Fingerprint, IncidentId | None]
 _TABLE = AlertRow.metadata.tables["alerts"]
 """Used instead of the ORM, which would create an object for each row."""
 
-_INSERT = insert(_TABLE)
+_INSERT = Prepared(insert(_TABLE), [column.name for column in _TABLE.c if not column.primary_key])
 _STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
-_WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(
-    _TABLE.c.id
+_WITH_FINGERPRINTS = Prepared(
+    _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(_TABLE.c.id)
 )
 _BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
 _OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
@@ -88,7 +89,7 @@ class EndpointReport(Value):
 
 
 _REPORTS = TypeAdapter(tuple[EndpointReport, ...])
-_UPDATE = (
+_UPDATE = Prepared(
     update(_TABLE)
     .where(
         col(AlertRow.fingerprint) == bindparam("new_fingerprint"),
@@ -99,7 +100,8 @@ _UPDATE = (
             name: bindparam(f"new_{name}")
             for name in ("name", "service", "status", "starts_at", "ends_at", "document", "doors")
         }
-    )
+    ),
+    columns=(),
 )
 
 
@@ -168,10 +170,10 @@ class Alerts:
         new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await self._session.execute(_INSERT, new)
+            await _INSERT.write(self._session, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
-            await self._session.execute(_UPDATE, rows)
+            await _UPDATE.write(self._session, rows)
         self._stored |= unsaved.keys()
 
     async def prefetch(self, fingerprints: Iterable[Fingerprint]) -> None:
@@ -180,7 +182,9 @@ class Alerts:
         for start in range(0, len(missing), _BATCH):
             batch = missing[start : start + _BATCH]
             self._known |= {fingerprint: {} for fingerprint in batch}
-            for stored in await self._read(_WITH_FINGERPRINTS, fingerprints=batch):
+            await self._flush_all()
+            for row in await _WITH_FINGERPRINTS.rows(self._session, {"fingerprints": batch}):
+                stored = _stored(*row)
                 self._known[stored.alert.fingerprint][stored.incident_id] = stored
                 self._stored.add((stored.alert.fingerprint, stored.incident_id))
 

@@ -28,6 +28,14 @@ class Gap(NamedTuple):
     last_hash: Digest
 
 
+class SignedHead(NamedTuple):
+    """The end of the ledger when it was last signed."""
+
+    events: int
+    last_hash: Digest
+    signature: str
+
+
 class Archived(Value):
     """The payload of `incidents.archived`: an archive file, and the gaps that it left in the ledger."""
 

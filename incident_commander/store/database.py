@@ -40,6 +40,8 @@ from .outbox import Outbox
 from .outcomes import Outcomes
 from .passages import Passages
 from .practice import PracticeRuns
+from .prepared import on_driver
+from .right_of_way import RightOfWay
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
@@ -124,6 +126,7 @@ class Database:
 
     Attributes:
         failed_at: When a write last failed because of an outage, on the monotonic clock.
+        right_of_way: Shares the event loop between alert senders and investigations.
     """
 
     def __init__(self, url: str, ledger_key: Path | LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
@@ -131,6 +134,7 @@ class Database:
         self._url = url
         self._key_source = ledger_key
         self.failed_at = -math.inf
+        self.right_of_way = RightOfWay()
         self._announced = self._practice_runs = 0
         self._engine: AsyncEngine | None = None
         self._key: LedgerKey | None = None
@@ -182,11 +186,11 @@ class Database:
             last, self._last = self._last if self._last and self._last[0] is after else None, None
             session = last[1] if last else AsyncSession(engine, expire_on_commit=False)
             try:
-                await session.connection(execution_options={WRITES: True})
-                unit = await last[0].resumed() if last else Unit(session, key, self.now)
-                yield unit
-                await unit.flush()
-                await unit.ledger.sign_head()
+                with on_driver(session, await session.connection(execution_options={WRITES: True})):
+                    unit = await last[0].resumed() if last else Unit(session, key, self.now)
+                    yield unit
+                    await unit.flush()
+                    await unit.ledger.sign_head()
                 await session.commit()  # also returns the connection
             except BaseException as error:
                 if is_outage(error):

@@ -64,6 +64,8 @@ def async_engine(url: str) -> AsyncEngine:
             pool_size=8,
             max_overflow=8,
             pool_timeout=BUSY_TIMEOUT_MS / 1000,
+            # A connection's page cache is valid only until another one writes.
+            pool_use_lifo=True,
             connect_args={"factory": DriverConnection},
         )
         event.listen(engine.sync_engine, "connect", _prepare_sqlite)

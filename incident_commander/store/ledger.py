@@ -26,6 +26,7 @@ from .chain import (
     Archived,
     BrokenEvent,
     Gap,
+    SignedHead,
     StoredFields,
     appended,
     chained_fields,
@@ -37,18 +38,20 @@ from .chain import (
 )
 from .dialect import integrity_problem
 from .ledger_key import LedgerKey
+from .prepared import Prepared
 from .tables import EventRow, IncidentRow
 
 _HEAD = 1
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
-_WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
-_INSERT = insert(_TABLE)
+_WITH_KEYS = Prepared(select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True))))
+_INSERT = Prepared(insert(_TABLE), [column.name for column in _COLUMNS])
 _HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
-_SIGNED = select(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
-_SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
-_LAST = select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1)
+_SIGNED = Prepared(select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == _HEAD))
+_SIGN_FIRST = Prepared(insert(_HEAD_TABLE).values(id=_HEAD), SignedHead._fields)
+_SIGN = Prepared(update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD), SignedHead._fields)
+_LAST = Prepared(select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1))
 _NUMBERS = select(_TABLE.c.sequence).where(_TABLE.c.incident_id == bindparam("incident"))
 _ALERT_EVENTS_KEPT = 100
 _OF_ALERTS = _NUMBERS.where(_TABLE.c.kind.in_(ALERT_EVENTS)).limit(_ALERT_EVENTS_KEPT)
@@ -283,7 +286,7 @@ class Ledger:
         events, last_hash = self._head
         signature = self._key.sign(head_text(events, last_hash))
         head = {"events": events, "last_hash": last_hash, "signature": signature}
-        await self._session.execute(insert(_HEAD_TABLE).values(id=_HEAD) if self._was_empty else _SIGN, head)
+        await (_SIGN_FIRST if self._was_empty else _SIGN).write(self._session, [head])
         self._was_empty = False
 
     async def _append_now(self, events: Sequence[NewEvent], compared: Sequence[str]) -> list[Event]:
@@ -316,7 +319,7 @@ class Ledger:
                 )
         if rows:
             sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
-            await self._session.execute(_INSERT, sealed)
+            await _INSERT.write(self._session, sealed)
             self._head = head
         return known, rows
 
@@ -324,7 +327,7 @@ class Ledger:
         found: dict[str, Event] = {}
         for start in range(0, len(keys), _BATCH):
             these = {"keys": keys[start : start + _BATCH]}
-            found |= {event.key: event for event in await self._read(_WITH_KEYS, these)}
+            found |= {event.key: event for event in _valid(await _WITH_KEYS.rows(self._session, these))}
         return found
 
     async def signed_head(self) -> tuple[int, Digest]:
@@ -338,12 +341,12 @@ class Ledger:
     async def _end(self) -> tuple[int, Digest]:
         """The number and hash of the last event before this transaction appended any."""
         if self._began_at is None:
-            last = (await self._session.execute(_LAST)).first()
-            self._began_at = (0, GENESIS) if last is None else (last[0], Digest(last[1]))
+            last = await _LAST.rows(self._session)
+            self._began_at = (last[0][0], Digest(last[0][1])) if last else (0, GENESIS)
         return self._began_at
 
     async def _check_head(self, events: int, last_hash: Digest) -> LedgerReport:
-        head = (await self._session.execute(_SIGNED)).first()
+        head = next((SignedHead(*row) for row in await _SIGNED.rows(self._session)), None)
         self._was_empty = head is None
         if head is None:
             reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
@@ -383,14 +386,18 @@ class Ledger:
     async def _read(
         self, query: "Select[tuple[object, ...]]", parameters: Mapping[str, object] | None = None
     ) -> tuple[Event, ...]:
-        """The valid events. Invalid ones are logged and left out; `verify` reports them."""
-        events: list[Event] = []
-        for row in (await self._session.execute(query, parameters)).all():
-            try:
-                events.append(_event(*row[: len(_FIELDS)]))
-            except BrokenEvent as error:
-                _log.error(f"sequence=<{row.sequence}> | a ledger event cannot be read: {error}")
-        return tuple(events)
+        return _valid((await self._session.execute(query, parameters)).all())
+
+
+def _valid(rows: Sequence[Sequence[object]]) -> tuple[Event, ...]:
+    """The valid events. Invalid ones are logged and left out; `verify` reports them."""
+    events: list[Event] = []
+    for row in rows:
+        try:
+            events.append(_event(*row[: len(_FIELDS)]))
+        except BrokenEvent as error:
+            _log.error(f"sequence=<{row[_FIELDS.index('sequence')]}> | a ledger event cannot be read: {error}")
+    return tuple(events)
 
 
 @lru_cache(maxsize=64)

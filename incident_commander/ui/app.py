@@ -1,9 +1,12 @@
 """Builds the Reflex app with all pages."""
 
+from collections.abc import Callable
+
 import reflex as rx
 from reflex.app import default_error_boundary
 from reflex_base.event import EventCallback
 from starlette.applications import Starlette
+from starlette.types import ASGIApp
 
 from ..access.overview import ACCOUNT_PATH
 from ..domain.settings import Settings
@@ -31,8 +34,10 @@ from .transparency.real_incidents import RealIncidentsState
 from .transparency.what_if_state import WhatIfState
 
 
-def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
-    """The app with all pages, and `api` on the same port."""
+def app_of(
+    api: Starlette, settings: Settings | None = None, shortcut: Callable[[ASGIApp], ASGIApp] | None = None
+) -> rx.App:
+    """The app with all pages, and `api` on the same port. The middleware `shortcut` comes before Reflex's own."""
     app = HostedApp(
         api_transformer=api,
         stylesheets=[
@@ -56,7 +61,7 @@ def app_of(api: Starlette, settings: Settings | None = None) -> rx.App:
     )
     if app.sio is not None:
         app.sio.eio.cors_allowed_origins = None  # its own origin only, until the app is wrapped in BehindProxy
-    app.settings = settings or Settings()
+    app.settings, app.shortcut = settings or Settings(), shortcut
     app.add_middleware(EventGate())
     app.register_lifespan_task(review_viewers)
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]

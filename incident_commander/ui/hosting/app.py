@@ -1,5 +1,6 @@
 """The Reflex app with the hosting settings applied."""
 
+from collections.abc import Callable
 from pathlib import Path
 
 import reflex as rx
@@ -19,6 +20,8 @@ class HostedApp(rx.App):
     """An app that is served at the addresses in `settings`."""
 
     settings: Settings
+    shortcut: Callable[[ASGIApp], ASGIApp] | None
+    """Middleware that answers some requests before Reflex sees them."""
 
     def __post_init__(self) -> None:
         with in_project():
@@ -37,7 +40,7 @@ class HostedApp(rx.App):
         match routes := self._api.routes if self._api else []:
             case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
                 routes[-1] = Mount("", StaticPages(folder, self.settings.base_path, self.router), name="frontend")
-        return BehindProxy(application, self.settings)
+        return BehindProxy(self.shortcut(application) if self.shortcut else application, self.settings)
 
 
 def with_reflex_addresses(settings: Settings) -> Settings:

@@ -1,0 +1,58 @@
+"""Takes the requests of alert senders past the layers of FastAPI and Reflex, which cost a fifth of an alert's time."""
+
+from collections.abc import Awaitable
+from dataclasses import dataclass
+from typing import cast
+
+from fastapi import FastAPI, Request, Response
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from ..ingest.sources import ENDPOINTS
+from .alert_requests import take
+from .alerts import reader
+from .guards.gate import RequestGate
+from .guards.headers import SecurityHeaders
+from .services import ApiServices
+
+_ENDPOINTS = {endpoint.path: endpoint for endpoint in ENDPOINTS}
+
+
+@dataclass(frozen=True, slots=True)
+class AlertShortcut:
+    """Answers like the routes of `alerts_router`: with the same checks, headers and error responses."""
+
+    api: FastAPI
+    services: ApiServices
+    gate: RequestGate
+
+    def before(self, app: ASGIApp) -> ASGIApp:
+        """Middleware that answers alert senders, and passes on all else. Browsers go on too, since they need CORS."""
+        direct = SecurityHeaders(self._answer)
+
+        def choose(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+            is_alert = scope["type"] == "http" and scope["method"] == "POST" and scope["path"] in _ENDPOINTS
+            if is_alert and all(name != b"origin" for name, _ in scope["headers"]):
+                return direct(scope, receive, send)
+            return app(scope, receive, send)
+
+        return choose
+
+    async def _answer(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request = Request(scope, receive)
+        try:
+            await self.gate(request)
+            response = await take(request, self.services, reader(_ENDPOINTS[scope["path"]], request))
+        except Exception as error:
+            kind = next(kind for kind in type(error).__mro__ if kind in self.api.exception_handlers)
+            refusal = await cast(Awaitable[Response], self.api.exception_handlers[kind](request, error))
+            await refusal(scope, receive, send)
+            if kind is Exception:  # unforeseen: the server logs its traceback
+                raise
+        else:
+            await response(scope, receive, send)
+
+
+def shortcut_of(api: FastAPI) -> AlertShortcut:
+    """The shortcut of an application that `build_api` made."""
+    shortcut: AlertShortcut = api.state.alert_shortcut
+    return shortcut
