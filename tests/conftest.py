@@ -1,12 +1,8 @@
 """What every test may use, and the order they run in."""
 
 import gc
-import multiprocessing
-import os
 from collections.abc import Callable, Iterator
-from functools import cache
 
-import httpx
 import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
@@ -14,9 +10,10 @@ from xdist.scheduler import LoadFileScheduling
 from .postgres import PostgresServer, postgres_server
 from .real_run import real_run
 from .running import free_port
+from .shortcuts import certificates_read_once, models_read_once, plain_tracebacks, workers_import_once
 from .store.databases import Home, sqlite_home
 
-__all__ = ["real_run"]
+__all__ = ["certificates_read_once", "models_read_once", "plain_tracebacks", "real_run", "workers_import_once"]
 
 LONG = ("tests/loopback", "tests/response", "tests/cli")
 
@@ -49,29 +46,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def pytest_collection_finish() -> None:
     gc.freeze()
-
-
-@pytest.fixture(scope="session", autouse=True)
-def certificates_read_once() -> Iterator[None]:
-    """Every `httpx.get` would read all root certificates again, which keeps a core busy while a test polls."""
-    create = cache(lambda _places, **options: httpx.create_ssl_context(**options))
-
-    def context(**options):
-        return create((os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")), **options)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("httpx._transports.default.create_ssl_context", context)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def workers_import_once() -> Iterator[None]:
-    """Fork workers and commands from one process, since their imports would take longer than their work."""
-    modules = ("composition", "cli.doctor", "replay.counterfactuals")
-    multiprocessing.set_forkserver_preload(["pytest", *(f"incident_commander.{name}" for name in modules)])
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("incident_commander.response.workers.START_METHOD", "forkserver")
-        yield
 
 
 @pytest.fixture

@@ -1,36 +1,60 @@
-"""Runs a command in a process that is forked with the package already imported, which saves seconds each time."""
+"""Runs a module in a process that is forked with the package already imported, which saves seconds each time."""
 
+import gc
 import multiprocessing
 import os
+import runpy
 import sys
 from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
-from incident_commander import cli
+from .running import REPOSITORY, ProcessGroup, wait_until
 
-STREAMS = {1: "stdout", 2: "stderr"}
+
+class ForkedGroup(ProcessGroup):
+    """A process group that runs what `python -m` would: a module with its arguments."""
+
+    def __init__(self, command, *, log, env, cwd=REPOSITORY):
+        self.command, self.log = [str(part) for part in command], log
+        log.touch()
+        self._process = _Forked(self.command, env, cwd, log, log)
 
 
 def run_command(arguments, env, cwd) -> "CompletedProcess[str]":
     """Like `subprocess.run` of `incident-commander`, with captured text."""
     with TemporaryDirectory() as folder:
-        process = multiprocessing.get_context("forkserver").Process(target=_main, args=(arguments, env, cwd, folder))
-        process.start()
+        streams = Path(folder, "stdout"), Path(folder, "stderr")
+        process = _Forked(["incident_commander", *map(str, arguments)], env, cwd, *streams).process
         try:
             process.join(300)
             assert process.exitcode is not None, f"{arguments} did not end"
         finally:
             process.kill()
-        output = (Path(folder, name).read_text() for name in STREAMS.values())
-        return CompletedProcess(arguments, process.exitcode, *output)
+        return CompletedProcess(arguments, process.exitcode, *(stream.read_text() for stream in streams))
 
 
-def _main(arguments, env, cwd, folder):
-    for number, name in STREAMS.items():
-        os.dup2(os.open(Path(folder, name), os.O_WRONLY | os.O_CREAT), number)
+class _Forked:
+    """The part of `subprocess.Popen` that a process group needs."""
+
+    def __init__(self, command, env, cwd, stdout, stderr):
+        arguments = command, dict(env), cwd, stdout, stderr
+        self.process = multiprocessing.get_context("forkserver").Process(target=_main, args=arguments)
+        self.process.start()
+        self.pid = self.process.pid
+        wait_until(lambda: self.poll() is not None or os.getpgid(self.pid) == self.pid, 120, "its process group")
+
+    def poll(self):
+        return self.process.exitcode
+
+
+def _main(command, env, cwd, *streams):
+    os.setsid()
+    gc.freeze()
+    for number, stream in enumerate(streams, 1):
+        os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
     os.environ.clear()
     os.environ.update(env)
     os.chdir(cwd)
-    sys.argv = ["incident-commander", *map(str, arguments)]
-    cli.main()
+    sys.argv = command
+    runpy.run_module(command[0], run_name="__main__")

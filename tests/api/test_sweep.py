@@ -1,7 +1,6 @@
 """The bad-input sweep: whatever is sent, as the OpenAPI document asks or not, is answered as that document says."""
 
 import os
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -18,7 +17,8 @@ from incident_commander.store import Database
 from tests.api.acting import ACTING
 from tests.api.operations import MockedOperations
 from tests.api.served import api_over
-from tests.running import REPOSITORY, ProcessGroup, free_port
+from tests.forked import ForkedGroup
+from tests.running import free_port
 
 EXAMPLES = 10
 MANY_EXAMPLES = 1_000
@@ -40,12 +40,12 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     folder = tmp_path_factory.mktemp("doors")
     port = free_port()
     command: list[str | Path] = [
-        Path(sys.executable).with_name("granian"),
+        "granian",
         *("--interface", "asgi", "--host", "127.0.0.1", "--port", str(port), "--log-level", "warning"),
         "tests.api.doors:application",
     ]
     env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
-    with ProcessGroup(command, log=folder / "log", cwd=REPOSITORY, env=env) as group:
+    with ForkedGroup(command, log=folder / "log", env=env) as group:
         url = f"http://127.0.0.1:{port}"
         group.wait_until(lambda: httpx.get(f"{url}/health").status_code == 200, START_SECONDS, "the doors")
         yield url

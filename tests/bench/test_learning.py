@@ -58,6 +58,7 @@ def test_the_interval_lies_about_the_difference_and_is_never_a_point(better: int
     assert paired_difference(worse, better, pairs)[0] == pytest.approx(-difference)
 
 
+@pytest.mark.full
 def test_the_same_incident_twice_is_recalled_by_those_that_remember_alone() -> None:
     once, again = [list(meet_incidents((5,), names=("memory_leak",))) for _ in range(2)]
     assert [each.model_dump(exclude={"diagnosis_seconds"}) for each in once] == [

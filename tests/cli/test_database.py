@@ -1,24 +1,19 @@
 """What the commands say of a database, as a person runs them."""
 
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from ..forked import run_command
 from ..postgres import PASSWORD, PostgresServer
-from ..running import free_port
+from ..running import REPOSITORY, free_port
 
 
 def run(data_dir: Path, url: str, *command: str) -> "subprocess.CompletedProcess[str]":
     """Run a command with a database."""
-    return subprocess.run(
-        [sys.executable, "-m", "incident_commander", *command],
-        env={"IC_DATA_DIR": str(data_dir), "IC_DATABASE_URL": url, "PATH": "/usr/bin:/bin", "HOME": str(data_dir)},
-        capture_output=True,
-        text=True,
-        timeout=300,
-    )
+    env = {"IC_DATA_DIR": str(data_dir), "IC_DATABASE_URL": url, "PATH": "/usr/bin:/bin", "HOME": str(data_dir)}
+    return run_command(command, env, REPOSITORY)
 
 
 def test_a_ledger_on_a_server_is_migrated_and_verified_and_its_password_never_shown(

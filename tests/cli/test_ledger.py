@@ -3,7 +3,6 @@
 import asyncio
 import sqlite3
 import subprocess
-import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -13,16 +12,14 @@ from incident_commander.domain.base import IncidentId
 from incident_commander.domain.event import NewEvent
 from incident_commander.store import Database, migrate
 
+from ..forked import run_command
+from ..running import REPOSITORY
+
 
 def verify(data_dir: Path, *options: str) -> "subprocess.CompletedProcess[str]":
     """Run the command on a data folder."""
-    return subprocess.run(
-        [sys.executable, "-m", "incident_commander", "ledger", "verify", *options],
-        env={"IC_DATA_DIR": str(data_dir), "PATH": "/usr/bin:/bin", "HOME": str(data_dir)},
-        capture_output=True,
-        text=True,
-        timeout=300,
-    )
+    env = {"IC_DATA_DIR": str(data_dir), "PATH": "/usr/bin:/bin", "HOME": str(data_dir)}
+    return run_command(["ledger", "verify", *options], env, REPOSITORY)
 
 
 @pytest.fixture

@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -11,6 +10,7 @@ from incident_commander.cli.recordings import chosen_recordings
 from incident_commander.replay.recording import load_recording
 from incident_commander.sandbox import load_scenarios
 
+from ..forked import run_command
 from ..loopback.account.stand_in_recordings import RUNS
 from ..running import REPOSITORY
 
@@ -19,14 +19,7 @@ KEPT = REPOSITORY / "assets" / "scenarios"
 
 def run(folder: Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
     """Run the command in an empty folder."""
-    return subprocess.run(
-        [sys.executable, "-m", "incident_commander", *arguments],
-        env={"PATH": os.environ["PATH"], "HOME": str(folder)},
-        cwd=folder,
-        capture_output=True,
-        text=True,
-        timeout=300,
-    )
+    return run_command(arguments, {"PATH": os.environ["PATH"], "HOME": str(folder)}, folder)
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """A served installation of its own, and browsers that look at it."""
 
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -29,6 +30,11 @@ FAR_AWAY = """
     };
 """
 """What makes a page hear from its server late, as over a slow connection."""
+
+
+def chromium() -> str:
+    """The browser. The headless shell has no windows and toolbars, which take half of Chromium's time here."""
+    return os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell") or require_program("chromium")
 
 
 class Server:
@@ -81,7 +87,7 @@ class Server:
 @pytest.fixture(scope="package")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """One server for these tests."""
-    require_program("chromium")
+    chromium()
     server = Server(tmp_path_factory.mktemp("served"))
     try:
         server.start()
@@ -93,10 +99,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
     """Chromium, headless. It ends with these tests: Playwright keeps an event loop running, and others need theirs."""
-    chromium = os.environ.get("CHROMIUM") or require_program("chromium")
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium, args=ARGUMENTS)
+        browser = playwright.chromium.launch(executable_path=chromium(), args=ARGUMENTS)
         yield browser
         browser.close()
 

@@ -171,6 +171,7 @@ def test_a_model_answers_a_question_with_links_to_the_evidence(asking, server, v
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_with_every_service_pulled_local_answers_carry_no_name_of_aws(
     asking: Front, server: Server, viewer: Viewer
 ) -> None:

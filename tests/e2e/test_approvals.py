@@ -88,6 +88,7 @@ def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, view
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_what_was_refused_before_is_told_when_it_is_asked_again(server: Server, viewer: Viewer) -> None:
     page = viewer.open("/ops/practice")
     sign_in(page)

@@ -189,6 +189,7 @@ def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer) -> None:
         assert page.locator("#saved").inner_text() == before
 
 
+@pytest.mark.full
 def test_what_changes_the_run_is_run_again(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     page.get_by_text("Change", exact=True).click()

@@ -40,6 +40,7 @@ def run_demo(page: Page, scenario: str, seed: int) -> None:
     page.get_by_role("button", name="Run", exact=True).click()
 
 
+@pytest.mark.full
 def test_demo_and_transparency_need_no_store_and_operations_say_what_is_wrong_until_it_is_mended(
     stopped: Server, viewer: Viewer, tmp_path: Path
 ) -> None:
@@ -76,6 +77,7 @@ def test_demo_and_transparency_need_no_store_and_operations_say_what_is_wrong_un
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_operations_need_no_recordings_and_no_demo_runs(stopped: Server, viewer: Viewer, tmp_path: Path) -> None:
     whole = (RECORDINGS / "memory_leak-3.json").read_text("utf-8")
     (tmp_path / "truncated.json").write_text(whole[: len(whole) // 2], "utf-8")
@@ -100,6 +102,7 @@ def test_operations_need_no_recordings_and_no_demo_runs(stopped: Server, viewer:
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_a_run_of_the_demo_stays_with_its_viewer(server: Server, viewer: Viewer) -> None:
     before = server.get("/api/incidents").json()["total"]
     other = viewer.open("/demo")

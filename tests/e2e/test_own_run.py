@@ -56,6 +56,7 @@ def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: 
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewer) -> None:
     page = opened(viewer)
     run(page, {"detection": "collude", "prediction": "collude"})
@@ -94,6 +95,7 @@ def test_the_vote_is_seen_while_the_run_goes_on_and_a_run_can_be_stopped(viewer:
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_an_agent_that_fails_in_practice_is_quarantined_there_and_nowhere_else(viewer: Viewer, server: Server) -> None:
     def state() -> tuple[object, object]:
         return server.get("/api/faults").json(), server.get("/api/agents/quarantined").json()
@@ -132,6 +134,7 @@ def test_what_is_no_seed_is_refused_in_words(viewer: Viewer) -> None:
     expect(page.locator("#own-ending")).to_have_count(0)
 
 
+@pytest.mark.full
 def test_one_viewers_run_is_that_viewers(viewer: Viewer) -> None:
     mine, other = opened(viewer), opened(viewer)
     run(mine, {"detection": "lie"})

@@ -55,6 +55,7 @@ def test_shipped_recordings_are_local_or_say_stand_in_on_every_badge(server: Ser
 
 
 @pytest.mark.parametrize("width", [1440, 390])
+@pytest.mark.full
 def test_every_badge_says_loopback_and_every_call_what_it_took(viewer: Viewer, recorded: Recording, width: int) -> None:
     assert recorded.record is not None
     counsel = recorded.record.counsel
@@ -77,6 +78,7 @@ def test_every_badge_says_loopback_and_every_call_what_it_took(viewer: Viewer, r
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_the_draft_is_told_to_people_with_whose_words_it_is(viewer: Viewer, recorded: Recording) -> None:
     page = viewer.open(f"/transparency?recording={NAME}&tab=communication")
     expect(page.locator("#messages")).to_contain_text("Drafted by Claude (loopback)")

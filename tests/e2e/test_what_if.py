@@ -112,6 +112,7 @@ def test_what_flips_the_decision_is_found_and_what_does_not_is_told_too(viewer: 
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_a_refused_run_of_ones_own_is_decided_once_its_agents_are_honest(viewer: Viewer) -> None:
     page = own_form(viewer)
     run(page, {"detection": "collude", "prediction": "collude"})

@@ -4,7 +4,6 @@
 """
 
 import os
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -15,7 +14,8 @@ from starlette.types import Receive, Scope, Send
 from incident_commander.composition import build, running
 from incident_commander.domain.settings import Settings
 
-from ..running import REPOSITORY, ProcessGroup, free_port
+from ..forked import ForkedGroup
+from ..running import ProcessGroup, free_port
 from .amazon import SnsOfMoto
 
 START_SECONDS = 300.0
@@ -57,12 +57,12 @@ def processes(folder: Path, moto: str = "", port: int = 0, **settings: str) -> I
     folder.mkdir(parents=True, exist_ok=True)
     url = f"http://127.0.0.1:{port}"
     command: list[str | Path] = [
-        Path(sys.executable).with_name("granian"),
+        "granian",
         *("--interface", "asgi", "--factory", "--host", "127.0.0.1", "--port", str(port), "--log-level", "warning"),
         "tests.loopback.installation:application",
     ]
     kept = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
     env = {**kept, "IC_DATA_DIR": str(folder / "data"), "MOTO_URL": moto, **settings}
-    with ProcessGroup(command, log=folder / "log", cwd=REPOSITORY, env=env) as group:
+    with ForkedGroup(command, log=folder / "log", env=env) as group:
         group.wait_until(lambda: httpx.get(f"{url}/health").status_code == 200, START_SECONDS, "the installation")
         yield url, group

@@ -3,7 +3,6 @@
 import ipaddress
 import os
 import ssl
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -16,7 +15,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from ..running import REPOSITORY, ProcessGroup, free_port
+from ..forked import ForkedGroup
+from ..running import free_port
 
 READY_SECONDS = 180.0
 
@@ -36,14 +36,14 @@ def secure_doors(folder: Path) -> Iterator[SecureDoors]:
     certificate, key = write_certificate(folder)
     port = free_port()
     command: list[str | Path] = [
-        Path(sys.executable).with_name("granian"),
+        "granian",
         *("--interface", "asgi", "--host", "127.0.0.1", "--port", str(port), "--log-level", "warning"),
         *("--ssl-certificate", certificate, "--ssl-keyfile", key),
         "tests.api.doors:application",
     ]
     env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
     doors = SecureDoors(f"https://127.0.0.1:{port}", ssl.create_default_context(cafile=certificate))
-    with ProcessGroup(command, log=folder / "log", cwd=REPOSITORY, env=env) as group:
+    with ForkedGroup(command, log=folder / "log", env=env) as group:
         group.wait_until(
             lambda: httpx.get(f"{doors.url}/health", verify=doors.trust).is_success, READY_SECONDS, "the doors"
         )

@@ -58,6 +58,7 @@ def wait_for_samples(url: str, run: str) -> None:
     wait_until(enough, 60, "enough scrapes")
 
 
+@pytest.mark.full
 async def test_what_a_practice_world_exports_comes_back_as_its_very_series(practising: str, tmp_path: Path) -> None:
     body = {"scenario": SCENARIO, "seed": SEED, "pace": PACE, "external_alerting": True}
     asked = datetime.now(UTC)

@@ -2,9 +2,6 @@
 
 import json
 import os
-import signal
-import subprocess
-import sys
 from pathlib import Path
 from typing import TypedDict
 
@@ -12,7 +9,9 @@ import pytest
 
 from incident_commander.domain.incident import STAGES
 
+from ..forked import ForkedGroup
 from ..postgres import PostgresServer
+from ..running import EndedTooSoon
 
 SCENARIO, SEED = "database_cascade", 2
 """A run in which an action is certified, executed and verified."""
@@ -36,29 +35,23 @@ class Outcome(TypedDict):
     events: list[list[str]]
 
 
-def spawn(database_url: str, *arguments: str) -> "subprocess.Popen[str]":
-    """A serving process at the head of its own process group."""
-    command = [sys.executable, "-m", "tests.response.process", *arguments]
+def killed_after_its_message(database_url: str, log: Path, *arguments):
+    """Start a serving process, wait for the JSON line that it prints, and kill its whole group."""
+
+    def message():
+        lines = log.read_text().splitlines(keepends=True)
+        return next((json.loads(line) for line in lines if line.startswith("{") and line.endswith("\n")), None)
+
     env = {**os.environ, "IC_DATABASE_URL": database_url}
-    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True, env=env)
-
-
-def next_message(process: "subprocess.Popen[str]") -> dict[str, str]:
-    """The next JSON line it prints; waits for it."""
-    assert process.stdout is not None
-    for line in process.stdout:
-        if line.startswith("{"):
-            message: dict[str, str] = json.loads(line)
-            return message
-    raise AssertionError(f"the process ended with {process.wait()} and said nothing")
-
-
-def kill_group(process: "subprocess.Popen[str]") -> None:
-    """kill -9 of the whole process group."""
-    os.killpg(process.pid, signal.SIGKILL)
-    process.wait()
-    if process.stdout is not None:
-        process.stdout.close()
+    group = ForkedGroup(["tests.response.process", *arguments], log=log, env=env)
+    try:
+        # The process that resumes ends by itself after its message.
+        return group.wait_until(message, 400, "its message")
+    except EndedTooSoon:
+        assert message(), group.log_tail()
+        return message()
+    finally:
+        group.kill()
 
 
 @pytest.mark.parametrize(
@@ -68,24 +61,16 @@ def test_a_response_killed_in_a_stage_goes_on_there_and_acts_once(stage: str, tm
     goes_on_and_acts_once("", stage, tmp_path)
 
 
-@pytest.mark.parametrize("stage", [pytest.param("deliberate", marks=pytest.mark.full), "execute"])
+@pytest.mark.full
+@pytest.mark.parametrize("stage", ["deliberate", "execute"])
 def test_on_postgresql_too(stage: str, tmp_path: Path, postgres: PostgresServer) -> None:
     goes_on_and_acts_once(postgres.database(), stage, tmp_path)
 
 
 def goes_on_and_acts_once(database_url: str, stage: str, data_dir: Path) -> None:
-    first = spawn(database_url, str(data_dir), "start", SCENARIO, str(SEED), stage)
-    try:
-        held = next_message(first)
-    finally:
-        kill_group(first)
+    held = killed_after_its_message(database_url, data_dir / "first", data_dir, "start", SCENARIO, SEED, stage)
     assert held["held"] == stage
-
-    second = spawn(database_url, str(data_dir), "resume", held["run_id"])
-    try:
-        outcome: Outcome = next_message(second)  # type: ignore[assignment]
-    finally:
-        kill_group(second)
+    outcome: Outcome = killed_after_its_message(database_url, data_dir / "second", data_dir, "resume", held["run_id"])
 
     assert outcome["report"]["status"] == "resolved"
     assert outcome["report"]["ledger"]["valid"] is True  # type: ignore[index]

@@ -98,7 +98,7 @@ def test_without_root_the_apt_line_is_printed_and_nothing_is_installed(tmp_path:
     program(bin_folder / "apt-get", f'echo "$@" >> "{tmp_path}/apt"')
     done = system_packages(tmp_path, bin_folder, user=1000)
     assert done.returncode == 0
-    assert "sudo apt-get install --no-install-recommends chromium fonts-dejavu-core prometheus" in done.stderr
+    assert "sudo apt-get install --no-install-recommends chromium-headless-shell fonts-dejavu-core" in done.stderr
     assert not (tmp_path / "apt").exists()
 
 
@@ -117,8 +117,8 @@ def test_services_are_denied_while_apt_installs_and_the_policy_is_as_before_afte
     assert done.returncode == 0
     assert (tmp_path / "policies").read_text() == "#!/bin/sh\nexit 101\n" * 2
     assert (
-        "install --no-install-recommends chromium fonts-dejavu-core prometheus prometheus-alertmanager postgresql"
-        " haproxy redis-server faketime" in (tmp_path / "apt").read_text()
+        "install --no-install-recommends chromium-headless-shell fonts-dejavu-core prometheus prometheus-alertmanager"
+        " postgresql haproxy redis-server faketime" in (tmp_path / "apt").read_text()
     )
     assert (path.read_text() if path.exists() else None) == policy
     assert ("could not install" in done.stderr) == (outcome != 0)
@@ -126,7 +126,7 @@ def test_services_are_denied_while_apt_installs_and_the_policy_is_as_before_afte
 
 def test_nothing_is_installed_when_nothing_is_missing(tmp_path: Path, bin_folder: Path) -> None:
     for name in (
-        "chromium",
+        "chromium-headless-shell",
         "prometheus",
         "prometheus-alertmanager",
         "pg_ctlcluster",

@@ -129,6 +129,7 @@ def test_every_service_is_heard_and_the_ledger_adds_up_to_what_the_server_counte
     )
 
 
+@pytest.mark.full
 def test_servers_pulled_in_the_middle_cost_time_and_no_incident(moto: str, front: Front, tmp_path: Path) -> None:
     asked, gone = threading.Event(), threading.Event()
     with front_of(moto) as other:

@@ -2,13 +2,13 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from incident_commander.replay.recording import Recording, load_recording
 
+from ....forked import run_command
 from .. import minds as said
 from ..front import Front
 from .test_practice_with_services import EVERY_SERVICE, SCENARIO, SEED, everybody_answers
@@ -19,16 +19,9 @@ FILE = f"{SCENARIO}-{SEED}.json"
 
 def record(folder: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
     """`record-scenarios` for the one scenario."""
-    command = [sys.executable, "-m", "incident_commander", "record-scenarios", "--only", SCENARIO, "--seed", str(SEED)]
+    command = ["record-scenarios", "--only", SCENARIO, "--seed", str(SEED)]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
-    return subprocess.run(
-        [*command, "--folder", str(folder), *arguments],
-        env={**environment, **settings},
-        cwd=folder,
-        capture_output=True,
-        text=True,
-        timeout=240,
-    )
+    return run_command([*command, "--folder", folder, *arguments], {**environment, **settings}, folder)
 
 
 def recorded(folder: Path) -> Recording:
@@ -69,6 +62,7 @@ def test_what_each_service_answered_is_recorded_as_loopback_and_what_changes_is_
     assert (tmp_path / FILE).read_bytes() == before
 
 
+@pytest.mark.full
 def test_without_credentials_a_recording_says_local_and_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         monkeypatch.delenv(name)
