@@ -164,15 +164,19 @@ def ingest(server: Server = None, as_json: Json = False) -> None:
     """
     from .alertmanager import alertmanager
     from .ingest import ingest_figures
-    from .storms import storm_figures
+    from .storms import peer_rates, storm_figures
 
-    async def measure(url: str, peer: str | None, group: ProcessGroup | None) -> tuple[Figure, ...]:
-        storm = await storm_figures(url, peer, group)
+    # It is stopped first: half a minute after its alerts it uses a whole core to group them.
+    with alertmanager() as peer:
+        theirs = asyncio.run(peer_rates(peer)) if peer else {}
+
+    async def measure(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
+        storm = await storm_figures(url, theirs, group)
         # Last: the incidents that it opens are investigated again and again while their alerts fire.
         return (*await ingest_figures(url, singles=200, incidents=20), *storm)
 
-    with alertmanager() as peer, _running(server) as (url, group):
-        figures = asyncio.run(measure(url, peer, group))
+    with _running(server) as (url, group):
+        figures = asyncio.run(measure(url, group))
     _print(figures, as_json)
 
 

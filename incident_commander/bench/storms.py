@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from itertools import count, islice
 from secrets import token_hex
@@ -26,29 +26,36 @@ STORM = 10_000
 STORM_SECONDS = 10.0
 _SECONDS = 8.0
 _CONNECTIONS = 32
+_LOADS = ((1, _CONNECTIONS), (BATCH, 8))
+"""Alerts per request, and connections."""
 
 
-async def storm_figures(url: str, peer: str | None, group: ProcessGroup | None = None) -> tuple[Figure, ...]:
-    """Measure a running server and, if there is one, an Alertmanager, one after the other.
+async def peer_rates(peer: str) -> dict[int, float]:
+    """The alerts that an Alertmanager accepts per second, by the number of alerts in a request."""
+    return {size: await _rate(peer, size, connections) for size, connections in _LOADS}
+
+
+async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGroup | None = None) -> tuple[Figure, ...]:
+    """Measure a running server.
 
     Args:
+        theirs: The `peer_rates` to compare with; empty if there are none.
         group: The server's processes, for their memory.
 
     Raises:
-        Refusal: a server refused an alert.
-        StillBusy: our server did not become idle in between.
+        Refusal: it refused an alert.
+        StillBusy: it did not become idle in between.
     """
     figures = []
-    for size, connections in ((1, _CONNECTIONS), (BATCH, 8)):
+    for size, connections in _LOADS:
         what = "one per request" if size == 1 else f"{size} per request"
-        theirs = await _rate(peer, size, connections) if peer else None
         await _at_rest(url)
         ours = await _rate(url, size, connections)
         detail = f"{connections} connections, one incident"
         figures.append(figure(f"alerts durable, {what}", "value", [ours], "/s", detail=detail))
-        if theirs is not None:
-            figures.append(figure(f"Alertmanager: alerts accepted, {what}", "value", [theirs], "/s"))
-            figures.append(figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / theirs], "%"))
+        if rate := theirs.get(size):
+            figures.append(figure(f"Alertmanager: alerts accepted, {what}", "value", [rate], "/s"))
+            figures.append(figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / rate], "%"))
     await _at_rest(url)
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(url + PATH, paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
