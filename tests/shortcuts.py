@@ -8,7 +8,6 @@ from functools import cache
 import httpx
 import pytest
 import structlog
-from botocore.loaders import JSONFileLoader
 from fastapi import routing
 
 
@@ -36,11 +35,10 @@ def workers_import_once() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def models_read_once() -> Iterator[None]:
-    """Each API would compile the schemas of its responses again, and each AWS session parse the services' models."""
+def schemas_compiled_once() -> Iterator[None]:
+    """Each API would compile the schemas of its responses again."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(routing, "create_model_field", cache(routing.create_model_field))
-        patch.setattr(JSONFileLoader, "load_file", staticmethod(cache(JSONFileLoader().load_file)))
         yield
 
 

@@ -132,6 +132,7 @@ def test_the_browser_notifies_of_a_new_incident_while_the_tab_is_in_the_backgrou
         document.hasFocus = () => false;
         window.shown = [];
         window.Notification = class extends Notification {
+            static permission = "granted";  // the headless shell says "denied" although it grants the request
             constructor(...given) { super(...given); shown.push(this.title); }
         };
     }""")

@@ -46,6 +46,7 @@ async def test_a_question_is_answered_beside_the_vote_as_it_was(counterfactuals:
     assert (found.title, found.ending, found.flips) == ("without detection, prediction: lie", "no_quorum", True)
 
 
+@pytest.mark.full
 async def test_a_search_tries_each_thing_once_and_says_how_far_it_is(counterfactuals: Counterfactuals) -> None:
     tried = [each async for each in counterfactuals.search(kept(NAME))]
     assert [each.done for each in tried] == list(range(1, len(tried) + 1))

@@ -36,6 +36,7 @@ def test_the_ballot_of_diagnosis_alone_names_the_models_that_it_heard(
     assert told.provenance.source == "loopback"
 
 
+@pytest.mark.full
 def test_models_that_lie_change_neither_the_cause_nor_what_is_done(front: Front, tmp_path: Path) -> None:
     everybody_answers(front)
     minds = Minds(front)
