@@ -42,16 +42,15 @@ class Prepared:
         self._statement = statement
         compiled = statement.compile(dialect=_DIALECT, column_keys=columns)
         self._sql = compiled.string
-        self._binds = [compiled.binds[name] for name in compiled.positiontup or ()]
         self._names = list(compiled.positiontup or ())
+        self._binds = [compiled.binds[name] for name in self._names]
         self._converters: list[Callable[[Any], object] | None] = [
             bind.type.dialect_impl(_DIALECT).bind_processor(_DIALECT) for bind in self._binds
         ]
 
     async def rows(self, session: AsyncSession, parameters: Parameters | None = None) -> Sequence[Sequence[Any]]:
         """The rows of a query."""
-        driver: sqlite3.Connection | None = session.info.get(_DRIVER)
-        if driver is None:
+        if (driver := _driver(session)) is None:
             return (await session.execute(self._statement, parameters)).all()
         sql, values = self._sql, list[object]()
         for name, bind, value in zip(self._names, self._binds, self._values(parameters or {}), strict=True):
@@ -65,8 +64,7 @@ class Prepared:
 
     async def write(self, session: AsyncSession, rows: Sequence[Parameters]) -> None:
         """Insert or update once for each of at least one row."""
-        driver: sqlite3.Connection | None = session.info.get(_DRIVER)
-        if driver is None:
+        if (driver := _driver(session)) is None:
             await session.execute(self._statement, rows)
             return
         try:
@@ -81,3 +79,9 @@ class Prepared:
             for name, bind in zip(self._names, self._binds, strict=True)
         )
         return [convert(value) if convert else value for convert, value in zip(self._converters, values, strict=True)]
+
+
+def _driver(session: AsyncSession) -> sqlite3.Connection | None:
+    """The session's driver; None also after a failed flush has ended its transaction, since it would commit at once."""
+    driver: sqlite3.Connection | None = session.info.get(_DRIVER)
+    return driver if driver is not None and driver.in_transaction else None

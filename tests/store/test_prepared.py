@@ -1,10 +1,11 @@
 """A prepared statement does on SQLite's driver what it does through SQLAlchemy."""
 
+from contextlib import suppress
 from datetime import timedelta, timezone
 
 import pytest
 from sqlalchemy import bindparam, insert, select
-from sqlalchemy.exc import IntegrityError
+from sqlalchemy.exc import IntegrityError, PendingRollbackError
 
 from incident_commander.store.prepared import Prepared
 from incident_commander.store.tables import SenderRow
@@ -42,3 +43,18 @@ async def test_a_refused_row_raises_the_usual_error_and_undoes_the_transaction(h
                 await ADD.write(unit._session, [{"id": "a", "heard_at": NOON}] * 2)
         async with database.read() as unit:
             assert await unit.senders.heard_at("a") is None
+
+
+async def test_nothing_is_written_after_a_failed_flush_has_ended_the_transaction(home):
+    async def go_on_after_an_error(unit):
+        unit._session.add(SenderRow(id="a", heard_at=None, incidents=0))
+        with suppress(IntegrityError):
+            await unit._session.flush()
+        await ADD.write(unit._session, [{"id": "b", "heard_at": NOON}])
+
+    async with opened(home) as database:
+        with pytest.raises(PendingRollbackError):
+            async with database.write() as unit:
+                await go_on_after_an_error(unit)
+        async with database.read() as unit:
+            assert await unit.senders.heard_at("b") is None
