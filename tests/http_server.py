@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
@@ -10,6 +10,10 @@ class QuietHandler(BaseHTTPRequestHandler):
     """Prints nothing, and sends a body without waiting 40 ms for the client to acknowledge the headers."""
 
     disable_nagle_algorithm = True
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):  # the client has closed the connection
+            super().handle()
 
     def log_message(self, format: str, *args: object) -> None:
         """Print nothing."""

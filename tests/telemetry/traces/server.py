@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from urllib.parse import parse_qsl, urlsplit
 
@@ -50,10 +50,6 @@ def serving() -> Iterator[Server]:
 
     class Requests(QuietHandler):
         protocol_version = "HTTP/1.1"
-
-        def handle(self) -> None:
-            with suppress(ConnectionError):  # the client has closed the connection
-                super().handle()
 
         def do_GET(self) -> None:
             place = urlsplit(self.path)
