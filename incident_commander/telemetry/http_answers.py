@@ -31,7 +31,7 @@ async def answer_to(http: httpx.AsyncClient, query: httpx.Request, most_bytes: i
     """Send a request that changes nothing, and read its answer.
 
     Load balancers, servers and the connection pool all close idle connections, sometimes just as a request begins.
-    That says nothing about the server, so the request is sent again (RFC 9112, section 9.3.1).
+    That says nothing about the server, so the request is sent again.
 
     Raises:
         TooLarge: the body is longer than `most_bytes`.

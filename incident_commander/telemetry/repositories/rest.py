@@ -11,7 +11,7 @@ from pydantic import BaseModel, SecretStr, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.texts.messages import first_mistake
-from ..http_answers import Answer, TooLarge, answer_to, asked_pause, is_late
+from ..http_answers import Answer, TooLarge, answer_to, asked_pause, no_answer
 from .host import RepositoryError
 
 A = TypeVar("A", bound=BaseModel)
@@ -131,11 +131,7 @@ class RestClient:
             remedy = "use a local clone in IC_REPOSITORIES, or send the diff with the deploy"
             raise RepositoryError(f"an answer of {self._api.title} is {size}", remedy) from size
         except (httpx.HTTPError, httpx.InvalidURL, TimeoutError) as error:
-            late = is_late(error)
-            said = (
-                f"gave no answer in {self._seconds:g} s" if late else f"did not answer: {error or type(error).__name__}"
-            )
-            reason = f"{self._api.title} at {url.host} {said}"
+            reason = no_answer(f"{self._api.title} at {url.host}", error, self._seconds)
             self._breaker.failed(reason)
             raise RepositoryError(reason, self._reach()) from error
         self._breaker.worked()
