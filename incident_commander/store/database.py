@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from datetime import datetime
 from pathlib import Path
+from typing import NamedTuple
 
 import structlog
 from sqlalchemy import func, select
@@ -50,6 +51,10 @@ from .upkeep.outage import is_outage
 from .url import sqlite_file
 from .usage import UsageLog
 from .values import Values
+from .write_lock import WriteLock
+
+READERS, URGENT_READERS = 12, 3
+"""The most connections that a process opens for reading. It opens one more for writing."""
 
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = structlog.get_logger(__name__)
@@ -116,6 +121,18 @@ class Unit:
         return frozenset(self._touched)
 
 
+class _Engines(NamedTuple):
+    """Separate pools of connections, so that ordinary readers cannot use up those of writers and urgent readers."""
+
+    writing: AsyncEngine
+    reading: AsyncEngine
+    urgent_reading: AsyncEngine
+
+    async def dispose(self) -> None:
+        for engine in self:
+            await engine.dispose()
+
+
 class Database:
     """The application's database. Several processes may share it; their writing transactions are serialised.
 
@@ -126,6 +143,7 @@ class Database:
 
     Attributes:
         failed_at: When a write last failed because of an outage, on the monotonic clock.
+        committed_at: When a write last succeeded, on the monotonic clock.
         right_of_way: Shares the event loop between alert senders and investigations.
     """
 
@@ -133,12 +151,12 @@ class Database:
         self.now = now
         self._url = url
         self._key_source = ledger_key
-        self.failed_at = -math.inf
+        self.failed_at = self.committed_at = -math.inf
         self.right_of_way = RightOfWay()
         self._announced = self._practice_runs = 0
-        self._engine: AsyncEngine | None = None
+        self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
-        self._writing = asyncio.Lock()
+        self._writing = WriteLock()
         self._last: tuple[Unit, AsyncSession] | None = None
         self._listeners: list[Listener] = []
 
@@ -151,28 +169,28 @@ class Database:
             LedgerKeyUnusable: the ledger has events, and its key is missing or invalid.
             UnsupportedDatabase: the URL is for another kind of database.
         """
-        engine = async_engine(self._url)
+        engines = _Engines(*(async_engine(self._url, size) for size in (1, READERS, URGENT_READERS)))
         try:
-            async with AsyncSession(engine) as session:
+            async with AsyncSession(engines.reading) as session:
                 self._announced = (await session.execute(_NEWEST)).scalar_one()
             load = LedgerKey.load if self._announced else LedgerKey.load_or_create
             self._key = load(self._key_source) if isinstance(self._key_source, Path) else self._key_source
         except DatabaseError as error:
-            await engine.dispose()
+            await engines.dispose()
             raise _why_not_opened(self._url, error) from error
         except BaseException:
-            await engine.dispose()
+            await engines.dispose()
             raise
-        self._engine = engine
+        self._engines = engines
 
     async def close(self) -> None:
         """Close all connections. Can be called twice."""
-        engine, self._engine, self._last = self._engine, None, None
-        if engine is not None:
-            await engine.dispose()
+        engines, self._engines, self._last = self._engines, None, None
+        if engines is not None:
+            await engines.dispose()
 
     @asynccontextmanager
-    async def write(self, after: Unit | None = None) -> AsyncIterator[Unit]:
+    async def write(self, after: Unit | None = None, *, urgent: bool = False) -> AsyncIterator[Unit]:
         """A serialised transaction: committed at the end of the block, rolled back if it raises.
 
         Do not wait for anything slow inside: all other writers wait meanwhile.
@@ -180,11 +198,12 @@ class Database:
         Args:
             after: The caller's previous transaction. If nobody has written since, the incidents, ties and senders that
                 it read are not read again.
+            urgent: Whether to go before the ordinary writers that wait in this process. For pages and critical alerts.
         """
-        engine, key = self._opened()
-        async with self._writing:
+        engines, key = self._opened()
+        async with self._writing.held(urgent=urgent):
             last, self._last = self._last if self._last and self._last[0] is after else None, None
-            session = last[1] if last else AsyncSession(engine, expire_on_commit=False)
+            session = last[1] if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
                 with on_driver(session, await session.connection(execution_options={WRITES: True})):
                     unit = await last[0].resumed() if last else Unit(session, key, self.now)
@@ -197,16 +216,22 @@ class Database:
                     self.failed_at = time.monotonic()
                 await asyncio.shield(session.close())
                 raise
-            self._last = unit, session
+            self._last, self.committed_at = (unit, session), time.monotonic()
             if self._announced + 1 in unit.ledger.written:
                 self._announced = unit.ledger.written[-1]
         self._tell(unit.touched)
 
     @asynccontextmanager
-    async def read(self) -> AsyncIterator[Unit]:
-        """A consistent snapshot for reading. Changes are discarded."""
-        engine, key = self._opened()
-        async with AsyncSession(engine, expire_on_commit=False) as session:
+    async def read(self, *, urgent: bool = False) -> AsyncIterator[Unit]:
+        """A consistent snapshot for reading. Changes are discarded.
+
+        Args:
+            urgent: Whether to use one of the few connections that are reserved for pages. Keep such a block short.
+        """
+        engines, key = self._opened()
+        async with AsyncSession(
+            engines.urgent_reading if urgent else engines.reading, expire_on_commit=False
+        ) as session:
             yield Unit(session, key)
 
     @property
@@ -216,8 +241,8 @@ class Database:
 
     async def try_write(self) -> None:
         """Commit a small change without telling listeners. Raises what appending an event would raise."""
-        engine, key = self._opened()
-        async with self._writing, AsyncSession(engine) as session:
+        engines, key = self._opened()
+        async with self._writing.held(urgent=True), AsyncSession(engines.writing) as session:
             await session.connection(execution_options={WRITES: True})
             unit = Unit(session, key)
             await unit.ledger.signed_head()
@@ -235,7 +260,7 @@ class Database:
 
     async def announce_others(self) -> None:
         """Tell listeners what other processes have changed since the last call."""
-        async with AsyncSession(self._opened()[0]) as session:
+        async with AsyncSession(self._opened()[0].urgent_reading) as session:
             newest, runs = (await session.execute(_PROGRESS)).one()
             if newest <= self._announced and runs == self._practice_runs:
                 return
@@ -254,10 +279,10 @@ class Database:
 
         return unsubscribe
 
-    def _opened(self) -> tuple[AsyncEngine, LedgerKey]:
-        if self._engine is None or self._key is None:
+    def _opened(self) -> tuple[_Engines, LedgerKey]:
+        if self._engines is None or self._key is None:
             raise DatabaseClosed("the database is not open; call open() first")
-        return self._engine, self._key
+        return self._engines, self._key
 
     def _tell(self, touched: frozenset[IncidentId]) -> None:
         for listener in tuple(self._listeners):

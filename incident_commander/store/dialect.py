@@ -51,8 +51,10 @@ class _SqliteConnection(Protocol):
     def cursor(self) -> _Cursor: ...
 
 
-def async_engine(url: str) -> AsyncEngine:
+def async_engine(url: str, connections: int) -> AsyncEngine:
     """An engine whose transactions only read or, with the option WRITES, are serialised writes.
+
+    It opens at most `connections` connections, as they are needed, and keeps them.
 
     Raises:
         UnsupportedDatabase: the URL is for neither SQLite nor PostgreSQL.
@@ -61,8 +63,8 @@ def async_engine(url: str) -> AsyncEngine:
     if parsed.get_backend_name() == "sqlite":
         engine = create_async_engine(
             parsed,
-            pool_size=8,
-            max_overflow=8,
+            pool_size=connections,
+            max_overflow=0,
             pool_timeout=BUSY_TIMEOUT_MS / 1000,
             # A connection's page cache is valid only until another one writes.
             pool_use_lifo=True,
@@ -74,8 +76,8 @@ def async_engine(url: str) -> AsyncEngine:
         return engine
     engine = create_async_engine(
         parsed,
-        pool_size=8,
-        max_overflow=8,
+        pool_size=connections,
+        max_overflow=0,
         pool_timeout=BUSY_TIMEOUT_MS / 1000,
         # A restarted server has closed the connections in the pool.
         pool_pre_ping=True,

@@ -11,7 +11,7 @@ from ..ledger import LedgerBroken
 from .outage import brief
 
 ANSWER_SECONDS = 3.0
-"""A write that takes longer counts as failed. Senders give up after about ten seconds."""
+"""A write that takes longer counts as failed, unless others succeed meanwhile. Senders give up after ten seconds."""
 FRESH_SECONDS = 1.0
 """How long a result is used again, so that probes cannot compete with alerts."""
 AFTER_FAILURE_SECONDS = 3.0
@@ -34,7 +34,10 @@ class Readiness:
         if self._trying is None or (self._trying.done() and time.monotonic() - self._tried_at > FRESH_SECONDS):
             self._trying, self._tried_at = asyncio.create_task(self._try()), time.monotonic()
         done, _ = await asyncio.wait([self._trying], timeout=ANSWER_SECONDS)
-        return done.pop().result() if done else "the database is locked or does not answer"
+        if done:
+            return done.pop().result()
+        others_write = time.monotonic() - self._database.committed_at < ANSWER_SECONDS
+        return "" if others_write else "the database is locked or does not answer"
 
     def free_bytes(self) -> int | None:
         """The free space on the disk of a SQLite database; None for PostgreSQL."""
