@@ -12,6 +12,8 @@ from ..domain.alert import Severity
 from ..domain.base import Value
 from ..domain.hours import HoursList
 from ..domain.texts.toml_text import line_of, nearest
+from .schedules.mistakes import check_people, layer_keys, layer_line
+from .schedules.model import Schedule as Schedule
 
 
 class RoutingError(ValueError):
@@ -36,24 +38,6 @@ class Person(Value):
 
     notify: Urls
     names: Names = ()
-
-
-class Schedule(Value):
-    """An on-call schedule, read from a calendar or from PagerDuty.
-
-    Attributes:
-        ical: The URL of an iCalendar file whose events name people.
-        pagerduty: The id of a PagerDuty schedule.
-    """
-
-    ical: str = Field(default="", pattern=r"^$|^(webcals?|https)://\S+$|^http://(127\.0\.0\.1|localhost)[:/]\S*$")
-    pagerduty: str = Field(default="", pattern=r"^[A-Z0-9]*$")
-
-    @model_validator(mode="after")
-    def _one(self) -> Self:
-        if bool(self.ical) == bool(self.pagerduty):
-            raise ValueError("give it either 'ical' or 'pagerduty'")
-        return self
 
 
 class Route(Value):
@@ -109,6 +93,7 @@ class RoutingFile(Value):
         twice = next((name for name in known if known.count(name) > 1), None)
         if twice is not None:
             raise ValueError(f"{twice!r} is used twice; give each person, channel and schedule its own name")
+        check_people(self.schedules, self.people)
         for route in self.routes:
             for name in (*route.notify, *route.then):
                 if name not in known:
@@ -142,7 +127,7 @@ def load_routing(path: Path) -> RoutingFile:
         said = first["msg"].removeprefix("Value error, ")
         if first["type"] == "extra_forbidden":
             said = f"unknown key{nearest(str(location[-1]), _keys_beside(location))}"
-        line = line_of(text, location) or _line_with(text, said)
+        line = layer_line(text, location) or line_of(text, location) or _line_with(text, said)
         what = ".".join(str(part) for part in location)
         # Pydantic's own text may contain the value, and channel URLs contain secrets.
         raise RoutingError(f"{path}:{line}: {f'{what}: ' if what else ''}{said}") from None
@@ -155,7 +140,7 @@ def _any_matches(patterns: tuple[str, ...] | None, names: tuple[str, ...]) -> bo
 def _keys_beside(location: tuple[int | str, ...]) -> tuple[str, ...]:
     tables: dict[str, type[Value]] = {"people": Person, "schedules": Schedule, "routes": Route}
     table = tables.get(str(location[0])) if len(location) > 1 else None
-    return tuple((table or RoutingFile).model_fields)
+    return layer_keys(location) or tuple((table or RoutingFile).model_fields)
 
 
 def _line_with(text: str, said: str) -> int:

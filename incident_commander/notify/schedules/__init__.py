@@ -1,0 +1,1 @@
+"""On-call schedules: their form in the routes file, rotations, calendars, and the turns that follow from them."""

@@ -1,0 +1,44 @@
+"""Finds mistakes in the schedules of a routes file, and the lines that they are on."""
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+
+from pydantic import ValidationError
+from pydantic_core import InitErrorDetails, PydanticCustomError
+
+from ...domain.texts.toml_text import line_of, nearest
+from .model import Layer, Schedule
+
+Location = Sequence[int | str]
+
+
+def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> None:
+    """Check that rotations list only people of the file.
+
+    Raises:
+        ValidationError: One does not. The error's location is that of the layer's `people`.
+    """
+    for name, schedule in schedules.items():
+        for number, layer in enumerate(schedule.layers):
+            for person in (person for turn in layer.people for person in turn if person not in people):
+                hint = nearest(person, tuple(people)) if people else f"; add a table [people.{person}]"
+                problem = PydanticCustomError("person", "{text}", {"text": f"{person!r} is not under [people]{hint}"})
+                where = ("schedules", name, "layers", number, "people")
+                raise ValidationError.from_exception_data("file", [InitErrorDetails(type=problem, loc=where, input="")])
+
+
+def layer_keys(location: Location) -> tuple[str, ...]:
+    """The keys of a layer; none if the location is not in a layer."""
+    return tuple(Layer.model_fields) if _in_layer(location) else ()
+
+
+def layer_line(text: str, location: Location) -> int | None:
+    """The line of a location in a `[[schedules.NAME.layers]]` table; None if it is elsewhere."""
+    if not _in_layer(location):
+        return None
+    header = rf"""(?m)^[ \t]*\[\[\s*schedules\s*\.\s*["']?{re.escape(str(location[1]))}["']?\s*\.\s*layers\s*]]"""
+    return line_of(re.sub(header, "[[layers]]", text), location[2:]) if re.search(header, text) else None
+
+
+def _in_layer(location: Location) -> bool:
+    return len(location) > 3 and (location[0], location[2]) == ("schedules", "layers")

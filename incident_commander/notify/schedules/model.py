@@ -1,0 +1,133 @@
+"""A schedule as the routes file describes it: a rotation in layers, a calendar, or a PagerDuty schedule."""
+
+import re
+from datetime import date, datetime, time, timedelta
+from typing import Annotated, Literal, Self
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+
+from ...domain.base import Value
+from ...domain.hours import HoursList
+
+MOST_LAYERS = 20
+LONGEST_TURN = timedelta(days=366)
+_YEARS = range(1970, 2200)
+_URL = re.compile(r"(webcals?|https)://\S+|http://(127\.0\.0\.1|localhost)[:/]\S*")
+
+
+def _zone(name: str) -> str:
+    try:
+        ZoneInfo(name)
+    except (ZoneInfoNotFoundError, ValueError, OSError):
+        raise ValueError(f"{name!r} is not a known time zone; use a name such as 'Europe/Berlin' or 'UTC'") from None
+    return name
+
+
+def _day(value: object) -> date:
+    if isinstance(value, datetime):
+        raise ValueError(f"write only the date, {value.date()}, and put the time of day into 'handover'")
+    try:
+        day = value if isinstance(value, date) else date.fromisoformat(str(value))
+    except ValueError:
+        raise ValueError(f"{value!r} is not a date; write it as 2026-01-05") from None
+    if day.year not in _YEARS:
+        raise ValueError(f"{day} is out of range; give a date from {_YEARS[0]} to {_YEARS[-1]}")
+    return day
+
+
+def _time_of_day(value: object) -> time:
+    if isinstance(value, time):
+        return value
+    written = re.fullmatch(r"([01]?\d|2[0-3]):([0-5]\d)", str(value).strip())
+    if written is None:
+        raise ValueError(f"{value!r} is not a time of day; write it as '09:00'. The weekday is that of 'start'")
+    return time(int(written[1]), int(written[2]))
+
+
+def _rotation(value: object) -> str:
+    word = str(value).lower()
+    if word not in ("daily", "weekly"):
+        raise ValueError(f"{value!r} is not a rotation; write 'daily' or 'weekly', and 'every = 2' for longer turns")
+    return word
+
+
+def _groups(value: object) -> object:
+    turns = [value] if isinstance(value, str) else value
+    if not isinstance(turns, list | tuple) or not turns or not all(turns):
+        raise ValueError("list the people in the order of their turns, such as ['ana', 'ben']")
+    return tuple((turn,) if isinstance(turn, str) else turn for turn in turns)
+
+
+def _address(url: str) -> str:
+    if url and not _URL.fullmatch(url):
+        raise ValueError("the address must begin with https:// or webcal:// and contain no spaces")
+    return url
+
+
+Zone = Annotated[str, AfterValidator(_zone)]
+Day = Annotated[date, BeforeValidator(_day)]
+Address = Annotated[str, AfterValidator(_address)]
+
+
+class Layer(Value):
+    """People who take turns.
+
+    Attributes:
+        people: Who has each turn, in order. Several people can share one.
+        every: How many days or weeks a turn lasts.
+        start: The day on which the first turn begins, at `handover`.
+        end: The day on which the layer ends, at `handover`.
+        time_zone: The zone of `handover`, if it is not the schedule's.
+        hours: The layer only applies during these hours.
+    """
+
+    people: Annotated[tuple[tuple[str, ...], ...], BeforeValidator(_groups)]
+    rotation: Annotated[Literal["daily", "weekly"], BeforeValidator(_rotation)] = "weekly"
+    every: int = Field(default=1, ge=1, strict=True)
+    start: Day
+    end: Day | None = None
+    handover: Annotated[time, BeforeValidator(_time_of_day)] = time(9)
+    time_zone: Zone | None = None
+    hours: Annotated[HoursList, Field(min_length=1)] | None = None
+
+    @property
+    def turn_days(self) -> int:
+        """The length of a turn in calendar days."""
+        return self.every * (7 if self.rotation == "weekly" else 1)
+
+    @model_validator(mode="after")
+    def _in_order(self) -> Self:
+        if self.end is not None and self.end <= self.start:
+            raise ValueError(f"'end' ({self.end}) is not after 'start' ({self.start}); correct it or leave it out")
+        if self.turn_days > LONGEST_TURN.days:
+            raise ValueError(f"a turn would last {self.turn_days} days; lower 'every' to {LONGEST_TURN.days} days")
+        return self
+
+
+class Schedule(Value):
+    """An on-call schedule.
+
+    Attributes:
+        layers: A rotation. Where layers overlap, the later one is used.
+        ical: The URL of an iCalendar file whose events name people.
+        ical_overrides: The URL of a second calendar, whose events replace those of `ical`.
+        pagerduty: The id of a PagerDuty schedule.
+        time_zone: The zone of handovers, of calendar times that have none, and of the times in notices.
+    """
+
+    layers: tuple[Layer, ...] = Field(default=(), max_length=MOST_LAYERS)
+    ical: Address = ""
+    ical_overrides: Address = ""
+    pagerduty: str = Field(default="", pattern=r"^[A-Z0-9]*$")
+    time_zone: Zone | None = None
+
+    @model_validator(mode="after")
+    def _complete(self) -> Self:
+        if sum(map(bool, (self.layers, self.ical, self.pagerduty))) != 1:
+            raise ValueError("give it exactly one of 'layers', 'ical' and 'pagerduty'")
+        if self.ical_overrides and not self.ical:
+            raise ValueError("'ical_overrides' needs 'ical'; add that, or use overrides on the On call page")
+        if self.time_zone is None and any(layer.time_zone is None for layer in self.layers):
+            raise ValueError("a rotation needs a time zone; add a line such as time_zone = 'Europe/Berlin'")
+        return self

@@ -1,0 +1,50 @@
+"""A routes file with three people, and its schedules."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+
+from incident_commander.notify.on_call import OnCall
+from incident_commander.notify.routing_file import load_routing
+
+PEOPLE = """
+[people.ana]
+notify = "json://127.0.0.1:9/secret-ana"
+names = ["Ana Lopez", "ana@shop.example"]
+
+[people.ben]
+notify = "json://127.0.0.1:9/secret-ben"
+names = ["Ben Okafor", "ben@shop.example"]
+
+[people.cleo]
+notify = "json://127.0.0.1:9/secret-cleo"
+names = ["Cléo Marsh"]
+
+[[routes]]
+notify = "shop"
+then = ["cleo"]
+
+"""
+WEEKLY = """[schedules.shop]
+time_zone = "Europe/Berlin"
+
+[[schedules.shop.layers]]
+people = ["ana", "ben"]
+rotation = "weekly"
+start = 2026-03-16
+handover = "09:00"
+"""
+
+
+def routes_file(folder: Path, schedules: str = WEEKLY) -> Path:
+    path = folder / "notify.toml"
+    path.write_text(PEOPLE + schedules, "utf-8")
+    return path
+
+
+def on_call_of(folder: Path, schedules: str = WEEKLY) -> OnCall:
+    file = load_routing(routes_file(folder, schedules))
+    return OnCall(file.schedules, file.people, folder / "on-call")
+
+
+def utc(written: str) -> datetime:
+    return datetime.fromisoformat(written).replace(tzinfo=UTC)
