@@ -91,6 +91,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText("Incident opened", _string(payload, "title", "reason"), "mark")
         case "incident.status_changed":
             title, tone = _STATUSES[_string(payload, "to")]
+            if until := _string(payload, "silenced_until"):
+                reason += f"; its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC"
             return EventText(title, reason, tone)
         case "incident.taken":
             return EventText(f"{by} has it", reason, "mark")

@@ -1,7 +1,9 @@
 """Routes to have a real incident investigated again, to close it, or to reopen it."""
 
+from datetime import timedelta
+
 from fastapi import APIRouter, Request
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, Field
 
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
@@ -27,6 +29,15 @@ class CloseAsked(ReasonGiven):
     """Why the incident is closed."""
 
     closure: Closure | None = None
+    silence_minutes: float | None = Field(
+        default=None,
+        gt=0,
+        le=7 * 24 * 60,
+        description="How long the alerts that still fire stay silent. Default: IC_CLOSE_SILENCE_MINUTES, 4 hours.",
+    )
+    alerts_ended: bool = Field(
+        default=False, description="The alerts no longer fire, although their sender has not reported a resolution."
+    )
 
 
 class Requested(BaseModel):
@@ -60,12 +71,20 @@ def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     @router.post(
         "/api/incidents/{incident_id}/close",
         responses=refusals,
-        summary="Close an incident, even if its alerts still fire",
+        summary="Close an incident, and silence the alerts that still fire for a time",
         openapi_extra=body_of(CloseAsked),
     )
     async def close(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(CloseAsked, request)
-        return await manual.close(IncidentId(incident_id), operator.name, why.reason, why.closure)
+        silence = timedelta(minutes=why.silence_minutes) if why.silence_minutes else None
+        return await manual.close(
+            IncidentId(incident_id),
+            operator.name,
+            why.reason,
+            why.closure,
+            silence=silence,
+            alerts_ended=why.alerts_ended,
+        )
 
     @router.post(
         "/api/incidents/{incident_id}/reopen",

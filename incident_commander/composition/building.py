@@ -192,7 +192,7 @@ def build(
     workflows = workflow_url(settings.resolved_workflow_database_url())
     lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows)
     follow_up = FollowUp(database, lifecycle.respond)
-    manual = ManualControl(database, lifecycle.answer_approval)
+    manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
     notifications = Notifications(database, routing_of(settings), page)

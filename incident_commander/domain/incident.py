@@ -1,6 +1,7 @@
 """An incident: a group of related alerts and the state of the response to them."""
 
-from typing import Literal
+from datetime import timedelta
+from typing import Literal, Self
 
 from .alert import AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
@@ -14,6 +15,9 @@ Stage = Literal[
 
 ACKNOWLEDGER = "Somebody in PagerDuty"
 """Who has an incident whose alert was acknowledged by an event in PagerDuty's format, which names no person."""
+
+SILENCE_AFTER_CLOSE = timedelta(hours=4)
+"""How long alerts that still fire stay silent after a person has closed their incident, unless another time is set."""
 
 STAGES: tuple[Stage, ...] = (
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
@@ -34,6 +38,7 @@ class Incident(Value):
         no_news_since: When the sender of the firing alerts last reported, if it has stopped reporting; else None.
         taken_by: Who has it; empty if nobody has.
         snoozed_until: Until then it notifies nobody, unless it gets worse.
+        silenced_until: When a closed incident is reopened if its alerts still fire; None if none fired at its end.
         pinned: The fields that a person has set. Only a new, more severe alert changes such a severity.
         held_open: A person reopened it although no alert fired, so it does not end by itself.
         public: Whether /transparency lists it for visitors who are not signed in.
@@ -61,3 +66,8 @@ class Incident(Value):
     pinned: tuple[Literal["title", "severity"], ...] = ()
     held_open: bool = False
     public: bool = False
+    silenced_until: UtcDatetime | None = None
+
+    def reopened(self, *, held_open: bool = False) -> Self:
+        """The ended incident, open again."""
+        return self.updated({"status": "open", "ended_at": None, "silenced_until": None, "held_open": held_open})

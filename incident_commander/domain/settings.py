@@ -102,6 +102,13 @@ class Settings(BaseSettings):
     notify_file: Path | None = Field(
         default=None, description="file with notification routes; none: notify_urls get everything"
     )
+    close_silence_minutes: float = Field(
+        default=240, gt=0, le=7 * 24 * 60, description="how long closing an incident silences alerts that still fire"
+    )
+    heartbeat_url: SecretStr | None = Field(
+        default=None, description="URL that is called regularly while alerts are accepted and pages are delivered"
+    )
+    heartbeat_seconds: float = Field(default=60, ge=1, le=3600, description="how often heartbeat_url is called")
     status_file: Path | None = Field(
         default=None, description="file with what the public status page shows; none: it is off; docs/reports.md"
     )

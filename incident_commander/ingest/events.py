@@ -1,6 +1,6 @@
 """Writes the events of alerts and of incident grouping to the ledger."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -54,6 +54,7 @@ class AlertEvents:
         source: str | None = None,
         whole: bool = False,
         changes: Sequence[str] = (),
+        scope: Mapping[str, str] | None = None,
     ) -> None:
         """Append an alert's event.
 
@@ -61,17 +62,11 @@ class AlertEvents:
             source: Who reports it, if not the sender that reported the alert first.
             whole: Store the whole alert, because it is new in its incident.
             changes: What the alert changes about its incident, in words.
+            scope: The alert's environment, cluster, account and tenant, which notification routes are matched with.
         """
-        payload: JsonObject = {
-            "name": alert.name,
-            "service": alert.service or "",
-            "severity": alert.severity,
-            "source": source or alert.source,
-            "fingerprint": alert.fingerprint,
-            "starts_at": alert.starts_at.isoformat(),
-            "ends_at": alert.ends_at.isoformat() if alert.ends_at else None,
-            "reason": reason,
-        }
+        payload = alert_payload(alert, reason, source)
+        if scope is not None and self._context.run is None:
+            payload["scope"] = dict(scope)
         if changes:
             payload["changes"] = list(changes)
         if whole:
@@ -113,3 +108,17 @@ class AlertEvents:
         )
         # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
         self._unit.ledger.queue(event.model_copy(update={"payload": payload}))
+
+
+def alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonObject:
+    """The fields that every event of an alert has."""
+    return {
+        "name": alert.name,
+        "service": alert.service or "",
+        "severity": alert.severity,
+        "source": source or alert.source,
+        "fingerprint": alert.fingerprint,
+        "starts_at": alert.starts_at.isoformat(),
+        "ends_at": alert.ends_at.isoformat() if alert.ends_at else None,
+        "reason": reason,
+    }

@@ -8,7 +8,7 @@ from typing import Literal
 
 from ..domain.alert import SEVERITIES, Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
-from ..domain.incident import ACKNOWLEDGER, Incident
+from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from ..store import EndpointReport, StoredAlert, Unit
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
@@ -129,11 +129,13 @@ class Placement:
         """Mark an alert as expired that is no longer sent, unless its sender is silent: then its status is unknown."""
         if self._context.run is None and not is_trial(stored.alert) and await self._is_without_news(stored):
             return
+        await self._end(stored, "it was not sent again before its end time")
+
+    async def _end(self, stored: StoredAlert, reason: str) -> None:
         alert = stored.alert.model_copy(update={"status": "expired"})
         reports = tuple(report.model_copy(update={"status": "expired"}) for report in stored.doors)
         await self._unit.alerts.save(alert, stored.incident_id, reports)
         if stored.incident_id is not None:
-            reason = "it was not sent again before its end time"
             self._events.record("alert.expired", stored.incident_id, alert, reports, reason)
 
     async def _is_without_news(self, stored: StoredAlert) -> bool:
@@ -173,8 +175,12 @@ class Placement:
             if stored.incident_id is None:
                 continue
             incident = await self._unit.incidents.get(stored.incident_id)
+            if why := self._ends_silence(stored, incident, alert):
+                return await self._join(new, incident, "the same alert", stored, after_end=why)
             if await self._goes_on(stored, incident, alert):
                 return await self._again(alert, stored, incident)
+            if stored.alert.status == "firing" and self._context.run is None:
+                await self._end(stored, "it started again after its incident was closed, so it had ended")
             if came_back is None and self._comes_and_goes(incident, alert):
                 came_back = stored, incident
             before = before or f"it fired before in {incident.id}, which is {incident.status}, so this is a new episode"
@@ -194,8 +200,17 @@ class Placement:
         if incident.status == "escalated" and await self._unit.alerts.any_firing(incident.id):
             # Earlier versions ended an incident as soon as it was escalated to a person.
             return True
-        # A person closed the incident while it was firing: an alert that started after that is a new one.
-        return stored.alert.status == "firing" and alert.starts_at <= incident.ended_at
+        return _is_as_closed(stored, incident, alert)
+
+    def _ends_silence(self, stored: StoredAlert, incident: Incident, alert: Alert) -> str:
+        """Why an alert reopens the incident that a person closed while it was firing; empty if it does not."""
+        closed_at = incident.ended_at if incident.status == "closed" and self._context.run is None else None
+        if closed_at is None or not _is_as_closed(stored, incident, alert):
+            return ""
+        if SEVERITIES.index(alert.severity) < SEVERITIES.index(stored.alert.severity):
+            return f"its severity rose from {stored.alert.severity} to {alert.severity}"
+        silenced_until = incident.silenced_until or closed_at + SILENCE_AFTER_CLOSE
+        return "closing the incident silenced it only for a time" if silenced_until <= self._context.now else ""
 
     def _comes_and_goes(self, incident: Incident, alert: Alert) -> bool:
         """Whether an alert fires again so soon after its incident's end that the incident should be reopened."""
@@ -280,7 +295,7 @@ class Placement:
         since = in_words(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
         reason = f"{alert.name!r} fires {since} after the end: {meaning}"
         self._events.reopened(incident, alert, reason)
-        reopened = incident.model_copy(update={"status": "open", "ended_at": None, "held_open": False})
+        reopened = incident.reopened()
         self._grouping.forget()
         await self._unit.incidents.update(reopened)
         # The next alert looks it up by its end in the database.
@@ -328,7 +343,9 @@ class Placement:
         alert, reports = (merged.alert, merged.doors) if merged else (new.alert, (EndpointReport.of(new.alert),))
         await self._unit.alerts.save(alert, incident.id, reports)
         await self._grouping.remember(new, incident.id, opened=opened)
-        self._events.record("alert.grouped", incident.id, alert, reports, reason, whole=True, changes=changes)
+        self._events.record(
+            "alert.grouped", incident.id, alert, reports, reason, whole=True, changes=changes, scope=new.about.scope
+        )
 
     async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> Outcome:
         merged = merge(stored, alert)
@@ -387,6 +404,13 @@ async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | No
     """The stored alert of a condition, in the incident in which it is firing."""
     known = await unit.alerts.by_fingerprint(fingerprint)
     return next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
+
+
+def _is_as_closed(stored: StoredAlert, closed: Incident, alert: Alert) -> bool:
+    """Whether an alert has fired since a person closed its incident. One that states a later start is a new one."""
+    states_no_start = closed.silenced_until is not None and alert.starts_at == alert.received_at
+    began_before = closed.ended_at is not None and alert.starts_at <= closed.ended_at
+    return stored.alert.status == "firing" and (began_before or states_no_start)
 
 
 def _with(sources: tuple[AlertSource, ...], source: AlertSource) -> tuple[AlertSource, ...]:

@@ -4,6 +4,11 @@ import re
 from collections.abc import Awaitable, Callable, Iterator
 
 from ..domain.alert import Alert
+from ..domain.incident import Incident
+from ..domain.telemetry import Topology
+from ..store import Unit
+from .correlation import CallPaths
+from .grouping import subject as subject_in
 from .identity import Identity, is_read, says_something, usual_label
 from .relations import subject_of
 
@@ -25,6 +30,21 @@ async def unique_title(alert: Alert, about: Identity, is_taken: Callable[[str], 
         if not await is_taken(title):
             break
     return title
+
+
+def is_about(title: str, name: str, service: str) -> bool:
+    """Whether a title identifies the alerts with this name and service."""
+    rest = title.removeprefix(name)
+    named = rest != title and not rest[:1].isalnum()
+    return named and (not service or service.lower() in re.split(r"[\s:,()]+", title.lower()))
+
+
+async def follow_alert(unit: Unit, incident: Incident, alert: Alert) -> str:
+    """The title that an incident gets when this is its most important firing alert; the same if it fits already."""
+    about = subject_in(alert, CallPaths(Topology())).about
+    if incident.title.startswith(next(_titles(alert, about))):
+        return incident.title
+    return await unique_title(alert, about, lambda title: unit.incidents.is_titled(title, None))
 
 
 def _titles(alert: Alert, about: Identity) -> Iterator[str]:

@@ -1,13 +1,14 @@
 """Manual control of real incidents: investigate them again, close them, or reopen them."""
 
 from collections.abc import Awaitable, Callable
-from datetime import UTC, datetime
+from datetime import timedelta
 
 from ..domain.base import IncidentId, JsonObject
-from ..domain.incident import Incident
+from ..domain.incident import SILENCE_AFTER_CLOSE, Incident
 from ..domain.manual import Closure
 from ..domain.plan import ApprovalAnswer
 from ..domain.texts import wording as text
+from ..ingest.closing import end_alerts
 from ..store import Database
 from .people.events import NotPossible, append, real, unfinished
 
@@ -22,11 +23,18 @@ class ManualControl:
 
     Args:
         answer: Sends an answer to an investigation that waits for an approval.
+        silence: How long closing an incident silences the alerts that still fire.
     """
 
-    def __init__(self, database: Database, answer: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]]) -> None:
+    def __init__(
+        self,
+        database: Database,
+        answer: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]],
+        silence: timedelta = SILENCE_AFTER_CLOSE,
+    ) -> None:
         self._database = database
         self._answer = answer
+        self.silence = silence
 
     async def investigate(self, incident_id: IncidentId, by: str, reason: str) -> None:
         """Request another investigation of an unfinished incident. It starts as soon as no action is running.
@@ -39,22 +47,38 @@ class ManualControl:
             await unfinished(unit, incident_id)
             await append(unit, incident_id, "investigation.requested", by, {"reason": reason})
 
-    async def close(self, incident_id: IncidentId, by: str, reason: str, closure: Closure | None = None) -> Incident:
-        """Close an incident, even if its alerts still fire. A running action is still verified.
+    async def close(
+        self,
+        incident_id: IncidentId,
+        by: str,
+        reason: str,
+        closure: Closure | None = None,
+        *,
+        silence: timedelta | None = None,
+        alerts_ended: bool = False,
+    ) -> Incident:
+        """Close an incident, and silence its firing alerts for a time. A running action is still verified.
+
+        Args:
+            silence: How long until the incident is reopened if they still fire; None for the installation's default.
+            alerts_ended: The alerts no longer fire, although their sender has not reported that.
 
         Raises:
             UnknownIncident: There is no such incident.
             NotPossible: It is already over, or belongs to a practice run.
         """
-        async with self._database.write() as unit:
+        async with self._database.write(urgent=True) as unit:
             incident = await unfinished(unit, incident_id)
-            now = datetime.now(UTC)
-            closed = incident.model_copy(update={"status": "closed", "ended_at": now})
-            await unit.incidents.update(closed)
+            now = self._database.now()
             why = "; ".join(part for part in (text.words(closure or ""), reason) if part)
             change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"{CLOSED_BY} {by}: {why}"}
             if closure is not None:
                 change["closure"] = closure
+            closed = incident.updated({"status": "closed", "ended_at": now})
+            if await end_alerts(unit, incident_id, by, now, every=alerts_ended):
+                until = now + (silence or self.silence)
+                closed, change["silenced_until"] = closed.updated({"silenced_until": until}), until.isoformat()
+            await unit.incidents.update(closed)
             await append(unit, incident_id, "incident.status_changed", by, change)
         if incident.status == "awaiting_approval":
             await self._answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
@@ -74,7 +98,7 @@ class ManualControl:
             alerts = (await unit.alerts.counts([incident_id])).get(incident_id)
             if alerts is None or not alerts.total:
                 raise NotPossible(f"the alerts of {incident_id!r} are in another incident now; split them from that")
-            reopened = incident.updated({"status": "open", "ended_at": None, "held_open": not alerts.firing})
+            reopened = incident.reopened(held_open=not alerts.firing)
             await unit.incidents.update(reopened)
             change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
             await append(unit, incident_id, "incident.status_changed", by, change)

@@ -211,6 +211,10 @@ class Alerts:
         many = (await self._session.execute(_ONE_TOO_MANY, {"incident": incident_id})).first()
         return await self._read(_SAMPLED if many else _OF_INCIDENT.order_by(*_BEGAN), incident=incident_id)
 
+    async def firing_of(self, incident_id: IncidentId) -> tuple[StoredAlert, ...]:
+        """All firing alerts of an incident, however many it has."""
+        return await self._read(_OF_INCIDENT.where(_FIRING), incident=incident_id)
+
     async def counts(self, incidents: Collection[IncidentId]) -> dict[IncidentId, AlertCounts]:
         """How many alerts each incident has, in total and firing."""
         await self._flush_all()

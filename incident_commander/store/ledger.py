@@ -185,11 +185,13 @@ class Ledger:
         query = select(*_COLUMNS).where(col(EventRow.sequence) > sequence).order_by(col(EventRow.sequence)).limit(limit)
         return await self._events(query)
 
-    async def recent(self, kind: EventKind | None, limit: int) -> tuple[Event, ...]:
-        """At most `limit` events of one kind, or of all kinds for None, newest first."""
+    async def recent(self, kind: EventKind | None, limit: int, containing: str = "") -> tuple[Event, ...]:
+        """At most `limit` events of one kind, or of all for None, newest first, with a text in their payload's JSON."""
         query = select(*_COLUMNS).order_by(col(EventRow.sequence).desc()).limit(limit)
         if kind is not None:
             query = query.where(col(EventRow.kind) == kind)
+        if containing:
+            query = query.where(col(EventRow.payload).contains(containing, autoescape=True))
         return await self._events(query)
 
     async def of_kinds(self, kinds: Sequence[EventKind]) -> tuple[Event, ...]:

@@ -62,9 +62,7 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
             return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("No longer snoozed.")
         case "close":
-            closure = TypeAdapter[Closure | None](Closure | None).validate_python(form["closure"] or None)
-            await operations.manual.close(key, by, reason_of(form["reason"], required=closure is None), closure)
-            return Done("Closed.", {"do": "reopen", "reason": "it was closed by mistake"})
+            return await _close(operations, key, by, form)
         case "reopen":
             await operations.manual.reopen(key, by, reason_of(form["reason"]))
             return Done("Open again.", {"do": "close", "reason": "it was reopened by mistake"})
@@ -91,6 +89,16 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
         case "merge" | "move":
             return await _regroup(operations, key, by, form)
     raise ValueError(f"there is no command {form['do'][:40]!r}")
+
+
+async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
+    closure = TypeAdapter[Closure | None](Closure | None).validate_python(form["closure"] or None)
+    reason = reason_of(form["reason"], required=closure is None)
+    closed = await operations.manual.close(key, by, reason, closure, alerts_ended=form["alerts"] == "ended")
+    notice = "Closed."
+    if closed.silenced_until is not None:
+        notice += f" It reopens at {closed.silenced_until:%d %b %H:%M} UTC if its alerts are still firing then."
+    return Done(notice, {"do": "reopen", "reason": "it was closed by mistake"})
 
 
 async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> Done:

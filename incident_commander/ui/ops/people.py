@@ -70,6 +70,7 @@ def dialogs() -> rx.Component:
         ("ignore_change", "Ignore this change"),
     )
     closures = [*((name, sentence(name)) for name in get_args(Closure)), ("", "Something else")]
+    firing = (("", "Silence them for now"), ("ended", "Mark them as ended"))
     return rx.fragment(
         _dialog("hand-over", "Hand over", field("To (empty: nobody)", "to", max_length=64)),
         _dialog("note", "Add the note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE)),
@@ -79,7 +80,13 @@ def dialogs() -> rx.Component:
             field("Title", "title", required=True, max_length=300),
             choice("Severity", "severity", ((name, sentence(name)) for name in SEVERITIES)),
         ),
-        _dialog("close", "Close the incident", choice("Why", "closure", closures), reason("Details", required=False)),
+        _dialog(
+            "close",
+            "Close the incident",
+            choice("Why", "closure", closures),
+            reason("Details", required=False),
+            choice("Alerts that are still firing", "alerts", firing),
+        ),
         _dialog("reopen", "Reopen", reason()),
         _dialog("snooze", "Snooze", _lasts(), _help("Nobody is notified until then, unless it gets worse.")),
         _dialog(
