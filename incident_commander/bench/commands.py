@@ -157,14 +157,30 @@ def learning(
 
 
 @app.command()
-def ingest(server: Server = None, as_json: Json = False) -> None:
-    """Measure how fast alerts are stored and answered, one by one and in a storm.
+def ingest(
+    server: Server = None,
+    postgresql: Annotated[
+        bool, typer.Option("--postgresql", help="Start the servers with a temporary PostgreSQL instead of SQLite.")
+    ] = False,
+    as_json: Json = False,
+) -> None:
+    """Measure how fast alerts are stored and answered: of 20 and 200 services, of one service, and in a storm.
 
     Debian's Alertmanager is measured too, if it is installed. Writes to the server's data.
     """
     from .alertmanager import alertmanager
+    from .chaos.servers import NotInstalled
     from .ingest import ingest_figures
-    from .storms import peer_rates, storm_figures
+    from .storms import SERVICES, peer_rates, rate_of_services, services_figures, storm_figures
+
+    if server is not None and postgresql:
+        raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
+
+    def of_services(services: int) -> tuple[Figure, ...]:
+        with alertmanager() as peer:
+            rate = asyncio.run(rate_of_services(peer, services)) if peer else None
+        with _running(server, postgresql=postgresql) as (url, _):
+            return asyncio.run(services_figures(url, services, rate))
 
     # It is stopped first: half a minute after its alerts it uses a whole core to group them.
     with alertmanager() as peer:
@@ -175,9 +191,12 @@ def ingest(server: Server = None, as_json: Json = False) -> None:
         # Last: the incidents that it opens are investigated again and again while their alerts fire.
         return (*await ingest_figures(url, singles=200, incidents=20), *storm)
 
-    with _running(server) as (url, group):
-        figures = asyncio.run(measure(url, group))
-    _print(figures, as_json)
+    try:
+        with _running(server, postgresql=postgresql) as (url, group):
+            figures = asyncio.run(measure(url, group))
+    except NotInstalled as error:
+        raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
+    _print([*(each for services in SERVICES for each in of_services(services)), *figures], as_json)
 
 
 @app.command()
@@ -393,14 +412,14 @@ def _signals(names: Sequence[str]) -> tuple[Signal, ...]:
 
 
 @contextmanager
-def _running(server: str | None) -> Iterator[tuple[str, ProcessGroup | None]]:
+def _running(server: str | None, *, postgresql: bool = False) -> Iterator[tuple[str, ProcessGroup | None]]:
     """The address of a given server, or that of one started for this block, with its processes."""
     if server is not None:
         yield server.rstrip("/"), None
         return
     from .served import served
 
-    with served() as product:
+    with served(postgresql=postgresql) as product:
         yield product.url, product.group
 
 

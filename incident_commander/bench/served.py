@@ -10,6 +10,7 @@ from pathlib import Path
 
 import httpx
 
+from .chaos import servers
 from .process_group import ProcessGroup, free_port
 
 SERVED_SECONDS = 300.0
@@ -25,22 +26,26 @@ class Product:
 
 
 @contextlib.contextmanager
-def served(prepare: Callable[[Path], None] | None = None) -> Iterator[Product]:
+def served(prepare: Callable[[Path], None] | None = None, *, postgresql: bool = False) -> Iterator[Product]:
     """Start the product on a free port with a temporary data folder; it stops at the end of the block.
 
     Args:
         prepare: Fills the data folder first.
+        postgresql: Whether to store the data in a temporary PostgreSQL server instead of SQLite.
 
     Raises:
+        NotInstalled: PostgreSQL is needed and missing.
         EndedTooSoon, NeverHappened: it did not start; the message contains the end of its log.
     """
-    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name:
+    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name, contextlib.ExitStack() as stack:
         folder = Path(name)
         if prepare is not None:
             prepare(folder / "data")
         port = free_port()
         command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
         env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
+        if postgresql:
+            env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
         with ProcessGroup(command, log=folder / "log", env=env) as group:
             url = f"http://127.0.0.1:{port}"
             group.wait_until(lambda: ops_is_served(url), SERVED_SECONDS, "a served /ops")

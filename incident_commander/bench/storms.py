@@ -2,9 +2,9 @@
 
 import json
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from itertools import count, islice
+from itertools import count, cycle, islice
 from secrets import token_hex
 
 import httpx
@@ -21,6 +21,9 @@ PATH = "/api/v2/alerts"
 BATCH = 50
 """Alerts per request, if they are not sent one by one."""
 
+SERVICES = (20, 200)
+"""How many services fail at the same time in the headline figures. Each gets its own incident."""
+
 SINGLES_PER_SECOND = 400
 STORM = 10_000
 STORM_SECONDS = 10.0
@@ -28,6 +31,28 @@ _SECONDS = 8.0
 _CONNECTIONS = 32
 _LOADS = ((1, _CONNECTIONS), (BATCH, 8))
 """Alerts per request, and connections."""
+
+
+async def rate_of_services(url: str, services: int) -> float:
+    """The alerts that a server accepts per second, one per request, from so many new services in turn."""
+    names = [_new_service() for _ in range(services)]
+    load = await post_all(url + PATH, bodies(1, names), connections=_CONNECTIONS, seconds=_SECONDS)
+    return load.per_second
+
+
+async def services_figures(url: str, services: int, theirs: float | None) -> tuple[Figure, ...]:
+    """Measure a running server while it opens and investigates an incident for each of many services.
+
+    Args:
+        theirs: Alertmanager's `rate_of_services`; None if it was not measured.
+
+    Raises:
+        Refusal: it refused an alert.
+    """
+    before = (await _incidents(url)).total
+    ours = await rate_of_services(url, services)
+    detail = f"{_CONNECTIONS} connections, {(await _incidents(url)).total - before} new incidents"
+    return _compared(f"one per request, {services} services", ours, theirs, detail)
 
 
 async def peer_rates(peer: str) -> dict[int, float]:
@@ -51,11 +76,7 @@ async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGro
         what = "one per request" if size == 1 else f"{size} per request"
         await _at_rest(url)
         ours = await _rate(url, size, connections)
-        detail = f"{connections} connections, one incident"
-        figures.append(figure(f"alerts durable, {what}", "value", [ours], "/s", detail=detail))
-        if rate := theirs.get(size):
-            figures.append(figure(f"Alertmanager: alerts accepted, {what}", "value", [rate], "/s"))
-            figures.append(figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / rate], "%"))
+        figures += _compared(what, ours, theirs.get(size), f"{connections} connections, one incident")
     await _at_rest(url)
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(url + PATH, paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
@@ -68,9 +89,20 @@ async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGro
     return (*figures, *await _storm(url, group))
 
 
+def _compared(what: str, ours: float, theirs: float | None, detail: str) -> tuple[Figure, ...]:
+    own = figure(f"alerts durable, {what}", "value", [ours], "/s", detail=detail)
+    if not theirs:
+        return (own,)
+    return (
+        own,
+        figure(f"Alertmanager: alerts accepted, {what}", "value", [theirs], "/s"),
+        figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / theirs], "%"),
+    )
+
+
 async def _storm(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
-    service = f"bench-{token_hex(6)}"
-    storm = list(islice(bodies(BATCH, service), STORM // BATCH))
+    service = _new_service()
+    storm = list(islice(bodies(BATCH, [service]), STORM // BATCH))
     memory = group.proportional_memory_mib() if group else 0.0
     begun = time.perf_counter()
     load = await post_all(url + PATH, iter(storm), connections=8)
@@ -99,21 +131,27 @@ async def _at_rest(url: str) -> None:
 
 async def _incidents_of(url: str, service: str) -> int:
     """The number of incidents that name the service."""
+    return sum(service in incident.services for incident in (await _incidents(url)).incidents)
+
+
+async def _incidents(url: str) -> IncidentPage:
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         answer = await client.get("/api/incidents", params={"limit": 100})
-    page = IncidentPage.model_validate_json(answer.raise_for_status().content)
-    return sum(service in incident.services for incident in page.incidents)
+    return IncidentPage.model_validate_json(answer.raise_for_status().content)
 
 
-def bodies(size: int, service: str | None = None) -> Iterator[bytes]:
-    """Yield endless request bodies with `size` distinct alerts each, all of one service; None: a new one."""
-    service = service or f"bench-{token_hex(6)}"
+def _new_service() -> str:
+    return f"bench-{token_hex(6)}"
+
+
+def bodies(size: int, services: Sequence[str] = ()) -> Iterator[bytes]:
+    """Yield endless request bodies with `size` distinct alerts each, of the services in turn, or of one new service."""
     now = datetime.now(UTC)
     alert = json.dumps(
         {
             "labels": {
                 "alertname": "BenchErrorRatio",
-                "service": service,
+                "service": "SERVICE",
                 "instance": "instance-NUMBER",
                 "severity": "warning",
             },
@@ -123,6 +161,7 @@ def bodies(size: int, service: str | None = None) -> Iterator[bytes]:
             "generatorURL": "http://prometheus.example/graph",
         }
     )
+    templates = cycle([alert.replace("SERVICE", service) for service in services or [_new_service()]])
     for first in count(0, size):
-        alerts = (alert.replace("NUMBER", str(number)) for number in range(first, first + size))
+        alerts = (next(templates).replace("NUMBER", str(number)) for number in range(first, first + size))
         yield f"[{','.join(alerts)}]".encode()

@@ -51,6 +51,12 @@ async def test_a_request_that_is_put_off_is_sent_again_and_counted() -> None:
     assert sorted(alerts) == [f"instance-{number}" for number in range(10)]
 
 
+def test_the_services_take_turns_and_every_alert_is_distinct() -> None:
+    labels = [json.loads(body)[0]["labels"] for body in islice(bodies(1, ["a", "b", "c"]), 7)]
+    assert "".join(each["service"] for each in labels) == "abcabca"
+    assert len({each["instance"] for each in labels}) == 7
+
+
 async def test_a_refusal_ends_the_measurement() -> None:
     url, listening = await _url(_Server("422 Unprocessable Entity"))
     async with listening:
