@@ -50,6 +50,9 @@ _CLOSE = 1.5
 _STRANGERS = 2.0
 """The weight subtracted from a shared label if the two alerts name different things as broken."""
 
+_STRONG: tuple[Kind, ...] = ("rule", "service", "machine", "alarm", "part")
+"""The kinds of an alert's own keys that can be enough by themselves."""
+
 _EXPECTED: Mapping[Kind, float] = {"namespace": 4.0, "word": 8.0, "label": 1.0}
 """The expected number of different values of a new sender: the prior for their rarity."""
 
@@ -139,6 +142,25 @@ def best_match(
     return max(matches, key=lambda match: (match.ended_at, match.weight), default=None)
 
 
+def leading_keys(new: Subject, counts: Counts, decisions: Sequence[GroupingDecision]) -> dict[str, datetime | None]:
+    """The keys of which an incident needs at least one to match. Those that most incidents have are not among them.
+
+    Returns:
+        Each key with the earliest time at which a tie by it counts; None if any does.
+    """
+    learnt = {decision.relation for decision in decisions if decision.together}
+    leading: dict[str, datetime | None] = dict.fromkeys(new.keys.asked)
+    for each in new.keys.own:
+        if kind_of(each) in _STRONG or (learnt and relation_by(each, new.about.names) in learnt):
+            leading[each] = None
+    most: dict[Kind, float] = {}
+    for bits, each in sorted((_bits(each, counts), each) for each in counted(new.keys.own)):
+        most[kind_of(each)] = bits
+        if sum(most.values()) + _CLOSE >= ENOUGH:
+            leading.setdefault(each, new.alert.starts_at - RELATED_WITHIN)
+    return leading
+
+
 def _is_apart(tie: Tie, new: Subject, decisions: Sequence[GroupingDecision]) -> bool:
     """Whether people separated alerts of this rule from all rules behind a tie before, at this or a closer relation."""
     distance = RELATIONS.index(relation_by(tie.key, new.about.names))
@@ -152,13 +174,15 @@ def _is_apart(tie: Tie, new: Subject, decisions: Sequence[GroupingDecision]) -> 
 
 def same_environment(about: Identity, incident: Incident, *, same_namespace: bool) -> bool:
     """Whether an alert and an incident can be in the same environment. Production is assumed if no label says."""
-    shared = about.scope.keys() & incident.scope.keys()
-    if are_stages_apart(about.namespace or "", incident.namespace or ""):
-        return False
-    if any(about.scope[kind] != incident.scope[kind] for kind in shared):
+    if are_places_apart(about, incident) or are_stages_apart(about.namespace or "", incident.namespace or ""):
         return False
     stages = {scope.get("environment", "production") for scope in (about.scope, incident.scope)}
     return len(stages) == 1 or same_namespace
+
+
+def are_places_apart(about: Identity, incident: Incident) -> bool:
+    """Whether an alert and an incident name different stages, clusters, accounts or tenants."""
+    return any(incident.scope.get(kind, name) != name for kind, name in about.scope.items())
 
 
 class _Weighing:
@@ -265,7 +289,7 @@ class _Weighing:
             if kind == "word" and value_of(tie.key) in namesake:
                 continue
             if kind in _EXPECTED and self._gap(tie) <= RELATED_WITHIN and tie.key in self._own:
-                bits = self._bits(kind, tie.key)
+                bits = _bits(tie.key, self._counts)
                 if bits > best.get(kind, (0.0, tie))[0]:
                     best[kind] = bits, tie
         if not best:
@@ -290,14 +314,6 @@ class _Weighing:
         """Whether both name different things as broken, or belong to one rule that separates them by another label."""
         return bool(self._about.names and self._incident.services) or self._alert.name in tie.rules
 
-    def _bits(self, kind: Kind, value: str) -> float:
-        if kind == "label" and self._counts.incidents < LEARNT_INCIDENTS:
-            return 0.0
-        if kind == "word" and value_of(value) in identity_reading().common_words:
-            return 0.0
-        with_it = self._counts.values.get(value, 0)
-        return max(0.0, log2((self._counts.incidents + _EXPECTED[kind]) / (with_it + 1)))
-
     def _gap(self, tie: Tie) -> timedelta:
         return max(tie.first_at - self._alert.starts_at, self._alert.starts_at - tie.last_at, timedelta())
 
@@ -305,6 +321,16 @@ class _Weighing:
 def counted(keys: Iterable[str]) -> Collection[str]:
     """Those keys whose rarity counts."""
     return [each for each in keys if kind_of(each) in _EXPECTED]
+
+
+def _bits(value: str, counts: Counts) -> float:
+    """How rare a value is among the sender's alerts."""
+    kind = kind_of(value)
+    if kind == "label" and counts.incidents < LEARNT_INCIDENTS:
+        return 0.0
+    if kind == "word" and value_of(value) in identity_reading().common_words:
+        return 0.0
+    return max(0.0, log2((counts.incidents + _EXPECTED[kind]) / (counts.values.get(value, 0) + 1)))
 
 
 def _closeness(gap: timedelta) -> float:

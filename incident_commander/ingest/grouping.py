@@ -1,18 +1,20 @@
 """Finds the incident that an alert belongs to, and stores the keys by which later alerts find it."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, RunId
+from ..domain.incident import Incident
 from ..store import Counts, GroupingDecision, Unit
 from ..store.ties import EXACT_WITHIN
-from .correlation import COMES_AND_GOES_WITHIN, CallPaths, Match, best_match, counted
+from .correlation import COMES_AND_GOES_WITHIN, CallPaths, Match, are_places_apart, best_match, counted, leading_keys
 from .identity import Identity, identify
 from .relations import Subject, key, keys_of
 from .senders import sender_of
 
 _MOST_NEIGHBOURS = 200
+_NO_COUNTS = Counts(0, {})
 
 
 def subject(sent: Alert, paths: CallPaths) -> Subject:
@@ -35,74 +37,98 @@ class Grouping:
         self._unit = unit
         self._run = run
         self._paths = paths
-        self._matches: dict[tuple[object, ...], Match | None] = {}
-        self._version = 0
-        self._remembered: set[tuple[IncidentId, str, tuple[str, ...], int]] = set()
+        self._same_rule: dict[tuple[object, ...], Match] = {}
 
     async def prefetch(self, subjects: Sequence[Subject]) -> None:
         """Read the data for matching these alerts in a few queries."""
         if not subjects:
             return
-        ties, distinct = self._unit.ties, {new.keys for new in subjects}
+        ties, distinct = self._unit.ties, {new.keys: new for new in subjects}.values()
         ended_after = self._ended_after(min(subjects, key=lambda new: new.alert.starts_at))
-        decisive = {key for keys in distinct for key in keys.decisive}
-        await ties.prefetch_with(decisive, {key for keys in distinct for key in keys.own}, ended_after)
-        unknown = [keys for keys in distinct if not await ties.tied(keys.decisive, ended_after)]
-        await ties.prefetch((key for keys in unknown for key in (*keys.own, *keys.asked)), ended_after)
+        await ties.read_keys((each for new in distinct for each in new.keys.decisive), ended_after)
+        known: dict[IncidentId, Incident] = {}
+        unknown: list[Subject] = []
+        for new in distinct:
+            if found := await self._candidates(new, dict.fromkeys(new.keys.decisive)):
+                known |= found
+            else:
+                unknown.append(new)
+        await ties.read_incidents(known, {each for new in distinct for each in new.keys.own})
+        for sender in {sender_of(new.alert) for new in unknown} if self._run is None else ():
+            values = {each for new in unknown if sender_of(new.alert) == sender for each in counted(new.keys.own)}
+            await self._unit.senders.counts(sender, values)
+        leading = [each for new in unknown for each in leading_keys(new, await self._counts(new), ())]
+        await ties.read_keys(leading, ended_after)
 
     def forget(self) -> None:
         """Clear the cached matches, because an incident changed."""
-        self._matches.clear()
+        self._same_rule.clear()
 
     async def match(self, new: Subject) -> Match | None:
         """The incident that an alert belongs to: an open one, or a recently ended one that is reopened.
 
-        In an alert storm most alerts have the same keys, so the results are cached.
+        In an alert storm most alerts have the rule and subject of an open incident, so these matches are cached.
         """
+        alert, about, decisive = new.alert, new.about, new.keys.decisive
+        question = (
+            decisive,
+            alert.name,
+            alert.severity,
+            _moment(alert),
+            about.names,
+            about.namespace,
+            *about.scope.items(),
+        )
+        if question in self._same_rule:
+            return self._same_rule[question]
         decisions = await self._unit.grouping_decisions.about(new.alert.name) if self._run is None else ()
-        same = await self._match_by(new, new.keys.decisive, decisions)
+        same = await self._weigh(new, dict.fromkeys(decisive), decisive, _NO_COUNTS, decisions)
         if same is not None and same.after_end is None:
+            self._same_rule[question] = same
             return same
         # Alerts that people grouped although they share only the time are found by their rules.
-        joined = tuple(key("name", each.other_than(new.alert.name)) for each in decisions if each.together)
-        return await self._match_by(new, (*new.keys.own, *new.keys.asked, *joined), decisions)
-
-    async def _match_by(
-        self, new: Subject, keys: Collection[str], decisions: Sequence[GroupingDecision]
-    ) -> Match | None:
-        ties, ended_after = self._unit.ties, self._ended_after(new)
-        tied = await ties.tied(keys, ended_after)
-        if not tied:
-            return None
-        if self._version != ties.version:
-            self.forget()
-            self._version = ties.version
-        question = (
-            new.alert.name, new.alert.severity, _moment(new.alert), sender_of(new.alert),
-            new.about.names, tuple(new.about.scope.items()), tied, frozenset(tied).difference(new.keys.own),
-        )  # fmt: skip
-        if question not in self._matches:
-            self._matches[question] = await self._weigh(new, dict.fromkeys(tied), decisions, ended_after)
-        return self._matches[question]
-
-    async def _weigh(
-        self, new: Subject, keys: Collection[str], decisions: Sequence[GroupingDecision], ended_after: datetime | None
-    ) -> Match | None:
-        ties = await self._unit.ties.of_keys(keys, self._run, ended_after)
-        counts = Counts(0, {})
-        if self._run is None and counted(keys):
-            counts = await self._unit.senders.counts(sender_of(new.alert), counted(new.keys.own))
-        return best_match(new, ties, self._paths, counts, decisions)
+        joined = dict.fromkeys(key("name", each.other_than(new.alert.name)) for each in decisions if each.together)
+        counts = await self._counts(new)
+        leading = leading_keys(new, counts, decisions) | joined
+        return await self._weigh(
+            new, leading, dict.fromkeys((*new.keys.own, *new.keys.asked, *joined)), counts, decisions
+        )
 
     async def remember(self, new: Subject, incident_id: IncidentId, *, opened: bool) -> None:
         """Store the keys of an alert that joined an incident, so that later alerts find the incident."""
-        tied = (incident_id, new.alert.name, new.keys.own, _moment(new.alert))
-        if tied in self._remembered:
-            return
-        self._remembered.add(tied)
-        brought = await self._unit.ties.add(incident_id, new.keys.own, new.alert.name, new.alert.starts_at)
-        if self._run is None:
-            await self._unit.senders.count(sender_of(new.alert), counted(brought), new_incident=opened)
+        alert = new.alert
+        brought = await self._unit.ties.add(incident_id, new.keys.own, alert.name, alert.starts_at, first=opened)
+        if brought and self._run is None:
+            await self._unit.senders.count(sender_of(alert), counted(brought), new_incident=opened)
+
+    async def _weigh(
+        self,
+        new: Subject,
+        leading: Mapping[str, datetime | None],
+        keys: Collection[str],
+        counts: Counts,
+        decisions: Sequence[GroupingDecision],
+    ) -> Match | None:
+        """The best match among the incidents that have a leading key, by their ties with all keys."""
+        candidates = await self._candidates(new, leading)
+        if not candidates:
+            return None
+        return best_match(new, await self._unit.ties.between(candidates.values(), keys), self._paths, counts, decisions)
+
+    async def _candidates(self, new: Subject, leading: Mapping[str, datetime | None]) -> dict[IncidentId, Incident]:
+        ties, ended_after = self._unit.ties, self._ended_after(new)
+        await ties.read_keys(leading, ended_after)
+        return {
+            incident.id: incident
+            for each, since in leading.items()
+            for incident in await ties.incidents_with(each, self._run, ended_after, since)
+            if not are_places_apart(new.about, incident)
+        }
+
+    async def _counts(self, new: Subject) -> Counts:
+        if self._run is not None:
+            return _NO_COUNTS
+        return await self._unit.senders.counts(sender_of(new.alert), counted(new.keys.own))
 
     def _ended_after(self, new: Subject) -> datetime | None:
         """The earliest end of an incident that an alert can reopen; None: no incident is reopened."""

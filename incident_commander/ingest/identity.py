@@ -17,6 +17,7 @@ from ..domain.base import ServiceName, Value
 _FILE = Path(__file__).with_name("identity.toml")
 _BALANCER = re.compile(r"(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]{8,}")
 _SEPARATORS = re.compile(r"[.\-/:]")
+_STAGE_SEPARATORS = re.compile(r"[-_.]")
 _WRITTEN_BEFORE = re.compile(r"^(?:tag|label|dimension)_")
 _EXPORTED = "exported_"
 _ARN = re.compile(r"arn:[^:]*:[^:]*:[^:]*:[^:]*:(?:.*[:/])?([^:/]+)")
@@ -428,7 +429,9 @@ def are_stages_apart(one: str, other: str) -> bool:
 
     If one word differs and is a stage in one of them, the other's is taken as a stage too, whatever it is.
     """
-    words = [re.split(r"[-_.]", name.lower()) for name in (one, other)]
+    if one == other or not (_has_stage(one) or _has_stage(other)):
+        return False
+    words = [_STAGE_SEPARATORS.split(name.lower()) for name in (one, other)]
     if max(map(len, words)) == 1:
         return False
     ambiguous = identity_reading().environment.ambiguous
@@ -437,3 +440,8 @@ def are_stages_apart(one: str, other: str) -> bool:
         return (set(clear[0].values()) or {"production"}) != (set(clear[1].values()) or {"production"})
     differing = [pair for pair in zip(*words, strict=False) if pair[0] != pair[1]]
     return len(words[0]) == len(words[1]) and len(differing) == 1 and any(map(_stage, differing[0]))
+
+
+@lru_cache(maxsize=4096)
+def _has_stage(name: str) -> bool:
+    return any(map(_stage, _STAGE_SEPARATORS.split(name.lower())))

@@ -28,6 +28,9 @@ MAX_WAITING = 20_000
 """The most alerts in progress at once. Further requests are refused, so that senders repeat them instead of waiting
 until they time out."""
 
+RESERVED_FOR_SEVERE = 2_000
+"""How many more may be in progress before requests with a critical or high alert are refused too."""
+
 EXPIRED_PER_TRANSACTION = 200
 """The most expired alerts in one transaction, after an alert storm."""
 
@@ -108,7 +111,7 @@ class Intake:
         """
         began = time.monotonic()
         try:
-            with self._in_work(len(alerts)):
+            with self._in_work(len(alerts), severe=any(alert.severity in ("critical", "high") for alert in alerts)):
                 acceptance = await self._accept(alerts)
         except Exception:
             _REFUSED.inc(len(alerts))
@@ -181,8 +184,8 @@ class Intake:
             self._expire_again_at = time.monotonic() + (time.monotonic() - began) / SHARE_OF_TIME
 
     @contextmanager
-    def _in_work(self, alerts: int = 1) -> Iterator[None]:
-        if self._waiting >= MAX_WAITING:
+    def _in_work(self, alerts: int = 1, *, severe: bool = False) -> Iterator[None]:
+        if self._waiting >= MAX_WAITING + (RESERVED_FOR_SEVERE if severe else 0):
             raise Overloaded(f"{self._waiting} alerts are waiting to be stored; send this request again")
         self._waiting += alerts
         try:

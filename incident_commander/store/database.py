@@ -111,9 +111,11 @@ class Unit:
         return self
 
     async def flush(self) -> None:
-        """Write the pending incidents and alerts."""
+        """Write the pending incidents and alerts, and what grouping has stored about them."""
         await self.incidents.flush()
         await self.alerts.flush()
+        await self.ties.flush()
+        await self.senders.flush()
 
     @property
     def touched(self) -> frozenset[IncidentId]:

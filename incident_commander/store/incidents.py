@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
 
-from sqlalchemy import ColumnElement, Select, func, select
+from sqlalchemy import ColumnElement, Select, bindparam, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
@@ -13,6 +13,16 @@ from ..domain.telemetry import Window
 from .incident_list import of_services
 from .tables import IncidentRow
 
+_TABLE = IncidentRow.metadata.tables["incidents"]
+_DOCUMENTS = select(col(IncidentRow.document))
+_DOCUMENT = select(_TABLE.c.document).where(_TABLE.c.id == bindparam("incident"))
+_TITLED = select(_TABLE.c.id, _TABLE.c.practice_run).where(_TABLE.c.title == bindparam("title"))
+_INSERT = insert(_TABLE)
+_UPDATE = update(_TABLE).where(_TABLE.c.id == bindparam("incident"))
+_AS_THEY_ARE = (
+    "title", "status", "practice_run", "opened_at", "ended_at", "severity", "taken_by", "snoozed_until", "public",
+)  # fmt: skip
+
 
 class UnknownIncident(Exception):
     """There is no incident with that id."""
@@ -21,7 +31,7 @@ class UnknownIncident(Exception):
 class Incidents:
     """The incidents within one transaction.
 
-    Several updates of an incident are written once: before a query that needs them, or at the end.
+    New and updated incidents are written in bulk: before a query that needs them, or at the end.
 
     Args:
         flush: Writes all pending changes of the transaction's repositories.
@@ -33,24 +43,20 @@ class Incidents:
         self._session = session
         self._touch = touch
         self._flush_all = flush
-        # The session only has weak references to rows; without these it would read them again.
-        self._rows: dict[IncidentId, IncidentRow] = {}
+        self._held: dict[IncidentId, str] = {}
         self._known: dict[IncidentId, Incident] = {}
         self._unsaved: dict[IncidentId, Incident] = {}
+        self._new: dict[IncidentId, datetime] = {}
 
     async def add(self, incident: Incident) -> None:
-        """Store a new incident."""
-        row = self._rows[incident.id] = IncidentRow(
-            id=incident.id,
-            status=incident.status,
-            opened_at=incident.opened_at,
-            recorded_at=datetime.now(UTC),
-            document="",
-        )
-        _fill(row, incident)
-        self._session.add(row)
-        await self._session.flush()
-        self._known[incident.id] = incident
+        """Store a new incident at once."""
+        self.queue(incident)
+        await self.flush()
+
+    def queue(self, incident: Incident) -> None:
+        """Store a new incident later, together with others. Until then only alerts, ties and events may refer to it."""
+        self._known[incident.id] = self._unsaved[incident.id] = incident
+        self._new[incident.id] = datetime.now(UTC)
         self._touch(incident.id)
 
     async def get(self, incident_id: IncidentId) -> Incident:
@@ -67,16 +73,15 @@ class Incidents:
     async def find(self, incident_id: IncidentId) -> Incident | None:
         """One incident; None if there is none with that id."""
         if incident_id not in self._known:
-            row = self._rows.get(incident_id) or await self._session.get(IncidentRow, incident_id)
-            if row is None:
+            document = self._held.get(incident_id) or await self._session.scalar(_DOCUMENT, {"incident": incident_id})
+            if document is None:
                 return None
-            self._rows[incident_id] = row
-            self._known[incident_id] = _incident(row)
+            self._known[incident_id] = Incident.model_validate_json(document)
         return self._known[incident_id]
 
-    def hold(self, row: IncidentRow) -> None:
-        """Add a row that another query of this transaction has read, so that it is not read again."""
-        self._rows.setdefault(IncidentId(row.id), row)
+    def hold(self, incident_id: IncidentId, document: str) -> None:
+        """Keep a document that another query of this transaction has read, so that it is not read again."""
+        self._held[incident_id] = document
 
     async def update(self, incident: Incident) -> None:
         """Store an incident's current state.
@@ -89,19 +94,19 @@ class Incidents:
         self._touch(incident.id)
 
     async def flush(self) -> None:
-        """Write the updated incidents to the database."""
-        unsaved, self._unsaved = self._unsaved, {}
-        for incident in unsaved.values():
-            _fill(self._rows[incident.id], incident)
-        if unsaved:
-            await self._session.flush()
+        """Write the new and updated incidents to the database."""
+        (unsaved, self._unsaved), (new, self._new) = (self._unsaved, {}), (self._new, {})
+        if added := [{"id": id, "recorded_at": at, **_columns(unsaved[id])} for id, at in new.items()]:
+            await self._session.execute(_INSERT, added)
+        if changed := [{"incident": id, **_columns(each)} for id, each in unsaved.items() if id not in new]:
+            await self._session.execute(_UPDATE, changed)
 
     async def is_titled(self, title: str, practice_run: RunId | None) -> bool:
         """Whether an incident of a practice run, or a real one for None, has exactly this title."""
-        await self._flush_all()
-        query = select(col(IncidentRow.id)).where(col(IncidentRow.title) == title)
-        query = query.where(col(IncidentRow.practice_run).is_not_distinct_from(practice_run)).limit(1)
-        return (await self._session.execute(query)).first() is not None
+        if any(each.title == title and each.practice_run == practice_run for each in self._unsaved.values()):
+            return True
+        stored = await self._session.execute(_TITLED, {"title": title})
+        return any(run == practice_run and id not in self._unsaved for id, run in stored.all())
 
     async def recent(self, limit: int) -> tuple[Incident, ...]:
         """At most `limit` incidents, the last recorded first."""
@@ -109,7 +114,7 @@ class Incidents:
 
     async def all(self) -> tuple[Incident, ...]:
         """Every incident, the oldest first."""
-        query = select(IncidentRow).order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
+        query = _DOCUMENTS.order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
         return await self._read(query)
 
     async def page(
@@ -130,7 +135,7 @@ class Incidents:
             practice_run: Only those of this run.
             within: Only those with one of these services; None for all.
         """
-        query = select(IncidentRow).where(*_filters(statuses, practice, practice_run), of_services(within))
+        query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run), of_services(within))
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
         return await self._read(query)
 
@@ -154,37 +159,29 @@ class Incidents:
     async def real_between(self, window: Window) -> tuple[Incident, ...]:
         """The real incidents that were open at some time in a window."""
         ended_at = col(IncidentRow.ended_at)
-        query = select(IncidentRow).where(*_filters((), False, None), col(IncidentRow.opened_at) < window.end)
+        query = _DOCUMENTS.where(*_filters((), False, None), col(IncidentRow.opened_at) < window.end)
         return await self._read(query.where(ended_at.is_(None) | (ended_at >= window.start)))
 
     async def unfinished(self, practice: bool | None = None) -> tuple[Incident, ...]:
         """The incidents that have not ended (`ended_at` is None), the oldest first; `practice` as in `page`."""
-        query = select(IncidentRow).where(col(IncidentRow.ended_at).is_(None), *_filters((), practice, None))
+        query = _DOCUMENTS.where(col(IncidentRow.ended_at).is_(None), *_filters((), practice, None))
         query = query.order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
         return await self._read(query)
 
-    async def _read(self, query: Select[IncidentRow]) -> tuple[Incident, ...]:
+    async def _read(self, query: Select[str]) -> tuple[Incident, ...]:
         await self._flush_all()
-        return tuple(_incident(row) for row in await self._session.scalars(query))
+        return tuple(map(Incident.model_validate_json, await self._session.scalars(query)))
 
 
-def _fill(row: IncidentRow, incident: Incident) -> None:
-    for name in (
-        "title",
-        "status",
-        "practice_run",
-        "opened_at",
-        "ended_at",
-        "severity",
-        "taken_by",
-        "snoozed_until",
-        "public",
-    ):
-        setattr(row, name, getattr(incident, name))
-    row.environment = (incident.environment or "").lower()
-    row.services = "\n".join(("", *incident.services, "")).lower()
-    row.words = " ".join((incident.id, incident.title, row.environment, incident.taken_by, *incident.services)).lower()
-    row.document = incident.model_dump_json()
+def _columns(incident: Incident) -> dict[str, object]:
+    environment = (incident.environment or "").lower()
+    return {
+        **{name: getattr(incident, name) for name in _AS_THEY_ARE},
+        "environment": environment,
+        "services": "\n".join(("", *incident.services, "")).lower(),
+        "words": " ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services)).lower(),
+        "document": incident.model_dump_json(),
+    }
 
 
 def _filters(
@@ -200,7 +197,3 @@ def _filters(
     if practice_run is not None:
         filters.append(col(IncidentRow.practice_run) == practice_run)
     return filters
-
-
-def _incident(row: IncidentRow) -> Incident:
-    return Incident.model_validate_json(row.document)

@@ -4,16 +4,17 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import bindparam, select
+from sqlalchemy import bindparam, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
-from sqlmodel import col
 
 from .tables import SenderRow, SenderValueRow
 
-_OF_SENDER = select(SenderValueRow).where(
-    col(SenderValueRow.sender) == bindparam("sender"),
-    col(SenderValueRow.value).in_(bindparam("values", expanding=True)),
+_VALUES = SenderValueRow.metadata.tables["sender_values"]
+_OF_SENDER = select(_VALUES.c.value, _VALUES.c.incidents).where(
+    _VALUES.c.sender == bindparam("sender"), _VALUES.c.value.in_(bindparam("values", expanding=True))
 )
+_INSERT = insert(_VALUES)
+_UPDATE = update(_VALUES).where(_VALUES.c.sender == bindparam("of"), _VALUES.c.value == bindparam("counted"))
 _EXACT_WITHIN = timedelta(seconds=15)
 """How far `heard_at` may lag behind. Otherwise it would be written for every alert of an alert storm."""
 
@@ -32,7 +33,9 @@ class Senders:
     def __init__(self, session: AsyncSession) -> None:
         self._session = session
         self._senders: dict[str, SenderRow] = {}
-        self._values: dict[tuple[str, str], SenderValueRow] = {}
+        self._values: dict[tuple[str, str], int] = {}
+        self._stored: set[tuple[str, str]] = set()
+        self._unsaved: set[tuple[str, str]] = set()
 
     async def heard(self, sender: str, at: datetime) -> None:
         """Record that a sender reported."""
@@ -50,17 +53,30 @@ class Senders:
 
     async def counts(self, sender: str, values: Collection[str]) -> Counts:
         """How common some label values are in a sender's alerts."""
-        row, known = await self._sender(sender), await self._of(sender, values)
-        return Counts(row.incidents if row else 0, {value: known[value].incidents for value in values})
+        row = await self._sender(sender)
+        await self._read(sender, values)
+        return Counts(row.incidents if row else 0, {value: self._values[sender, value] for value in values})
 
     async def count(self, sender: str, values: Collection[str], *, new_incident: bool) -> None:
         """Count an alert's values that are new to its incident."""
         row = await self._sender(sender)
         if row is not None and new_incident:
             row.incidents += 1
-        for value in (await self._of(sender, values)).values():
-            value.incidents += 1
-            self._session.add(value)
+        await self._read(sender, values)
+        for value in values:
+            self._values[sender, value] += 1
+            self._unsaved.add((sender, value))
+
+    async def flush(self) -> None:
+        """Write the changed counts of values."""
+        unsaved, self._unsaved, counts = self._unsaved, set(), self._values
+        if new := unsaved - self._stored:
+            rows = [{"sender": sender, "value": value, "incidents": counts[sender, value]} for sender, value in new]
+            await self._session.execute(_INSERT, rows)
+        if changed := unsaved & self._stored:
+            rows = [{"of": sender, "counted": value, "incidents": counts[sender, value]} for sender, value in changed]
+            await self._session.execute(_UPDATE, rows)
+        self._stored |= unsaved
 
     async def _sender(self, sender: str) -> SenderRow | None:
         if sender not in self._senders:
@@ -70,12 +86,10 @@ class Senders:
             self._senders[sender] = row
         return self._senders[sender]
 
-    async def _of(self, sender: str, values: Collection[str]) -> Mapping[str, SenderValueRow]:
+    async def _read(self, sender: str, values: Collection[str]) -> None:
         missing = [value for value in values if (sender, value) not in self._values]
         if missing:
-            self._values |= {
-                (sender, value): SenderValueRow(sender=sender, value=value, incidents=0) for value in missing
-            }
-            for row in await self._session.scalars(_OF_SENDER, {"sender": sender, "values": missing}):
-                self._values[sender, row.value] = row
-        return {value: self._values[sender, value] for value in values}
+            self._values |= {(sender, value): 0 for value in missing}
+            for value, incidents in await self._session.execute(_OF_SENDER, {"sender": sender, "values": missing}):
+                self._values[sender, value] = incidents
+                self._stored.add((sender, value))

@@ -1,18 +1,18 @@
 """Stores the services, namespaces, machines and label values of incidents, by which later alerts are matched to them.
 
-There is one row for each incident and value, however many alerts have it. A transaction reads each value only once, so
-an alert storm takes few queries.
+There is one row for each incident and value, however many alerts have it. A transaction reads each row only once and
+writes in bulk, so an alert storm takes few queries.
 """
 
 import json
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import lru_cache
+from typing import Any, TypeVar
 
-from sqlalchemy import bindparam, delete, or_, select
+from sqlalchemy import and_, bindparam, delete, insert, or_, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
-from sqlalchemy.orm import aliased
 from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
@@ -21,32 +21,38 @@ from .alerts import TAKES_ALERTS
 from .incidents import Incidents
 from .tables import AlertRow, IncidentRow, IncidentTieRow
 
+T = TypeVar("T")
+
 MOST_TIES = 1000
-"""How many ties are read in one query, the latest first."""
+"""How many ties with one key are read, the latest first."""
 
 _MOST_RULES = 20
 _KEYS_READ = 200
 """How many keys are read in one query."""
+_INCIDENTS_READ, _MOST_OF_INCIDENTS = 100, 2500
+"""Of how many incidents the ties are read in one query, and how many ties at most. Most incidents have about ten."""
 EXACT_WITHIN = timedelta(seconds=10)
 """How far a tie's times may lag behind its alerts. Otherwise every alert of an alert storm would write them."""
 
+_TABLE = IncidentTieRow.metadata.tables["incident_ties"]
+_INCIDENTS = IncidentRow.metadata.tables["incidents"]
+_ROWS = select(_TABLE.c.incident_id, _TABLE.c.key, _TABLE.c.rules, _TABLE.c.first_at, _TABLE.c.last_at)
+_HAS_KEY = _TABLE.c.key.in_(bindparam("keys", expanding=True))
 _OF_KEYS = (
-    select(IncidentTieRow, IncidentRow, TAKES_ALERTS)
-    .join(IncidentRow, col(IncidentRow.id) == col(IncidentTieRow.incident_id))
-    .where(
-        col(IncidentTieRow.key).in_(bindparam("keys", expanding=True)),
-        # If ended_after is null, this is never true.
-        or_(TAKES_ALERTS, col(IncidentRow.ended_at) >= bindparam("ended_after")),
-    )
-    .order_by(col(IncidentTieRow.last_at).desc(), col(IncidentTieRow.incident_id))
+    _ROWS.add_columns(_INCIDENTS.c.document, and_(_INCIDENTS.c.ended_at.is_not(None), TAKES_ALERTS))
+    .join(_INCIDENTS, _INCIDENTS.c.id == _TABLE.c.incident_id)
+    # If ended_after is null, the comparison is never true.
+    .where(_HAS_KEY, or_(TAKES_ALERTS, _INCIDENTS.c.ended_at >= bindparam("ended_after")))
+    .order_by(_TABLE.c.last_at.desc(), _TABLE.c.incident_id)
     .limit(MOST_TIES)
 )
-_OTHER = aliased(IncidentTieRow)
-_OF_KEYS_WITH = _OF_KEYS.where(
-    col(IncidentTieRow.incident_id).in_(
-        select(col(_OTHER.incident_id)).where(col(_OTHER.key).in_(bindparam("having", expanding=True)))
-    )
-)
+_OF_INCIDENTS = _ROWS.where(_TABLE.c.incident_id.in_(bindparam("incidents", expanding=True)))
+_ALL_OF_INCIDENTS = _OF_INCIDENTS.limit(_MOST_OF_INCIDENTS)
+_SOME_OF_INCIDENTS = _OF_INCIDENTS.where(_HAS_KEY)
+_INSERT = insert(_TABLE)
+_UPDATE = update(_TABLE).where(_TABLE.c.incident_id == bindparam("of"), _TABLE.c.key == bindparam("with_key"))
+
+_Pair = tuple[IncidentId, str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,86 +73,126 @@ class Tie:
     open: bool
 
 
+@dataclass(slots=True)
+class _Row:
+    rules: str
+    first_at: datetime
+    last_at: datetime
+    stored: bool = True
+
+
 class Ties:
     """The ties within one transaction."""
 
     def __init__(self, session: AsyncSession, incidents: Incidents) -> None:
         self._session = session
         self._incidents = incidents
-        self._rows: dict[str, dict[str, IncidentTieRow]] = {}
+        self._rows: dict[str, dict[IncidentId, _Row]] = {}
+        self._unsaved: dict[_Pair, _Row] = {}
+        self._left_firing: set[IncidentId] = set()
+        # What has been read: all ties with a key, all ties of an incident, or an incident's ties with some keys.
         self._read_back_to: dict[str, datetime | None] = {}
-        self._left_firing: set[str] = set()
-        self.version = 0
-        """Changes when an incident gets a key that another incident already has."""
+        self._complete: set[IncidentId] = set()
+        self._partial: dict[IncidentId, set[str]] = {}
 
-    async def prefetch(self, keys: Iterable[str], ended_after: datetime | None) -> None:
-        """Load the ties of many alerts' keys in few queries, so that `of_keys` needs none."""
-        wanted = tuple(dict.fromkeys(keys))
-        for start in range(0, len(wanted), _KEYS_READ):
-            await self._read(wanted[start : start + _KEYS_READ], ended_after, only_whole=True)
+    async def read_keys(self, keys: Iterable[str], ended_after: datetime | None) -> None:
+        """Load the ties with these keys in few queries, unless they were read before and as far back."""
+        read = self._read_back_to
+        missing = [key for key in dict.fromkeys(keys) if key not in read or _is_before(ended_after, read[key])]
+        for some in _chunks(missing, _KEYS_READ):
+            await self._read_keys(some, ended_after)
 
-    async def prefetch_with(self, having: Collection[str], keys: Collection[str], ended_after: datetime | None) -> None:
-        """Load all ties of the keys in `having`, and those of `keys` for the incidents that these lead to."""
-        missing = self._unread(having, ended_after)
-        if missing and len(keys) <= _KEYS_READ:
-            asked = {"having": missing, "keys": [*missing, *keys], "ended_after": ended_after}
-            found = (await self._session.execute(_OF_KEYS_WITH, asked)).all()
-            if len(found) < MOST_TIES:
-                self._hold(found, missing, ended_after)
-        await self.prefetch(missing, ended_after)
+    async def read_incidents(self, incidents: Iterable[IncidentId], keys: Collection[str]) -> None:
+        """Load the ties that these incidents have with these keys, however many other incidents have the keys."""
+        unread = [each for each in dict.fromkeys(incidents) if each not in self._complete]
+        for some in _chunks([each for each in unread if each not in self._partial], _INCIDENTS_READ):
+            found = (await self._session.execute(_ALL_OF_INCIDENTS, {"incidents": some})).all()
+            if len(found) < _MOST_OF_INCIDENTS:
+                self._hold(found)
+                self._complete.update(some)
+            else:
+                self._partial |= {each: set() for each in some}
+        large = [each for each in unread if each in self._partial and not self._partial[each].issuperset(keys)]
+        for some in _chunks(large, _INCIDENTS_READ):
+            self._hold(await self._session.execute(_SOME_OF_INCIDENTS, {"incidents": some, "keys": list(keys)}))
+            for each in some:
+                self._partial[each].update(keys)
 
-    async def tied(self, keys: Collection[str], ended_after: datetime | None) -> tuple[str, ...]:
-        """The keys among these that any incident has."""
-        await self._read(keys, ended_after)
-        return tuple(filter(self._rows.__getitem__, keys))
-
-    async def of_keys(self, keys: Collection[str], run: RunId | None, ended_after: datetime | None) -> tuple[Tie, ...]:
-        """The ties with these keys of the incidents of a practice run, or real ones for None.
+    async def incidents_with(
+        self, key: str, run: RunId | None, ended_after: datetime | None, since: datetime | None = None
+    ) -> list[Incident]:
+        """The incidents with a key, of a practice run, or real ones for None.
 
         Args:
             ended_after: Include incidents that ended after this; None: only those that still accept alerts.
+            since: Leave out those whose last alert with the key began before this.
         """
-        await self._read(keys, ended_after)
+        await self.read_keys((key,), ended_after)
         found = []
-        for key in keys:
-            for row in self._rows[key].values():
-                incident = await self._incidents.get(IncidentId(row.incident_id))
-                takes_alerts = incident.ended_at is None or row.incident_id in self._left_firing
+        for incident_id, row in self._rows.get(key, {}).items():
+            if since is None or row.last_at >= since:
+                incident = await self._incidents.get(incident_id)
                 ended_lately = ended_after and incident.ended_at and incident.ended_at >= ended_after
-                if incident.practice_run == run and (takes_alerts or ended_lately):
-                    rules = _rules(row.rules)
-                    found.append(Tie(incident, key, rules, row.first_at, row.last_at, takes_alerts))
-        return tuple(found)
+                if incident.practice_run == run and (self._takes_alerts(incident) or ended_lately):
+                    found.append(incident)
+        return found
 
-    async def add(self, incident_id: IncidentId, keys: Iterable[str], rule: str, at: datetime) -> tuple[str, ...]:
+    async def between(self, incidents: Collection[Incident], keys: Collection[str]) -> list[Tie]:
+        """The ties that these incidents have with these keys, in the order of the keys."""
+        await self.read_incidents([incident.id for incident in incidents], keys)
+        return [
+            Tie(incident, key, _rules(row.rules), row.first_at, row.last_at, self._takes_alerts(incident))
+            for key in keys
+            if (rows := self._rows.get(key))
+            for incident in incidents
+            if (row := rows.get(incident.id))
+        ]
+
+    async def add(
+        self, incident_id: IncidentId, keys: Collection[str], rule: str, at: datetime, *, first: bool = False
+    ) -> tuple[str, ...]:
         """Add an alert's keys to an incident; returns those that are new to it.
 
         Args:
             rule: The alert's name.
             at: When the alert began.
+            first: Whether the incident is new, so that it has no stored ties.
         """
-        keys = tuple(dict.fromkeys(keys))
-        await self._read([key for key in keys if incident_id not in self._rows.get(key, ())], None)
+        if first:
+            self._complete.add(incident_id)
+        await self.read_incidents((incident_id,), keys)
         new = []
         for key in keys:
-            row = self._rows[key].get(incident_id)
-            if row is None:
-                self.version += bool(self._rows[key])
-                row = IncidentTieRow(
-                    incident_id=incident_id, key=key, rules=json.dumps([rule]), first_at=at, last_at=at
-                )
-                self._rows[key][incident_id] = row
-                new.append(row)
+            rows = self._rows.setdefault(key, {})
+            if incident_id not in rows:
+                rows[incident_id] = self._unsaved[incident_id, key] = _Row(json.dumps([rule]), at, at, stored=False)
+                new.append(key)
+            elif _extend(rows[incident_id], rule, at):
+                self._unsaved[incident_id, key] = rows[incident_id]
+        return tuple(new)
+
+    async def flush(self) -> None:
+        """Write the new and changed ties. Their incidents must have been written."""
+        unsaved, self._unsaved = self._unsaved, {}
+        new, changed = [], []
+        for (incident_id, key), row in unsaved.items():
+            columns = {"rules": row.rules, "first_at": row.first_at, "last_at": row.last_at}
+            if row.stored:
+                changed.append({"of": incident_id, "with_key": key, **columns})
             else:
-                _extend(row, rule, at)
-        self._session.add_all(new)
-        return tuple(row.key for row in new)
+                new.append({"incident_id": incident_id, "key": key, **columns})
+            row.stored = True
+        if new:
+            await self._session.execute(_INSERT, new)
+        if changed:
+            await self._session.execute(_UPDATE, changed)
 
     async def remove(self, incident_id: IncidentId) -> None:
         """Delete the ties of an incident."""
         await self._session.execute(delete(IncidentTieRow).where(col(IncidentTieRow.incident_id) == incident_id))
-        self._rows.clear()
-        self._read_back_to.clear()
+        self._unsaved = {pair: row for pair, row in self._unsaved.items() if pair[0] != incident_id}
+        for rows in self._rows.values():
+            rows.pop(incident_id, None)
 
     async def any_ended(self, before: datetime) -> bool:
         """Whether any incident that ended before a time still has ties."""
@@ -169,38 +215,32 @@ class Ties:
         query = select(col(IncidentRow.id)).where(col(IncidentRow.ended_at).is_(None), ~tied.exists(), alerts.exists())
         return tuple(IncidentId(row) for row in await self._session.scalars(query))
 
-    async def _read(self, keys: Collection[str], ended_after: datetime | None, *, only_whole: bool = False) -> None:
-        """Read the ties of keys that were not read yet, or not as far back.
+    def _takes_alerts(self, incident: Incident) -> bool:
+        return incident.ended_at is None or incident.id in self._left_firing
 
-        Args:
-            only_whole: Discard the result if there are more ties than one query returns.
-        """
-        missing = self._unread(keys, ended_after)
-        if not missing:
+    async def _read_keys(self, keys: Sequence[str], ended_after: datetime | None) -> None:
+        found = (await self._session.execute(_OF_KEYS, {"keys": keys, "ended_after": ended_after})).all()
+        if len(found) == MOST_TIES and len(keys) > 1:  # a common key must not crowd out the others
+            await self._read_keys(keys[: len(keys) // 2], ended_after)
+            await self._read_keys(keys[len(keys) // 2 :], ended_after)
             return
-        found = (await self._session.execute(_OF_KEYS, {"keys": missing, "ended_after": ended_after})).all()
-        if not only_whole or len(found) < MOST_TIES:
-            self._hold(found, missing, ended_after)
+        self._hold(row[:-2] for row in found)
+        for incident_id, *_, document, left_firing in found:
+            self._incidents.hold(incident_id, document)
+            if left_firing:
+                self._left_firing.add(incident_id)
+        self._read_back_to |= dict.fromkeys(keys, ended_after)
 
-    def _unread(self, keys: Collection[str], ended_after: datetime | None) -> list[str]:
-        read = self._read_back_to
-        return [key for key in keys if key not in read or _is_before(ended_after, read[key])]
+    def _hold(self, found: Iterable[Sequence[Any]]) -> None:
+        """Keep rows that were read, unless this transaction has its own version of them."""
+        for incident_id, key, rules, first_at, last_at in found:
+            rows = self._rows.setdefault(key, {})
+            if incident_id not in rows:
+                rows[incident_id] = _Row(rules, first_at, last_at)
 
-    def _hold(
-        self,
-        found: Iterable[tuple[IncidentTieRow, IncidentRow, bool]],
-        whole: Iterable[str],
-        ended_after: datetime | None,
-    ) -> None:
-        """Keep rows that were read; for the keys in `whole` these are all."""
-        for key in whole:
-            self._rows.setdefault(key, {})
-            self._read_back_to[key] = ended_after
-        for row, incident, open in found:
-            self._rows.setdefault(row.key, {})[row.incident_id] = row
-            self._incidents.hold(incident)
-            if open and incident.ended_at is not None:
-                self._left_firing.add(row.incident_id)
+
+def _chunks(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+    return (items[start : start + size] for start in range(0, len(items), size))
 
 
 def _is_before(wanted: datetime | None, read: datetime | None) -> bool:
@@ -212,11 +252,13 @@ def _rules(text: str) -> tuple[str, ...]:
     return tuple(json.loads(text))
 
 
-def _extend(row: IncidentTieRow, rule: str, at: datetime) -> None:
-    """Add an alert to a tie; its rule moves to the end of the list."""
+def _extend(row: _Row, rule: str, at: datetime) -> bool:
+    """Add an alert to a tie; its rule moves to the end of the list. Returns whether the tie has changed."""
     rules = _rules(row.rules)
-    if at > row.last_at + EXACT_WITHIN or rule not in rules:
+    later, earlier = at > row.last_at + EXACT_WITHIN or rule not in rules, at < row.first_at
+    if later:
         row.last_at = max(row.last_at, at)
         row.rules = json.dumps([*(each for each in rules if each != rule), rule][-_MOST_RULES:])
-    if at < row.first_at:
+    if earlier:
         row.first_at = at
+    return later or earlier

@@ -7,10 +7,11 @@ from pathlib import Path
 import pytest
 
 from incident_commander.domain.base import Fingerprint
-from incident_commander.ingest import Intake
+from incident_commander.ingest import Intake, Overloaded, correlation
 from incident_commander.store import Database, DatabaseClosed
 
 from ..store.databases import opened
+from .intake_bench import IntakeBench
 from .test_intake import alert
 from .worlds import Worlds
 
@@ -72,3 +73,82 @@ async def test_a_single_alert_does_not_wait_for_all_of_a_large_request(
 
     await asyncio.gather(send("large", 60), send("single", 1))
     assert answered == ["single", "large"]
+
+
+def _warnings(services: range) -> list[dict[str, str]]:
+    return [
+        {"alertname": "Slow", "service": f"svc-{n:04}", "namespace": "shop", "severity": "warning"} for n in services
+    ]
+
+
+CRITICAL = {"alertname": "Down", "service": "checkout", "severity": "critical"}
+
+
+@pytest.fixture
+def bench(database: Database, monkeypatch: pytest.MonkeyPatch) -> IntakeBench:
+    monkeypatch.setattr("incident_commander.ingest.group_commit.ALERTS_PER_TRANSACTION", 10)
+    return IntakeBench(database)
+
+
+async def test_a_critical_alert_at_the_end_of_a_large_request_is_in_its_first_transaction(bench: IntakeBench) -> None:
+    commits: list[frozenset[str]] = []
+    bench.database.subscribe(commits.append)
+    outcomes = await bench.fire(*_warnings(range(40)), CRITICAL)
+    assert outcomes[-1].incident_id in commits[0]
+    services = {incident.id: incident.services for incident in await bench.incidents()}
+    assert [services[each.incident_id] for each in outcomes] == [(f"svc-{n:04}",) for n in range(40)] + [("checkout",)]
+
+
+async def test_a_critical_alert_goes_before_earlier_requests(bench: IntakeBench) -> None:
+    commits: list[frozenset[str]] = []
+    bench.database.subscribe(commits.append)
+    earlier = [bench.fire(*_warnings(range(first, first + 10))) for first in range(0, 40, 10)]
+    *_, (critical,) = await asyncio.gather(*earlier, bench.fire(CRITICAL))
+    assert critical.incident_id in commits[0]
+
+
+async def test_deliveries_of_one_alert_keep_their_order_when_it_gets_more_severe(bench: IntakeBench) -> None:
+    mild = alert(instance="a").model_copy(update={"severity": "low"})
+    others = [alert(instance=f"i{number}").model_copy(update={"severity": "medium"}) for number in range(30)]
+    first, second = await asyncio.gather(
+        bench.intake.accept([*others, mild]), bench.intake.accept([mild.model_copy(update={"severity": "critical"})])
+    )
+    assert (first.outcomes[-1].became, second.outcomes[0].became) == ("grouped", "resent")
+    async with bench.database.read() as unit:
+        (stored,) = await unit.alerts.by_fingerprint(mild.fingerprint)
+    assert stored.alert.severity == "critical"
+
+
+async def test_a_critical_alert_is_admitted_while_warnings_are_refused(bench: IntakeBench, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.ingest.intake.MAX_WAITING", 5)
+    _, refused, (critical,) = await asyncio.gather(
+        bench.fire(*_warnings(range(5))), bench.fire(*_warnings(range(5, 6))), bench.fire(CRITICAL),
+        return_exceptions=True,
+    )  # fmt: skip
+    assert isinstance(refused, Overloaded)
+    assert critical.became == "opened"
+
+
+async def test_an_alert_does_not_wait_behind_queued_writers(bench: IntakeBench) -> None:
+    stored = asyncio.Event()
+
+    async def investigate() -> None:
+        async with bench.database.write():
+            await stored.wait()
+
+    async with bench.database.write():
+        investigation, sent = asyncio.create_task(investigate()), asyncio.create_task(bench.fire(CRITICAL))
+        for _ in range(20):
+            await asyncio.sleep(0)
+    await sent
+    stored.set()
+    await investigation
+
+
+async def test_an_alert_is_not_compared_with_incidents_that_share_only_common_values(database, monkeypatch) -> None:
+    bench, compared = IntakeBench(database), []
+    await bench.fire(*_warnings(range(60)))
+    weighing = correlation._Weighing
+    monkeypatch.setattr(correlation, "_Weighing", lambda *arguments: compared.append(1) or weighing(*arguments))
+    unrelated, related = await bench.fire(*_warnings(range(60, 61)), _warnings(range(1))[0] | {"alertname": "Down"})
+    assert (unrelated.became, related.became, len(compared)) == ("opened", "grouped", 1)
