@@ -76,6 +76,7 @@ from ..response.trust import Trust, installed_ladder
 from ..response.voter_processes import VoterProcesses, voter_command
 from ..response.voting import Voters, VotersHere
 from ..response.workers import Workers
+from ..response.workflows.queue import InvestigationQueue
 from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
 from ..sandbox.topology import Company
 from ..store import Database, workflow_url
@@ -151,7 +152,7 @@ def build(
         return await compare_run(company, run, incident, predictions)
 
     async def opened(incident_id: IncidentId) -> None:
-        await lifecycle.respond(incident_id)
+        await follow_up.opened(incident_id)
 
     ladder = installed_ladder(catalogue)
     trust = Trust(database, ladder)
@@ -190,8 +191,9 @@ def build(
         assess=assessor.assess,
     )
     workflows = workflow_url(settings.resolved_workflow_database_url())
-    lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows)
-    follow_up = FollowUp(database, lifecycle.respond)
+    waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
+    lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows, waiting)
+    follow_up = FollowUp(database, lifecycle.take_turn)
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"

@@ -77,7 +77,9 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     """Run what only one worker may run at a time."""
     lifecycle, follow_up, intake = commander.lifecycle, commander.follow_up, commander.intake
     jobs: list[Job] = [
-        every(TIDY_SECONDS, intake.expire, lifecycle.take_up, lambda: follow_up.look(storm=intake.in_storm)),
+        every(TIDY_SECONDS, intake.expire, lifecycle.take_up),
+        partial(follow_up.fill, lifecycle.queue),
+        partial(lifecycle.queue.run, follow_up.follow),
         every(RESUME_SECONDS, lifecycle.engine.resume_idle),
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,

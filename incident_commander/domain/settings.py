@@ -98,6 +98,7 @@ class Settings(BaseSettings):
         default=None, description="folder of archived incidents; none: archive in data_dir, with SQLite only"
     )
     analysis_processes: int = Field(default=1, ge=1, description="worker processes for analysis")
+    concurrent_investigations: int = Field(default=4, ge=1, description="investigations of one severity at once")
     notify_urls: list[str] = Field(default=[], repr=False, description="apprise URLs for updates; none: timeline only")
     notify_file: Path | None = Field(
         default=None, description="file with notification routes; none: notify_urls get everything"

@@ -30,9 +30,6 @@ TRANSACTIONS_IN_A_ROW = 50
 STORM_ALERTS, STORM_SECONDS = 200, 5.0
 """So many alerts within this time are an alert storm."""
 
-RUSH_ALERTS, RUSH_SECONDS = 25, 0.25
-"""While so many alerts are written within this time, investigations take turns with their senders."""
-
 _log = structlog.get_logger(__name__)
 
 
@@ -54,10 +51,7 @@ class GroupCommit:
     @property
     def in_storm(self) -> bool:
         """Whether alerts arrive so fast that their senders compete with other work."""
-        return self._has_written(STORM_ALERTS, STORM_SECONDS)
-
-    def _has_written(self, alerts: int, seconds: float) -> bool:
-        return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
+        return len(self._written) == STORM_ALERTS and time.monotonic() - self._written[0] < STORM_SECONDS
 
     async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
         """Place alerts, each in the context of its practice run, and return their outcomes once they are durable.
@@ -83,8 +77,6 @@ class GroupCommit:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
                 self._written.extend(begun for _ in batch)
-                if self._has_written(RUSH_ALERTS, RUSH_SECONDS):
-                    self._database.right_of_way.claim()
                 shared = len({delivery.request for delivery in batch}) > 1
                 if (shared or self._backlog) and len(self._backlog) < ALERTS_PER_TRANSACTION:
                     await asyncio.sleep(max(0.0, begun + GATHERING_SECONDS - time.monotonic()))

@@ -1,9 +1,10 @@
 """Investigates real incidents again until they are over, and decides when and why."""
 
 import asyncio
+import contextlib
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
 import structlog
 
@@ -14,7 +15,9 @@ from ..domain.incident import Incident, Stage
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..store import Database, Unit
+from ..store.backlog import Waiting
 from ..telemetry.sources import Sources
+from .workflows.queue import InvestigationQueue, Rank
 
 AFTER = tuple(timedelta(minutes=minutes) for minutes in (1, 2, 5, 10))
 """When an incident that has not ended is investigated again. By then, metrics show more than when it was opened.
@@ -27,10 +30,12 @@ SETTLING = timedelta(seconds=10)
 APART = timedelta(seconds=30)
 """The shortest time from the start of one investigation to the next, however many alerts join."""
 LOOK_AT_ALL_EVERY = timedelta(minutes=1)
-"""How often every unfinished incident is checked, since other processes may have changed it."""
+"""How often the unfinished incidents without a next investigation are checked, since a workflow may have failed."""
 
-APART_IN_STORM = timedelta(seconds=10)
-"""In an alert storm, repeated investigations start so far apart, since senders wait for the same core."""
+LOOK_EVERY_SECONDS = 1.0
+"""How often the incidents that changed or came due are queued. A new incident is queued at once."""
+LOOKS_APART_SECONDS = 0.05
+"""The shortest pause between two looks, so that many new incidents share one query."""
 
 RETRY_AFTER = timedelta(seconds=5)
 """Pause after an incident could not be checked."""
@@ -87,7 +92,8 @@ class FollowUp:
     What is due is read from the ledger each time, so that nothing is lost or repeated after a crash.
 
     Args:
-        respond: Starts an investigation by its first round; starting the same one again has no effect.
+        respond: Starts an investigation by its first round, and returns when the next one may start. Starting the same
+            one again has no effect.
         longest: After this time an incident is investigated again only when something happens.
     """
 
@@ -96,15 +102,18 @@ class FollowUp:
         self._database = database
         self._respond = respond
         self._changed: set[IncidentId] = set()
+        self._known: set[IncidentId] = set()
+        self._queued: set[IncidentId] = set()
         self._due: dict[IncidentId, datetime] = {}
         self._started: dict[IncidentId, int] = {}
-        self._all_due = self._renewed_at = datetime.min.replace(tzinfo=UTC)
+        self._all_due: datetime | None = None
+        self._hurry = asyncio.Event()
         self._unsubscribe: Callable[[], None] = lambda: None
 
     def open(self) -> None:
         """Subscribe to changes of incidents. The next look checks all of them."""
-        self._all_due = datetime.min.replace(tzinfo=UTC)
-        self._unsubscribe = self._database.subscribe(lambda touched: self._changed.update(touched))
+        self._all_due, self._hurry = None, asyncio.Event()
+        self._unsubscribe = self._database.subscribe(self._note)
 
     def close(self) -> None:
         """Unsubscribe."""
@@ -115,29 +124,43 @@ class FollowUp:
         """When the next investigation is due if nothing changes until then."""
         return min(self._due.values(), default=None)
 
-    async def look(self, *, storm: bool = False) -> None:
-        """Start the investigations that are due; in an alert storm only first ones, and the longest overdue."""
+    async def opened(self, incident_id: IncidentId) -> None:
+        """Queue a new or reopened incident without waiting for the next look."""
+        self._hurry.set()
+
+    async def fill(self, queue: InvestigationQueue) -> None:
+        """Queue the real incidents that changed or came due, and start new practice incidents. Runs until cancelled."""
+        while True:
+            self._hurry.clear()
+            new_practice = []
+            for incident in await self._to_follow():
+                if not incident.practice:
+                    queue.add(incident.id, Rank.of(incident))
+                elif incident.id not in self._known and not incident.diagnosed:
+                    new_practice.append(incident.id)
+                self._known.add(incident.id)
+            for incident_id in new_practice:
+                await self._respond(incident_id, 1)
+            await asyncio.sleep(LOOKS_APART_SECONDS)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(LOOK_EVERY_SECONDS):
+                    await self._hurry.wait()
+
+    async def look(self) -> None:
+        """Follow the incidents that changed or came due, one after the other and without a queue."""
+        for incident in await self._to_follow():
+            await self.follow(incident.id)
+
+    async def follow(self, incident_id: IncidentId) -> None:
+        """Start an incident's investigation if one is due; otherwise note when the next one is."""
         now = self._database.now()
-        if not now < self._all_due <= now + LOOK_AT_ALL_EVERY:  # due, or the clock was set back
-            async with self._database.read() as unit:
-                unfinished = await unit.incidents.unfinished(practice=False)
-            self._changed.update(incident.id for incident in unfinished)
-            self._all_due, self._renewed_at = now + LOOK_AT_ALL_EVERY, min(self._renewed_at, now)
-            self._started.clear()
-        due = self._changed | {incident_id for incident_id, at in self._due.items() if at <= now}
-        self._changed = set()
-        for incident_id in sorted(due, key=lambda each: self._due.get(each, now)):
-            held = storm and now < self._renewed_at + APART_IN_STORM
-            if held and incident_id in self._due:
-                self._due[incident_id] = min(self._due[incident_id], now)
-                continue
-            await asyncio.sleep(0)  # SQLite is read in the event loop
-            self._due.pop(incident_id, None)
-            try:
-                await self._follow(incident_id, now, held)
-            except Exception:  # noqa: BLE001 - one unreadable incident must not hold up the others
-                self._due[incident_id] = now + RETRY_AFTER
-                _log.exception("incident=<%s> | could not be checked, trying again", incident_id)
+        self._due.pop(incident_id, None)
+        self._queued.discard(incident_id)
+        try:
+            await self._follow(incident_id, now)
+        except Exception:  # noqa: BLE001 - one unreadable incident must not hold up the others
+            self._due[incident_id] = now + RETRY_AFTER
+            _log.exception("incident=<%s> | could not be checked, trying again", incident_id)
 
     async def watch(self, sources: Sources) -> None:
         """Investigate waiting incidents again when a telemetry source that was down answers. Runs until cancelled."""
@@ -152,6 +175,43 @@ class FollowUp:
                     await self._request(incident_id, f"{name} answers again")
             silent = {state.name for state in states if state.state in ("degraded", "down")}
             await asyncio.sleep(ASK_SOURCES_EVERY.total_seconds())
+
+    def _note(self, touched: frozenset[IncidentId]) -> None:
+        self._changed.update(touched)
+        if not touched <= self._known:
+            self._hurry.set()
+
+    async def _to_follow(self) -> list[Waiting]:
+        """The incidents that changed or came due since the last call."""
+        now = self._database.now()
+        if self._all_due is None or not now < self._all_due <= now + LOOK_AT_ALL_EVERY:
+            await self._look_at_all(now)
+        due = (each for each, at in self._due.items() if at <= now and each not in self._queued)
+        changed, self._changed = self._changed.union(due), set()
+        if not changed:
+            return []
+        try:
+            async with self._database.read() as unit:
+                found = await unit.backlog.of(changed)
+        except BaseException:
+            self._changed |= changed
+            raise
+        for gone in changed.difference(incident.id for incident in found):
+            self._due.pop(gone, None)
+        self._queued.update(incident.id for incident in found if not incident.practice)
+        return found
+
+    async def _look_at_all(self, now: datetime) -> None:
+        from_scratch = self._all_due is None or now < self._all_due  # just opened, or the clock was set back
+        async with self._database.read() as unit:
+            unfinished = set(await unit.backlog.unfinished())
+            if from_scratch:
+                self._changed.update(unfinished, await unit.backlog.without_postmortem())
+                self._queued.clear()
+        self._changed |= unfinished - self._due.keys() - self._queued
+        self._known &= unfinished
+        self._all_due = now + LOOK_AT_ALL_EVERY
+        self._started.clear()
 
     async def _request(self, incident_id: IncidentId, reason: str) -> None:
         now = self._database.now()
@@ -168,7 +228,7 @@ class FollowUp:
                 )
             )
 
-    async def _follow(self, incident_id: IncidentId, now: datetime, held: bool) -> None:
+    async def _follow(self, incident_id: IncidentId, now: datetime) -> None:
         async with self._database.read() as unit:
             incident = await unit.incidents.find(incident_id)
             if incident is None or incident.practice_run is not None:
@@ -180,10 +240,9 @@ class FollowUp:
             await self._ensure(incident_id, newest.round)
         elif at is None:
             self._started.pop(incident_id, None)
-        elif at > now or held:
+        elif at > now:
             self._due[incident_id] = at
         else:
-            self._renewed_at = now
             await self._begin(incident_id, newest, reason)
 
     async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str) -> None:

@@ -1,7 +1,8 @@
 """Runs the stages of an investigation as one durable workflow, which resumes at its stage after a crash."""
 
+import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TypeVar
@@ -25,6 +26,7 @@ from .stage_context import Next, StageContext, load_record, open_desk
 from .stages import MOST_ROUNDS, Stages
 from .workflows.engine import Engine
 from .workflows.instruments import in_stage, investigating
+from .workflows.queue import InvestigationQueue
 
 log = structlog.get_logger(__name__)
 
@@ -35,6 +37,12 @@ StageWork = Callable[[StageContext], Awaitable[Next]]
 T = TypeVar("T")
 
 _BEFORE_ACTING: tuple[Stage, ...] = ("detect", "diagnose", "predict", "propose", "deliberate", "authorise")
+
+_ANALYSIS: tuple[Stage, ...] = ("diagnose", "predict", "propose", "deliberate")
+"""Before these stages an investigation pauses for a more urgent one. After the vote it does not: ballots expire."""
+
+LONGEST_TURN_SECONDS = 120.0
+"""An investigation that takes longer goes on outside the queue, so that a few stuck ones cannot block the others."""
 
 _LISTEN = timedelta(minutes=1)
 """How long one durable wait lasts. A long wait is a loop of short ones, so that no timer outlives a deployment."""
@@ -56,7 +64,9 @@ class Lifecycle:
         stages: Stages,
         practise: Callable[[RunId], Awaitable[None]],
         workflow_database_url: str = "",
+        queue: InvestigationQueue | None = None,
     ) -> None:
+        self.queue = InvestigationQueue(1) if queue is None else queue
         self.engine = Engine(workflow_database_url)
         self.tracer: Tracer = NoOpTracer()
         self._database = database
@@ -66,6 +76,7 @@ class Lifecycle:
         self._respond_workflow: Callable[[str, int], Coroutine[None, None, None]] | None = None
         self._practise_workflow: Callable[[str], Coroutine[None, None, None]] | None = None
         self._restarted: frozenset[str] = frozenset()
+        self._turns: dict[tuple[IncidentId, int], asyncio.Event] = {}
 
     @contextlib.asynccontextmanager
     async def running(self, system_database_url: str, executor_id: str) -> AsyncIterator[None]:
@@ -80,7 +91,7 @@ class Lifecycle:
             self._respond_workflow = DBOS.workflow(name="respond")(self._respond_durably())
             self._practise_workflow = DBOS.workflow(name="practise")(self._practise_durably())
         self.engine.url, self._restarted = system_database_url, frozenset()
-        async with self.engine.running(executor_id, WORKFLOW_VERSION):
+        async with self.engine.running(executor_id, WORKFLOW_VERSION, self._postponed):
             yield
 
     async def respond(self, incident_id: IncidentId, round: int = 1) -> None:
@@ -90,6 +101,21 @@ class Lifecycle:
             round: The round of voting that the investigation begins with.
         """
         await self.engine.start(self._respond_workflow, _workflow_id(incident_id, round), incident_id, round)
+
+    async def take_turn(self, incident_id: IncidentId, round: int) -> None:
+        """Start an investigation like `respond`. If the queue gave it a turn, return when it no longer needs that.
+
+        It needs its turn until it ends, waits for an approval or begins to act.
+        """
+        if incident_id not in self.queue:
+            return await self.respond(incident_id, round)
+        over = self._turns[incident_id, round] = asyncio.Event()
+        try:
+            if await self.engine.start(self._respond_workflow, _workflow_id(incident_id, round), incident_id, round):
+                with contextlib.suppress(TimeoutError):
+                    await asyncio.wait_for(over.wait(), LONGEST_TURN_SECONDS)
+        finally:
+            del self._turns[incident_id, round]
 
     async def practise(self, run: RunId) -> None:
         """Start a practice run. Starting it again has no effect."""
@@ -117,10 +143,27 @@ class Lifecycle:
         workflow = _workflow_id(incident_id, record.investigations[-1])
         await self.engine.send(workflow, answer.model_dump_json(), topic="approval")
 
+    def _end_turn(self, incident_id: IncidentId, first_round: int) -> None:
+        if over := self._turns.get((incident_id, first_round)):
+            over.set()
+
+    async def _postponed(self, workflows: Collection[str]) -> list[str]:
+        """The interrupted investigations that go back into the queue. The ledger says which of their stages have run.
+
+        Those that may hold a person's answer, or have an action to verify, resume at once.
+        """
+        incidents = {name: IncidentId(name.split("/")[1]) for name in workflows if name.startswith("respond/")}
+        async with self._database.read() as unit:
+            analysed = await unit.backlog.only_analysed(set(incidents.values()))
+        return [name for name, incident_id in incidents.items() if incident_id in analysed]
+
     def _respond_durably(self) -> Callable[[str, int], Coroutine[None, None, None]]:
         async def respond(incident_id: str, round: int) -> None:
-            with self.engine.supervised(), investigating(self.tracer, incident_id, round):
-                await self.investigate(IncidentId(incident_id), round)
+            try:
+                with self.engine.supervised(), investigating(self.tracer, incident_id, round):
+                    await self.investigate(IncidentId(incident_id), round)
+            finally:
+                self._end_turn(IncidentId(incident_id), round)
 
         return respond
 
@@ -165,6 +208,7 @@ class Lifecycle:
                 return
         if not await self._decide(incident_id, first_round):
             return
+        self._end_turn(incident_id, first_round)
         after: tuple[tuple[Stage, StageWork], ...] = (("execute", stages.execute), ("verify", stages.verify))
         for stage, work in after:
             if await self._step(incident_id, stage, work, first_round) == "stop":
@@ -177,6 +221,7 @@ class Lifecycle:
             if following == "go_on":
                 following = await self._step(incident_id, "authorise", self._stages.authorise, round)
             if following == "ask":
+                self._end_turn(incident_id, first_round)
                 answer = await self._await_answer(incident_id, round)
                 work = partial(self._stages.answered, answer=answer)
                 following = await self._step(incident_id, "authorise", work, round, part="/answered")
@@ -243,7 +288,8 @@ class Lifecycle:
         """Run a stage as a durable step. A stage that finished before the process died is not run again."""
 
         async def run() -> Next:
-            await self._database.right_of_way.give_way()
+            if stage in _ANALYSIS:
+                await self.queue.make_way(incident_id)
             record = await load_record(self._database, incident_id)
             finished = record.stage_event("stage.finished", stage, round)
             if finished is not None:

@@ -142,7 +142,6 @@ class StageContext:
     async def flush(self) -> None:
         """Write the drafted events in one transaction and reload the record."""
         await self._flush(self.stage)
-        await self._database.right_of_way.give_way()
         self.record = await load_record(self._database, self.incident.id)
 
     async def begin(self) -> None:
@@ -152,7 +151,6 @@ class StageContext:
         self.record = IncidentRecord(incident, (*self.record.events, *events))
 
     async def _flush(self, stage: Stage | None) -> tuple[Incident, list[Event]]:
-        await self._database.right_of_way.give_way()
         async with self._database.write() as unit:
             return await self._write(unit, stage)
 

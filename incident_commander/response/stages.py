@@ -388,7 +388,6 @@ class Stages:
     async def case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
         """What the agents see of an incident at a time."""
         incident, found = record.incident, record.newest_investigation
-        await self.database.right_of_way.give_way()
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         observations, impact = await observe(environment, wave_began(incident, alerts), now)

@@ -26,6 +26,7 @@ from sqlmodel import col
 from ..domain.base import IncidentId, utc_now
 from .accounts import StoredAccounts
 from .alerts import Alerts
+from .backlog import Backlog
 from .certificates import Certificates
 from .changes import Changes
 from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
@@ -42,7 +43,6 @@ from .outcomes import Outcomes
 from .passages import Passages
 from .practice import PracticeRuns
 from .prepared import on_driver
-from .right_of_way import RightOfWay
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
@@ -82,6 +82,7 @@ class Unit:
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touched.add, self.flush)
         self.incident_list = IncidentList(session)
+        self.backlog = Backlog(session)
         self.accounts = StoredAccounts(session)
         self.practice = PracticeRuns(session)
         self.certificates = Certificates(session)
@@ -146,7 +147,6 @@ class Database:
     Attributes:
         failed_at: When a write last failed because of an outage, on the monotonic clock.
         committed_at: When a write last succeeded, on the monotonic clock.
-        right_of_way: Shares the event loop between alert senders and investigations.
     """
 
     def __init__(self, url: str, ledger_key: Path | LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
@@ -154,7 +154,6 @@ class Database:
         self._url = url
         self._key_source = ledger_key
         self.failed_at = self.committed_at = -math.inf
-        self.right_of_way = RightOfWay()
         self._announced = self._practice_runs = 0
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None

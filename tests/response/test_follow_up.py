@@ -3,7 +3,6 @@
 import asyncio
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from unittest.mock import AsyncMock
 
 import pytest
 
@@ -168,24 +167,3 @@ def look_often(monkeypatch: pytest.MonkeyPatch) -> None:
 def reasons(record: IncidentRecord) -> list[str]:
     """Why it was investigated again, each time."""
     return [opened.reason for opened in record.rounds if opened.why == "renewed"]
-
-
-async def test_in_a_storm_repeated_investigations_take_turns_and_none_is_lost(tmp_path, monkeypatch):
-    monkeypatch.setattr(follow_up, "APART_IN_STORM", timedelta(hours=1))
-    started = []
-
-    async def respond(incident_id, round):
-        started.append(incident_id)
-
-    async with commander(sqlite_home(tmp_path)) as serving:
-        monkeypatch.setattr(serving.follow_up, "look", AsyncMock())
-        for service in ("checkout", "mailer"):
-            (incident_id,) = await post(serving, {"alertname": f"{service}Down", "service": service})
-            await handed_over(serving, incident_id)
-        monkeypatch.setattr(follow_up, "next_at", lambda opened_at, after: after)
-        following = follow_up.FollowUp(serving.database, respond)
-        await following.look(storm=True)
-        await following.look(storm=True)
-        assert len(started) == 1
-        await following.look()
-    assert len(set(started)) == 2

@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from datetime import timedelta
 
 import pytest
 
@@ -22,7 +23,7 @@ from .serving import begun, commander, ended, handed_over, post
 async def test_an_incident_whose_response_could_not_be_started_gets_it_without_a_restart(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    begin = Lifecycle.respond
+    begin = Lifecycle.take_turn
     failures = 0
 
     async def fail_once(self: Lifecycle, incident_id: IncidentId, round: int = 1) -> None:
@@ -32,7 +33,8 @@ async def test_an_incident_whose_response_could_not_be_started_gets_it_without_a
             raise ConnectionError("the workflow database did not answer")
         await begin(self, incident_id, round)
 
-    monkeypatch.setattr(Lifecycle, "respond", fail_once)
+    monkeypatch.setattr(Lifecycle, "take_turn", fail_once)
+    monkeypatch.setattr("incident_commander.response.follow_up.RETRY_AFTER", timedelta(0))
     async with commander(home) as serving:
         (incident_id,) = await post(serving, {"alertname": "DiskFull", "service": "billing"})
         record = await handed_over(serving, incident_id)

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
 from datetime import datetime
@@ -15,6 +15,8 @@ from ...store.dialect import ABANDONED_MS
 from ...store.upkeep.outage import brief, is_outage
 
 P = ParamSpec("P")
+Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
+"""Selects the unfinished workflows that are not resumed, because their owner starts them again in their turn."""
 
 _NAME = "incident-commander"
 _FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
@@ -35,7 +37,7 @@ class Engine:
         self._idle: set[str] = set()
 
     @contextlib.asynccontextmanager
-    async def running(self, executor_id: str, version: str) -> AsyncIterator[None]:
+    async def running(self, executor_id: str, version: str, postponed: Postponed) -> AsyncIterator[None]:
         """Launch the engine in this event loop and resume what earlier leaders left. On exit, cancel its workflows."""
         DBOS(
             config={
@@ -50,7 +52,7 @@ class Engine:
         try:
             DBOS.launch()
             self.launched = True
-            await _take_over(executor_id, version)
+            await _take_over(executor_id, version, postponed)
             yield
         finally:
             self.halt()
@@ -67,12 +69,15 @@ class Engine:
 
     async def start(
         self, workflow: Callable[P, Coroutine[None, None, None]] | None, name: str, *args: P.args, **kwargs: P.kwargs
-    ) -> None:
-        """Start a workflow unless it runs or is complete. Other workers leave this to the leader's next look."""
+    ) -> bool:
+        """Start a workflow unless it runs or is complete, and return whether it was started.
 
-        async def start() -> None:
+        Other workers leave this to the leader's next look.
+        """
+
+        async def start() -> bool:
             if workflow is None or not self.launched:
-                return
+                return False
             known = await DBOS.get_workflow_status_async(name)
             if known is not None and known.status in _FAILED_STATES:
                 _log.error("workflow=<%s>, status=<%s> | ended without completing its work", name, known.status)
@@ -81,10 +86,11 @@ class Engine:
             if known is None:
                 with SetWorkflowID(name):
                     await DBOS.start_workflow_async(workflow, *args, **kwargs)
+            return known is None
 
         # In a task and context of its own: a practice environment resumed within a step posts its alerts as part of
         # that step, where no workflow can be started.
-        await asyncio.create_task(start(), context=Context())
+        return await asyncio.create_task(start(), context=Context())
 
     async def send(self, workflow: str, message: str, topic: str) -> None:
         """Store a message for a workflow, whichever worker runs it."""
@@ -131,7 +137,7 @@ class Engine:
             await DBOS.delete_workflows_async([each.workflow_id for each in old])
 
 
-async def _take_over(executor_id: str, version: str) -> None:
+async def _take_over(executor_id: str, version: str, postponed: Postponed) -> None:
     """Resume unfinished workflows. Those of other versions are deleted, so that they are started again.
 
     Their steps had another order, so they cannot be resumed. The ledger prevents the new ones from repeating an action.
@@ -140,8 +146,13 @@ async def _take_over(executor_id: str, version: str) -> None:
     if other := [each.workflow_id for each in left if each.app_version != version]:
         _log.warning("workflows=<%d>, version=<%s> | started by another version, starting again", len(other), version)
         await DBOS.delete_workflows_async(other)
+    later = set(await postponed([each.workflow_id for each in left if each.app_version == version]))
+    if later:
+        await DBOS.delete_workflows_async(sorted(later))
     pending = (each for each in left if each.app_version == version and each.status == "PENDING")
-    if orphans := [each.workflow_id for each in pending if each.executor_id != executor_id]:
+    if orphans := [
+        each.workflow_id for each in pending if each.executor_id != executor_id and each.workflow_id not in later
+    ]:
         await DBOS.resume_workflows_async(orphans)
 
 

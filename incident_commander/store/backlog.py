@@ -1,0 +1,84 @@
+"""Finds the incidents that wait for an investigation, and what decides their order."""
+
+from collections.abc import Collection, Iterator
+from typing import NamedTuple, cast
+
+from sqlalchemy import ColumnElement, func, select
+from sqlmodel import col
+
+from ..domain.alert import Severity
+from ..domain.base import IncidentId
+from ..domain.event import EventKind
+from .repository import Repository
+from .tables import EventRow, IncidentRow
+
+_IDS_PER_QUERY = 500
+_ID = col(IncidentRow.id)
+_REAL = col(IncidentRow.practice_run).is_(None)
+
+
+class Waiting(NamedTuple):
+    """What decides when an incident is investigated.
+
+    Attributes:
+        requested: A person has requested an investigation or ordered an action since the last diagnosis.
+    """
+
+    id: IncidentId
+    severity: Severity
+    practice: bool
+    diagnosed: bool
+    requested: bool
+
+
+def _newest(kind: EventKind, *conditions: ColumnElement[bool]) -> ColumnElement[int]:
+    """The sequence number of the incident's newest event of a kind; 0 if it has none."""
+    query = select(func.max(EventRow.sequence)).where(col(EventRow.incident_id) == _ID, col(EventRow.kind) == kind)
+    return func.coalesce(query.where(*conditions).scalar_subquery(), 0)
+
+
+_WAITING = select(
+    col(IncidentRow.recorded_at),
+    _ID,
+    col(IncidentRow.severity),
+    ~_REAL,
+    _newest("diagnosis.made"),
+    _newest("order.given"),
+    _newest("investigation.requested", col(EventRow.actor) != "response"),
+)
+
+
+class Backlog(Repository):
+    """Reads a few columns of many incidents, without loading the incidents."""
+
+    async def of(self, incidents: Collection[IncidentId]) -> list[Waiting]:
+        """These incidents, the oldest first. Unknown ids are left out."""
+        rows = [row for some in _in_parts(incidents) for row in await self._session.execute(_WAITING.where(some))]
+        return [
+            Waiting(IncidentId(id), cast(Severity, severity), bool(practice), diagnosed > 0, max(asked) > diagnosed)
+            for _, id, severity, practice, diagnosed, *asked in sorted(rows, key=lambda row: row[:2])
+        ]
+
+    async def unfinished(self) -> list[IncidentId]:
+        """The real incidents that have not ended."""
+        return await self._real(col(IncidentRow.ended_at).is_(None))
+
+    async def without_postmortem(self) -> list[IncidentId]:
+        """The real incidents that have ended since their last postmortem, or have ended and have none."""
+        ended = col(IncidentRow.ended_at).is_not(None)
+        return await self._real(ended, _newest("incident.status_changed") > _newest("postmortem.written"))
+
+    async def only_analysed(self, incidents: Collection[IncidentId]) -> set[IncidentId]:
+        """Those of these incidents that are real and have never had an approval request, an order or an action."""
+        kinds: tuple[EventKind, ...] = ("approval.requested", "order.accepted", "action.requested")
+        never = [_newest(kind) == 0 for kind in kinds]
+        return {each for some in _in_parts(incidents) for each in await self._real(some, *never)}
+
+    async def _real(self, *conditions: ColumnElement[bool]) -> list[IncidentId]:
+        query = select(_ID).where(_REAL, *conditions)
+        return [IncidentId(each) for each in await self._session.scalars(query)]
+
+
+def _in_parts(incidents: Collection[IncidentId]) -> Iterator[ColumnElement[bool]]:
+    ids = list(incidents)
+    return (_ID.in_(ids[start : start + _IDS_PER_QUERY]) for start in range(0, len(ids), _IDS_PER_QUERY))
