@@ -1,56 +1,40 @@
 """Reads who is on call from an iCalendar file or from PagerDuty, as shifts with the names in the source."""
 
-from collections.abc import Iterator
-from datetime import UTC, date, datetime, timedelta
-from urllib.parse import urlsplit
+import asyncio
+from datetime import datetime
 
 import httpx
-import icalendar
-import recurring_ical_events
 from pydantic import BaseModel, SecretStr, ValidationError
 
-from ..domain.base import UtcDatetime, Value
+from ..domain.base import UtcDatetime
+from .schedules.ical_events import MOST_SHIFTS, shifts_in
+from .schedules.ical_text import split_calendar
+from .schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading, Shift
 
 TIMEOUT_SECONDS = 10.0
-AHEAD = timedelta(days=35)
-"""How far ahead shifts are read, and thus how long a stored copy can be used."""
+"""For one answer, with its redirects."""
 MOST_BYTES = 10_000_000
+MOST_REDIRECTS = 5
+
+_LOOPBACK = ("127.0.0.1", "localhost")
 
 
-class Shift(Value):
-    """A time range in which somebody is on call.
+async def read_ical(address: str, now: datetime, time_zone: str | None = None) -> Reading:
+    """The shifts of a calendar around a time.
 
-    Attributes:
-        names: Texts from the source, which contain the person's name, address or id.
-    """
-
-    start: UtcDatetime
-    end: UtcDatetime
-    names: tuple[str, ...]
-
-
-class CalendarUnreadable(Exception):
-    """A schedule could not be read. The message names only the host, since the rest of the URL may be a secret."""
-
-
-async def read_ical(address: str, now: datetime) -> tuple[Shift, ...]:
-    """The shifts of a calendar from now on.
+    Args:
+        time_zone: The zone of whole days, and of times without a known zone.
 
     Raises:
         CalendarUnreadable: The server does not answer, or not with a calendar.
     """
-    scheme, _, rest = address.partition("://")
-    answer = await _get(f"{'https' if scheme.startswith('webcal') else scheme}://{rest}", {})
-    try:
-        calendar = icalendar.Calendar.from_ical(answer.text)
-        events = recurring_ical_events.of(calendar, skip_bad_series=True).between(now, now + AHEAD)
-        return tuple(sorted((_shift(event) for event in events), key=lambda shift: shift.start))
-    except (ValueError, KeyError, IndexError, AttributeError, TypeError) as error:
-        raise CalendarUnreadable(f"the answer of {_host(address)} is not a calendar: {type(error).__name__}") from error
+    url = _url(address)
+    body, charset = await _get(url, {"Accept": "text/calendar, */*;q=0.5"}, MOST_REDIRECTS)
+    return await asyncio.to_thread(lambda: shifts_in(split_calendar(body, charset, url.host), time_zone, now))
 
 
-async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: datetime) -> tuple[Shift, ...]:
-    """The shifts of a PagerDuty schedule from now on.
+async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: datetime) -> Reading:
+    """The shifts of a PagerDuty schedule around a time.
 
     Raises:
         CalendarUnreadable: PagerDuty does not answer, or does not know the schedule.
@@ -61,23 +45,26 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
         "Authorization": f"Token token={token.get_secret_value()}",
         "Accept": "application/vnd.pagerduty+json;version=2",
     }
+    # Whole days, so that an unchanged schedule gives the same shifts each time.
+    today = now.replace(hour=0, minute=0, second=0, microsecond=0)
+    since, until = today - BEHIND, today + AHEAD
     query = {
         "schedule_ids[]": schedule, "include[]": "users", "limit": "100",
-        "since": now.isoformat(), "until": (now + AHEAD).isoformat(),
+        "since": since.isoformat(), "until": until.isoformat(),
     }  # fmt: skip
-    answer = await _get(f"{api.rstrip('/')}/oncalls", headers, query)
-    try:
-        found = _OnCalls.model_validate_json(answer.content).oncalls
-    except ValidationError as error:
-        raise CalendarUnreadable(f"the answer of {_host(api)} is not a list of who is on call") from error
-    return tuple(
-        Shift(
-            start=each.start or now,
-            end=each.end or now + AHEAD,
-            names=tuple(name for name in (each.user.id, each.user.name, each.user.summary, each.user.email) if name),
-        )
-        for each in found
-    )
+    url = _url(f"{api.rstrip('/')}/oncalls")
+    found: list[_OnCall] = []
+    while len(found) <= MOST_SHIFTS:
+        body, _ = await _get(url.copy_merge_params(query | {"offset": str(len(found))}), headers, redirects=0)
+        try:
+            page = _OnCalls.model_validate_json(body)
+        except ValidationError as error:
+            raise CalendarUnreadable(f"the answer of {url.host} is not a list of who is on call") from error
+        found += page.oncalls
+        if not page.more or not page.oncalls:
+            shifts = (Shift(start=each.start or since, end=each.end or until, names=each.user.names) for each in found)
+            return Reading(shifts=tuple(shifts))
+    raise CalendarUnreadable(f"{url.host} lists more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
 
 
 class _User(BaseModel):
@@ -85,6 +72,10 @@ class _User(BaseModel):
     summary: str | None = None
     name: str | None = None
     email: str | None = None
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return tuple(name for name in (self.id, self.name, self.summary, self.email) if name)
 
 
 class _OnCall(BaseModel):
@@ -95,41 +86,50 @@ class _OnCall(BaseModel):
 
 class _OnCalls(BaseModel):
     oncalls: list[_OnCall]
+    more: bool = False
 
 
-async def _get(url: str, headers: dict[str, str], query: dict[str, str] | None = None) -> httpx.Response:
-    host = _host(url)
+def _url(address: str) -> httpx.URL:
     try:
-        async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS) as client:
-            answer = await client.get(url, headers=headers, params=query)
+        url = httpx.URL(address)
+    except httpx.InvalidURL:
+        raise CalendarUnreadable("its address is not a valid URL") from None
+    return url.copy_with(scheme="https") if url.scheme.startswith("webcal") else url
+
+
+async def _get(url: httpx.URL, headers: dict[str, str], redirects: int) -> tuple[bytes, str | None]:
+    """The body of an answer, and the character set that it states."""
+    try:
+        async with asyncio.timeout(TIMEOUT_SECONDS), httpx.AsyncClient(timeout=None) as client:
+            for _ in range(redirects + 1):
+                async with client.stream("GET", url, headers=headers) as answer:
+                    if not (redirects and answer.has_redirect_location):
+                        return await _body(answer), answer.charset_encoding
+                    url = _redirected(url, answer.headers["location"])
+    except TimeoutError:
+        raise CalendarUnreadable(f"{url.host} did not answer within {TIMEOUT_SECONDS:.0f} seconds") from None
     except (httpx.HTTPError, httpx.InvalidURL) as error:
-        raise CalendarUnreadable(f"{host} was not reached: {type(error).__name__}") from None
+        raise CalendarUnreadable(f"{url.host} was not reached: {type(error).__name__}") from None
+    raise CalendarUnreadable(f"{url.host} redirects more than {redirects} times; check the schedule's address")
+
+
+def _redirected(url: httpx.URL, location: str) -> httpx.URL:
+    """Where a redirect leads. Like the address in the file, it must use HTTPS, unless both are on this machine."""
+    target = _url(str(url.join(location)))
+    if target.scheme != "https" and not (target.scheme == "http" and {url.host, target.host} <= set(_LOOPBACK)):
+        raise CalendarUnreadable(f"{url.host} redirects to an address without HTTPS, which is not followed")
+    return target
+
+
+async def _body(answer: httpx.Response) -> bytes:
+    host = answer.url.host
     if not answer.is_success:
         raise CalendarUnreadable(
             f"{host} answered {answer.status_code}; check the schedule's address or id and the key"
         )
-    if len(answer.content) > MOST_BYTES:
-        raise CalendarUnreadable(f"{host} answered with more than {MOST_BYTES // 1_000_000} MB")
-    return answer
-
-
-def _host(address: str) -> str:
-    return urlsplit(address).hostname or "the schedule's host"
-
-
-def _shift(event: icalendar.Event) -> Shift:
-    return Shift(start=_moment(event.start), end=_moment(event.end), names=tuple(_names(event)))
-
-
-def _names(event: icalendar.Event) -> Iterator[str]:
-    yield str(event.get("SUMMARY", ""))
-    attendees = event.get("ATTENDEE", [])
-    for attendee in attendees if isinstance(attendees, list) else [attendees]:
-        yield str(attendee).removeprefix("mailto:").removeprefix("MAILTO:")
-        yield str(attendee.params.get("CN", ""))
-
-
-def _moment(when: date | datetime) -> datetime:
-    """A calendar's time; one without a zone, and a day's beginning, are in UTC."""
-    moment = when if isinstance(when, datetime) else datetime(when.year, when.month, when.day, tzinfo=UTC)
-    return moment.replace(tzinfo=UTC) if moment.tzinfo is None else moment
+    body = bytearray()
+    async for chunk in answer.aiter_bytes():
+        body += chunk
+        if len(body) > MOST_BYTES:
+            raise CalendarUnreadable(f"{host} answered with more than {MOST_BYTES // 1_000_000} MB")
+    return bytes(body)

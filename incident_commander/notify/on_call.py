@@ -1,36 +1,49 @@
-"""Finds out who is on call now. Schedules are read every few minutes, and the last valid copy is used if that fails."""
+"""Finds out who is on call. Calendars are read every few minutes, and the last valid copy is used if that fails."""
 
 import asyncio
-import hashlib
-import re
 from bisect import bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import structlog
-from pydantic import SecretStr, TypeAdapter, ValidationError
+from pydantic import SecretStr
 
-from ..store.upkeep.private_files import written_whole
-from .calendars import AHEAD, CalendarUnreadable, Shift, read_ical, read_pagerduty
+from ..domain.override import Override
+from .calendars import read_ical, read_pagerduty
 from .routing_file import Person
+from .schedules.copies import load_copy, source_of, store_copy
+from .schedules.matching import Matched, matched
 from .schedules.model import LONGEST_TURN, Schedule
 from .schedules.rotation import rotation_covers
+from .schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading
 from .schedules.turns import Cover, Turn, turns_of
+from .schedules.wording import gaps_text
 
 REFRESH_SECONDS = 300.0
+WEEK = timedelta(days=7)
+"""How far ahead gaps are reported."""
+MOST_PROBLEMS = 10
+"""So many problems of one calendar's events are listed; the others are counted."""
 
-_BEHIND = timedelta(days=1)
-_SHIFTS = TypeAdapter(tuple[Shift, ...])
+_OVERRIDE_RANK = 2
+"""Above the layers of a schedule (0) and the overrides in its calendar (1)."""
+
 log = structlog.get_logger(__name__)
 
 
 class OnCall:
-    """The on-call schedules of a routing file.
+    """The on-call schedules of a routing file, with their overrides.
 
     Args:
         folder: Where the last valid copies are stored.
         pagerduty_api, pagerduty_token: The URL and the key of PagerDuty's API.
+
+    Attributes:
+        overrides: Oldest first. Where they overlap, the newest is used.
+        troubles: By schedule, why it could not be read the last time.
+        revision: Raised whenever an answer may have changed.
     """
 
     def __init__(
@@ -41,24 +54,32 @@ class OnCall:
         pagerduty_api: str = "",
         pagerduty_token: SecretStr | None = None,
     ) -> None:
-        self._schedules = schedules
-        self._people = people
+        self.schedules = schedules
+        self.people = people
+        self.overrides: tuple[Override, ...] = ()
+        self.troubles: dict[str, str] = {}
+        self.revision = 0
         self._folder = folder
         self._pagerduty = (pagerduty_api, pagerduty_token)
-        self._shifts: dict[str, tuple[Shift, ...]] = {}
+        self._readings: dict[str, Reading | None] = {}
+        self._matched: dict[str, Matched] = {}
         self._turns: dict[str, tuple[Turn, ...]] = {}
-        self.troubles: dict[str, str] = {}
-        """By schedule, why it could not be read the last time."""
-        self.revision = 0
-        """Raised whenever an answer may have changed."""
 
     def configure(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person]) -> None:
         """Replace the schedules and the people. Call `refresh` afterwards to read new calendars."""
-        same = {name for name, schedule in schedules.items() if self._schedules.get(name) == schedule}
-        self._shifts = {name: shifts for name, shifts in self._shifts.items() if name in same}
+        before = {name: source_of(schedule) for name, schedule in self.schedules.items()}
+        same = {name for name, schedule in schedules.items() if before.get(name) == source_of(schedule)}
+        self._readings = {name: reading for name, reading in self._readings.items() if name in same}
         self.troubles = {name: why for name, why in self.troubles.items() if name in same}
-        self._schedules, self._people = schedules, people
+        self.schedules, self.people = schedules, people
+        self._matched.clear()
         self._changed()
+
+    def set_overrides(self, overrides: Sequence[Override]) -> None:
+        """Replace the overrides of all schedules."""
+        if tuple(overrides) != self.overrides:
+            self.overrides = tuple(overrides)
+            self._changed()
 
     async def run(self) -> None:
         """Refresh the schedules regularly until cancelled."""
@@ -68,7 +89,7 @@ class OnCall:
 
     async def refresh(self) -> None:
         """Read every calendar once. If reading one fails, its last valid copy is still used."""
-        await asyncio.gather(*(self._read(name, each) for name, each in self._schedules.items() if not each.layers))
+        await asyncio.gather(*(self._refresh(name, each) for name, each in self.schedules.items() if not each.layers))
 
     def people_of(self, schedule: str, now: datetime) -> tuple[str, ...]:
         """The people in the file who are on call by a schedule; empty if it names none of them now."""
@@ -78,76 +99,106 @@ class OnCall:
         """When the answer of `people_of` next changes; None if it does not within more than a year."""
         turn = self._turn_at(schedule, now)
         if turn is self._turns[schedule][-1] and turn.end < now + LONGEST_TURN:
-            self._turns[schedule] = self.turns(schedule, now - _BEHIND, now + LONGEST_TURN + AHEAD)
+            self._turns[schedule] = self.turns(schedule, now - BEHIND, now + LONGEST_TURN + AHEAD)
             turn = self._turn_at(schedule, now)
         return None if turn is self._turns[schedule][-1] else turn.end
 
     def turns(self, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
         """Who is on call throughout a time range, including the gaps."""
-        return turns_of(self._covers(schedule, start, end), start, end, tuple(self._people))
+        return turns_of(self._covers(schedule, start, end), start, end, tuple(self.people))
+
+    def gaps(self, schedule: str, now: datetime) -> tuple[Turn, ...]:
+        """The times in the coming week when nobody is on call."""
+        return tuple(turn for turn in self.turns(schedule, now, now + WEEK) if not turn.people)
+
+    def is_known(self, schedule: str) -> bool:
+        """Whether a schedule's shifts are known: it is a rotation, it was read, or there is a copy."""
+        return bool(self.schedules[schedule].layers) or self._reading(schedule) is not None
+
+    def zone(self, schedule: str) -> ZoneInfo:
+        """The time zone in which a schedule's times are shown."""
+        known = self.schedules[schedule]
+        return ZoneInfo(known.time_zone or (known.layers[0].time_zone if known.layers else None) or "UTC")
+
+    def problems(self, schedule: str, now: datetime) -> tuple[str, ...]:
+        """Everything that is wrong with a schedule, in whole sentences. Gaps come last."""
+        found = []
+        if schedule in self.troubles:
+            copy = "Its last copy is used" if self.is_known(schedule) else "There is no earlier copy to use"
+            found.append(f"It could not be read: {self.troubles[schedule]}. {copy}.")
+        if reading := self._reading(schedule):
+            events = (*reading.problems, *self._match(schedule).problems(now))
+            found += events[:MOST_PROBLEMS]
+            if len(events) > MOST_PROBLEMS:
+                found.append(f"{len(events) - MOST_PROBLEMS} more problems with its events are not listed.")
+        found += (
+            f"An override is ignored because {each.person!r} is no longer in the routes file; remove the override."
+            for each in self.overrides
+            if each.schedule == schedule and each.ends_at > now and each.person not in self.people
+        )
+        if self.schedules[schedule].warn_of_gaps and (gaps := self.gaps(schedule, now)):
+            found.append(gaps_text(gaps, self.zone(schedule), now, now + WEEK))
+        return tuple(found)
 
     def _turn_at(self, schedule: str, now: datetime) -> Turn:
         turns = self._turns.get(schedule)
         if turns is None or not turns[0].start <= now < turns[-1].end:
-            turns = self._turns[schedule] = self.turns(schedule, now - _BEHIND, now + AHEAD)
+            turns = self._turns[schedule] = self.turns(schedule, now - BEHIND, now + AHEAD)
         return turns[bisect_right(turns, now, key=lambda turn: turn.start) - 1]
 
     def _covers(self, name: str, start: datetime, end: datetime) -> Iterator[Cover]:
-        schedule = self._schedules.get(name)
+        schedule = self.schedules.get(name)
         if schedule is None:
             return
-        if schedule.layers:
-            yield from rotation_covers(schedule, start, end)
-            return
-        if name not in self._shifts:
-            self._shifts[name] = self._stored(name, schedule)
-        for shift in self._shifts[name]:
-            people = tuple(
-                person
-                for person, known in self._people.items()
-                if any(_names(alias, text) for alias in (person, *known.names) for text in shift.names)
-            )
-            yield Cover(shift.start, shift.end, people)
+        yield from rotation_covers(schedule, start, end) if schedule.layers else self._match(name).covers
+        for number, each in enumerate(self.overrides):
+            if each.schedule == name and each.person in self.people:
+                yield Cover(each.starts_at, each.ends_at, (each.person,), (_OVERRIDE_RANK, number), each.id)
+
+    def _match(self, name: str) -> Matched:
+        if name not in self._matched:
+            names = {person: known.names for person, known in self.people.items()}
+            self._matched[name] = matched((self._reading(name) or Reading()).shifts, names, name)
+        return self._matched[name]
+
+    def _reading(self, name: str) -> Reading | None:
+        if name not in self._readings:
+            schedule = self.schedules[name]
+            self._readings[name] = None if schedule.layers else load_copy(self._folder, name, schedule)
+        return self._readings[name]
 
     def _changed(self) -> None:
         self._turns.clear()
         self.revision += 1
 
-    async def _read(self, name: str, schedule: Schedule) -> None:
-        now = datetime.now(UTC)
+    async def _refresh(self, name: str, schedule: Schedule) -> None:
         try:
-            if schedule.ical:
-                shifts = await read_ical(schedule.ical, now)
-            else:
-                shifts = await read_pagerduty(*self._pagerduty, schedule.pagerduty, now)
-        except CalendarUnreadable as error:
-            self.troubles[name] = str(error)
-            log.warning("schedule=<%s>, reason=<%s> | on-call schedule could not be read", name, error)
+            reading = await self._read(schedule, datetime.now(UTC))
+        except Exception as error:  # no calendar may stop the notifications, which run in the same task group
+            foreseen = isinstance(error, CalendarUnreadable)
+            why = str(error) if foreseen else f"its content caused an unexpected {type(error).__name__}"
+            log.warning("schedule=<%s>, reason=<%s> | schedule could not be read", name, why, exc_info=not foreseen)
+            if self.schedules.get(name) == schedule:
+                self.troubles[name] = why
             return
-        if self._schedules.get(name) != schedule:
+        if self.schedules.get(name) != schedule:  # the file was reloaded in the meantime
             return
         self.troubles.pop(name, None)
-        if self._shifts.get(name) != shifts:
-            self._shifts[name] = shifts
+        if self._reading(name) != reading:
+            self._readings[name] = reading
+            self._matched.pop(name, None)
             self._changed()
+            await asyncio.to_thread(store_copy, self._folder, name, schedule, reading)
+
+    async def _read(self, schedule: Schedule, now: datetime) -> Reading:
+        if schedule.pagerduty:
+            return await read_pagerduty(*self._pagerduty, schedule.pagerduty, now)
+        main = await read_ical(schedule.ical, now, schedule.time_zone)
+        if not schedule.ical_overrides:
+            return main
         try:
-            with written_whole(self._copy(name, schedule)) as copy:
-                copy.write(_SHIFTS.dump_json(shifts))
-        except OSError as error:
-            log.warning("schedule=<%s>, error=<%s> | copy of the on-call schedule could not be stored", name, error)
-
-    def _stored(self, name: str, schedule: Schedule) -> tuple[Shift, ...]:
-        """The last valid copy; empty if there is none."""
-        try:
-            return _SHIFTS.validate_json(self._copy(name, schedule).read_bytes())
-        except (OSError, ValidationError):
-            return ()
-
-    def _copy(self, name: str, schedule: Schedule) -> Path:
-        source = hashlib.sha256((schedule.ical or schedule.pagerduty).encode()).hexdigest()[:16]
-        return self._folder / f"{re.sub(r'[^A-Za-z0-9_-]', '_', name)}.{source}.json"
-
-
-def _names(name: str, text: str) -> bool:
-    """Whether a text contains a name as a separate word."""
-    return re.search(rf"(?<![\w.@-]){re.escape(name)}(?![\w@-])", text, re.IGNORECASE) is not None
+            second = await read_ical(schedule.ical_overrides, now, schedule.time_zone)
+        except CalendarUnreadable as error:
+            raise CalendarUnreadable(f"for 'ical_overrides', {error}") from error
+        overrides = (shift.updated({"override": True}) for shift in second.shifts)
+        return Reading(shifts=(*main.shifts, *overrides), problems=(*main.problems, *second.problems))

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from urllib.parse import parse_qs, urlsplit
 
@@ -12,10 +12,12 @@ from ..http_server import QuietHandler, http_server
 
 @dataclass
 class Site:
-    """What it answers: `calendar` on any path, and `people` on PagerDuty's; nothing good while it is `down`."""
+    """What it answers: `others` and `redirects` by path, `people` on PagerDuty's, else `calendar`; 503 while `down`."""
 
     url: str = ""
-    calendar: str = ""
+    calendar: str | bytes = ""
+    others: dict[str, str] = field(default_factory=dict)
+    redirects: dict[str, str] = field(default_factory=dict)
     people: tuple[str, ...] = ()
     down: bool = False
 
@@ -38,17 +40,22 @@ def site() -> Iterator[Site]:
     class Requests(QuietHandler):
         def do_GET(self) -> None:
             asked = urlsplit(self.path)
-            body = held.calendar
+            body = held.others.get(asked.path, held.calendar)
             refused = held.down
             if asked.path == "/oncalls":
                 refused = refused or self.headers["Authorization"] != "Token token=k3y"
                 users = [{"id": f"P{number}", "summary": name} for number, name in enumerate(held.people)]
                 wanted = parse_qs(asked.query)["schedule_ids[]"] == ["PSHOP"]
-                body = json.dumps({"oncalls": [{"user": user, "start": None, "end": None} for user in users if wanted]})
-            self.send_response(503 if refused else 200)
-            self.send_header("Content-Length", str(len(body.encode())))
+                first = int(parse_qs(asked.query).get("offset", ["0"])[0])
+                page = [{"user": user, "start": None, "end": None} for user in users[first : first + 100] if wanted]
+                body = json.dumps({"oncalls": page, "more": len(users) > first + 100})
+            sent = body if isinstance(body, bytes) else body.encode()
+            self.send_response(503 if refused else 302 if asked.path in held.redirects else 200)
+            if asked.path in held.redirects:
+                self.send_header("Location", held.redirects[asked.path])
+            self.send_header("Content-Length", str(len(sent)))
             self.end_headers()
-            self.wfile.write(body.encode())
+            self.wfile.write(sent)
 
     with http_server(Requests) as url:
         held.url = url

@@ -114,6 +114,7 @@ class Schedule(Value):
         ical_overrides: The URL of a second calendar, whose events replace those of `ical`.
         pagerduty: The id of a PagerDuty schedule.
         time_zone: The zone of handovers, of calendar times that have none, and of the times in notices.
+        warn_of_gaps: False for a schedule that is meant to cover only some hours.
     """
 
     layers: tuple[Layer, ...] = Field(default=(), max_length=MOST_LAYERS)
@@ -121,6 +122,7 @@ class Schedule(Value):
     ical_overrides: Address = ""
     pagerduty: str = Field(default="", pattern=r"^[A-Z0-9]*$")
     time_zone: Zone | None = None
+    warn_of_gaps: bool = True
 
     @model_validator(mode="after")
     def _complete(self) -> Self:

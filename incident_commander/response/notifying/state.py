@@ -46,8 +46,12 @@ def _on_call(routing: Routing) -> HealthRow:
     turns = [" and ".join(turn) for turn in told.then]
     after = f"; then {', '.join(turns)}, one every {text.duration(told.every.total_seconds())}" if turns else ""
     detail = f"a critical alert would notify {', '.join(told.first) or 'nobody'}{after}"
-    troubles = routing.on_call.troubles if routing.on_call else {}
-    if not troubles:
+    on_call, now = routing.on_call, datetime.now(UTC)
+    problems = [
+        f"Schedule {name}: {' '.join(found)}"
+        for name in (on_call.schedules if on_call else ())
+        if on_call and (found := on_call.problems(name, now))
+    ]
+    if not problems:
         return HealthRow(name="on call", state="ok", detail=detail)
-    unread = "; ".join(f"schedule {name}: {why}; its last copy is used" for name, why in troubles.items())
-    return HealthRow(name="on call", state="degraded", detail=f"{detail}. {unread}")
+    return HealthRow(name="on call", state="degraded", detail=f"{detail}. {' '.join(problems)}")

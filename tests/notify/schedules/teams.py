@@ -48,3 +48,15 @@ def on_call_of(folder: Path, schedules: str = WEEKLY) -> OnCall:
 
 def utc(written: str) -> datetime:
     return datetime.fromisoformat(written).replace(tzinfo=UTC)
+
+
+ALWAYS = ("DTSTART:20200101T000000Z", "DTEND:21000101T000000Z")
+
+
+def event(title: str, *lines: str) -> str:
+    """An event with these properties, or one that lasts for decades."""
+    return "\r\n".join(("BEGIN:VEVENT", *([f"SUMMARY:{title}"] if title else []), *(lines or ALWAYS), "END:VEVENT"))
+
+
+def ics(*parts: str) -> str:
+    return "\r\n".join(("BEGIN:VCALENDAR", "VERSION:2.0", *parts, "END:VCALENDAR", ""))

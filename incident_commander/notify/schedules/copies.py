@@ -1,0 +1,57 @@
+"""Stores the last valid copy of each calendar, for the times when it cannot be read."""
+
+import hashlib
+import re
+from pathlib import Path
+
+import structlog
+from pydantic import TypeAdapter, ValidationError
+
+from ...domain.base import Value
+from ...store.upkeep.private_files import written_whole
+from .model import Schedule
+from .shifts import Reading, Shift
+
+log = structlog.get_logger(__name__)
+
+
+class _Copy(Value):
+    """`source` is a digest of the addresses, which are secrets."""
+
+    source: str
+    reading: Reading
+
+
+_STORED: TypeAdapter[_Copy | tuple[Shift, ...]] = TypeAdapter(_Copy | tuple[Shift, ...])
+
+
+def source_of(schedule: Schedule) -> str:
+    """Identifies where a schedule is read from."""
+    return hashlib.sha256(f"{schedule.ical} {schedule.ical_overrides} {schedule.pagerduty}".encode()).hexdigest()
+
+
+def load_copy(folder: Path, name: str, schedule: Schedule) -> Reading | None:
+    """The last valid copy; None if there is none from this schedule's address."""
+    try:
+        stored = _STORED.validate_json(_path(folder, name).read_bytes())
+    except (OSError, ValidationError):
+        return None
+    if isinstance(stored, _Copy):
+        return stored.reading if stored.source == source_of(schedule) else None
+    # Earlier versions stored only the shifts. They belong to the address that the schedule has at the upgrade.
+    reading = Reading(shifts=stored)
+    store_copy(folder, name, schedule, reading)
+    return reading
+
+
+def store_copy(folder: Path, name: str, schedule: Schedule, reading: Reading) -> None:
+    """Replace the copy. A failure is logged, since the schedule works without it until the next restart."""
+    try:
+        with written_whole(_path(folder, name)) as file:
+            file.write(_Copy(source=source_of(schedule), reading=reading).model_dump_json().encode())
+    except OSError as error:
+        log.warning("schedule=<%s>, error=<%s> | copy of the on-call schedule could not be stored", name, error)
+
+
+def _path(folder: Path, name: str) -> Path:
+    return folder / f"{re.sub(r'[^A-Za-z0-9_-]', '_', name)}.json"

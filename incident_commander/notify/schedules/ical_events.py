@@ -1,0 +1,207 @@
+"""Turns the events of a calendar into shifts. An event that cannot be read is skipped and reported."""
+
+import re
+from collections.abc import Iterator, Sequence
+from datetime import date, datetime, timedelta
+
+import icalendar
+import recurring_ical_events
+
+from .ical_text import Block, CalendarText, Line
+from .ical_zones import Zones
+from .shifts import AHEAD, BEHIND, Attendee, CalendarUnreadable, Reading, Shift
+
+MOST_SHIFTS = 20_000
+
+_USED = frozenset((
+    "UID", "SUMMARY", "DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "STATUS",
+    "ATTENDEE", "ORGANIZER", "PRIORITY",
+))  # fmt: skip
+_LAYER = re.compile(r"\s*\[L(\d{1,4})]", re.IGNORECASE)
+_OVERRIDE = re.compile(r"\boverride\b", re.IGNORECASE)
+_CANCELLED = re.compile(r"\W*cancell?ed( event)?\s*[:\])-]", re.IGNORECASE)
+_ENDLESS = re.compile(r"FREQ=(SECOND|MINUTE)LY|INTERVAL=(-|0+(;|$))|BY(SECOND|MINUTE)=\d+,", re.IGNORECASE)
+_INVALID = (ValueError, KeyError, AttributeError, TypeError, OverflowError)
+"""What icalendar and dateutil raise for values that they cannot use."""
+_MARGIN = timedelta(days=2)
+"""More than any zone differs from UTC."""
+
+
+class _BadEvent(Exception):
+    """The message says what is wrong with the event."""
+
+
+def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> Reading:
+    """The shifts from a day ago until `AHEAD`.
+
+    Raises:
+        CalendarUnreadable: There are too many shifts, or no event can be read.
+    """
+    zones = Zones(calendar, time_zone)
+    start, end = now - BEHIND, now + AHEAD
+    # Grafana OnCall's exports mark overrides with PRIORITY:1. For other programs it only means "important".
+    by_priority = bool(re.search("grafana|amixr", calendar.head.value("PRODID"), re.IGNORECASE))
+    shifts: list[Shift] = []
+    guesses: list[str] = []
+    skipped: list[str] = []
+    for series in _series(() if calendar.head.value("METHOD").upper() == "CANCEL" else calendar.events):
+        if _is_cancelled(series[0]) or _is_outside(series, start, end):
+            continue
+        usable = [event for event in series if _is_usable(event, zones, skipped)]
+        try:
+            found = _shifts(usable, zones, start, end, by_priority)
+        except _BadEvent as error:
+            skipped.append(_skipped(series[0], error))
+            continue
+        shifts += (shift for shift in found if shift.end > start and shift.start < end)
+        guesses += (zones.resolved(event)[1] for event in usable if found)
+        if len(shifts) > MOST_SHIFTS:
+            raise CalendarUnreadable(f"the calendar has more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
+    if skipped and len(skipped) >= len(calendar.events):
+        raise CalendarUnreadable(f"the calendar has no shift that can be read. {skipped[0].removesuffix('.')}")
+    problems = tuple(dict.fromkeys(filter(None, (*guesses, *skipped))))
+    return Reading(shifts=tuple(sorted(shifts, key=lambda shift: shift.start)), problems=problems)
+
+
+def _series(events: Sequence[Block]) -> Iterator[list[Block]]:
+    """Each event in its latest version, followed by the changes of its single occurrences."""
+    by_id: dict[str, list[Block]] = {}
+    for number, event in enumerate(events):
+        by_id.setdefault(event.value("UID") or f"\n{number}", []).append(event)
+    for group in by_id.values():
+        changes = _latest([event for event in group if event.line("RECURRENCE-ID")])
+        # Some exports give several shifts the same UID. They are versions of one shift only if SEQUENCE says so.
+        mains = _latest([event for event in group if not event.line("RECURRENCE-ID")])
+        yield from ([main, *(_completed(change, main) for change in changes)] for main in mains)
+        yield from ([change] for change in changes if not mains)
+
+
+def _latest(events: Sequence[Block]) -> list[Block]:
+    def version(event: Block) -> int:
+        return int(written) if re.fullmatch(r"[0-9]{1,18}", written := event.value("SEQUENCE")) else 0
+
+    highest: dict[str, int] = {}
+    for event in events:
+        occurrence = event.value("RECURRENCE-ID")
+        highest[occurrence] = max(highest.get(occurrence, 0), version(event))
+    return [event for event in events if version(event) == highest[event.value("RECURRENCE-ID")]]
+
+
+def _completed(change: Block, main: Block) -> Block:
+    """A changed occurrence with the title and the start that it leaves out."""
+    lines = list(change.lines)
+    if not change.line("SUMMARY"):
+        lines += (line for line in main.lines if line.name == "SUMMARY" and not change.line("ATTENDEE"))
+    if not change.line("DTSTART"):
+        lines += (line._replace(name="DTSTART") for line in change.lines if line.name == "RECURRENCE-ID")
+    return Block(lines)
+
+
+def _is_cancelled(event: Block) -> bool:
+    return _cancels(event.value("STATUS"), event.value("SUMMARY"))
+
+
+def _cancels(status: str, title: str) -> bool:
+    return status.upper() in ("CANCELLED", "CANCELED") or _CANCELLED.match(title) is not None
+
+
+def _is_outside(series: Sequence[Block], start: datetime, end: datetime) -> bool:
+    """Whether it is one event far outside a time range. Parsing years of such events would take seconds."""
+    event = series[0]
+    first, last = event.value("DTSTART")[:8], event.value("DTEND")[:8]
+    if len(series) > 1 or event.line("RRULE") or event.line("RDATE") or not re.fullmatch(r"\d{16}", first + last):
+        return False
+    return max(first, last) < f"{start - _MARGIN:%Y%m%d}" or min(first, last) > f"{end + _MARGIN:%Y%m%d}"
+
+
+def _is_usable(event: Block, zones: Zones, skipped: list[str]) -> bool:
+    try:
+        _parsed(event, zones)
+    except _BadEvent as error:
+        skipped.append(_skipped(event, error))
+        return False
+    return True
+
+
+def _skipped(event: Block, error: _BadEvent) -> str:
+    title = event.value("SUMMARY").replace("\\", "")[:80] or "without a title"
+    return f"The event {title!r} is skipped because {error}; correct it in the calendar."
+
+
+def _parsed(event: Block, zones: Zones) -> icalendar.Event:
+    if not event.value("DTSTART"):
+        raise _BadEvent("it has no start date")
+    if _ENDLESS.search(event.value("RRULE")):
+        raise _BadEvent("it repeats more often than once an hour")
+    lines = [line for line in zones.resolved(event)[0].lines if line.name in _USED and line.value]
+    whole_day = "T" not in event.value("DTSTART")
+    if whole_day and event.value("DTEND") == event.value("DTSTART"):
+        lines = [line for line in lines if line.name != "DTEND"]
+    lines = [Line("UID", "", "shift"), *(line for line in lines if line.name != "UID")]
+    try:
+        parsed = icalendar.Event.from_ical(Block(lines).text("VEVENT"))
+        assert isinstance(parsed, icalendar.Event)
+        invalid = next((name for name, _ in parsed.errors if name not in (None, "PRIORITY", "ORGANIZER")), None)
+        if invalid:
+            raise _BadEvent(f"its {invalid} is invalid")
+        start, end = _time(parsed, "DTSTART"), _time(parsed, "DTEND") if "DTEND" in parsed else parsed.end
+        if zones.moment(end) <= zones.moment(start) and not _is_cancelled(event):
+            raise _BadEvent("it has no end after its start")
+    except _INVALID as error:
+        raise _BadEvent("its times are invalid") from error
+    return parsed
+
+
+def _shifts(series: Sequence[Block], zones: Zones, start: datetime, end: datetime, by_priority: bool) -> list[Shift]:
+    calendar = icalendar.Calendar()
+    if zones.stated:
+        calendar.add("X-WR-TIMEZONE", zones.stated)
+    for event in series:
+        calendar.add_component(_parsed(event, zones))
+    try:
+        return [
+            _shift(each, zones, by_priority)
+            for each in recurring_ical_events.of(calendar).between(start - _MARGIN, end + _MARGIN)
+            if not _cancels(str(each.get("STATUS", "")), str(each.get("SUMMARY", "")))
+        ]
+    except _INVALID as error:
+        raise _BadEvent("its rule for repeating is invalid") from error
+
+
+def _shift(event: icalendar.Event, zones: Zones, by_priority: bool) -> Shift:
+    title = str(event.get("SUMMARY", ""))
+    layer = _LAYER.match(title)
+    return Shift(
+        start=zones.moment(_time(event, "DTSTART")),
+        end=zones.moment(_time(event, "DTEND")),
+        names=(title[layer.end() if layer else 0 :].strip()[:300],),
+        attendees=tuple(_attendees(event)),
+        layer=int(layer[1]) if layer else 0,
+        override=bool(_OVERRIDE.search(title)) or (by_priority and str(event.get("PRIORITY")) == "1"),
+    )
+
+
+def _time(event: icalendar.Event, name: str) -> date:
+    when = getattr(event[name], "dt", None)
+    if not isinstance(when, date):
+        raise TypeError(f"{name} is not a date or a time")
+    return when
+
+
+def _attendees(event: icalendar.Event) -> Iterator[Attendee]:
+    def address(value: object) -> str:
+        return re.sub(r"(?i)^mailto:", "", str(value)).lower()
+
+    listed = event.get("ATTENDEE", [])
+    invited = listed if isinstance(listed, list) else [listed]
+    for each in invited:
+        said = {key: str(each.params.get(key, "")).upper() for key in ("PARTSTAT", "ROLE", "CUTYPE")}
+        organises = len(invited) > 1 and address(each) == address(event.get("ORGANIZER", ""))
+        if said["CUTYPE"] not in ("ROOM", "RESOURCE"):
+            name = each.params.get("CN", "")
+            yield Attendee(
+                address=address(each.params.get("EMAIL", each))[:300],
+                name=(", ".join(name) if isinstance(name, list) else name)[:300],
+                declined=said["PARTSTAT"] in ("DECLINED", "DELEGATED"),
+                optional=organises or said["ROLE"] in ("OPT-PARTICIPANT", "NON-PARTICIPANT"),
+            )

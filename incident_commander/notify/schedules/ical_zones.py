@@ -1,0 +1,106 @@
+"""Decides which time zone each time of a calendar is in."""
+
+import hashlib
+import re
+from datetime import UTC, date, datetime, time, tzinfo
+from functools import cache
+from zoneinfo import available_timezones
+
+import icalendar
+from icalendar.timezone import tzp
+from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
+
+from .ical_text import Block, CalendarText, Line
+
+_TIMES = frozenset(("DTSTART", "DTEND", "EXDATE", "RDATE", "RECURRENCE-ID"))
+_TZID = re.compile(r';TZID=("[^"]*"|[^;]*)', re.IGNORECASE)
+_WHOLE_HOURS = re.compile(r"(?:GMT|UTC) ?([+-])(\d{1,2})(?::?00)?", re.IGNORECASE)
+_REMEDY = "set 'time_zone' of the schedule"
+
+
+class Zones:
+    """The time zones of one calendar.
+
+    Days, and times without a known zone, are in the schedule's `time_zone`; else in the calendar's X-WR-TIMEZONE; else
+    in the only zone that it defines; else in UTC.
+
+    Attributes:
+        stated: The calendar's X-WR-TIMEZONE as an IANA name; None if it has none that is known.
+    """
+
+    def __init__(self, calendar: CalendarText, configured: str | None) -> None:
+        self._defined = calendar.zones
+        self._ids: dict[str, str | None] = {}
+        self._configured = configured
+        self._written = calendar.head.value("X-WR-TIMEZONE")
+        self.stated = _standard(self._written)
+        only = self._id(next(iter(self._defined))) if len(self._defined) == 1 else None
+        self._default = configured or self._id(self._written) or only
+
+    def resolved(self, event: Block) -> tuple[Block, str]:
+        """An event in which each time has a zone that icalendar knows, and what had to be guessed for that."""
+        start = event.line("DTSTART")
+        own = (self._id(_zone_in(start)) if start else None) or self._default or "UTC"
+        lines = [self._in_zone(line, own) if line.name in _TIMES else line for line in event.lines]
+        return Block(lines), self._guess(start) if start and not self._configured else ""
+
+    def moment(self, when: date | datetime) -> datetime:
+        """A time, or the beginning of a day, in UTC."""
+        local = when if isinstance(when, datetime) else datetime.combine(when, time())
+        zone: tzinfo = local.tzinfo or tzp.timezone(self._default or "UTC") or UTC
+        return local.replace(tzinfo=zone).astimezone(UTC)
+
+    def _in_zone(self, line: Line, own: str) -> Line:
+        others = _TZID.sub("", line.parameters)
+        if "T" not in line.value or line.value.endswith("Z"):
+            return line._replace(parameters=others)
+        return line._replace(parameters=f"{others};TZID={self._id(_zone_in(line)) or own}")
+
+    def _guess(self, start: Line) -> str:
+        named = _zone_in(start)
+        if start.value.endswith("Z") or self._id(named) or (self._default and not named):
+            return ""
+        if unknown := named or self._written:
+            used = "UTC" if self._default is None else "the calendar's zone"
+            return f"The time zone {unknown[:80]!r} is unknown, so its times are read in {used}; {_REMEDY}."
+        return f"The calendar has days or times without a time zone, which are read in UTC; {_REMEDY}."
+
+    def _id(self, name: str) -> str | None:
+        if name not in self._ids:
+            self._ids[name] = _standard(name) or (_registered(self._defined[name]) if name in self._defined else None)
+        return self._ids[name]
+
+
+def _zone_in(line: Line) -> str:
+    found = _TZID.search(line.parameters)
+    return found[1].replace("\\", "").strip('" ') if found else ""
+
+
+def _standard(name: str) -> str | None:
+    """The IANA name for an IANA name in any case or after a vendor's prefix, a Windows name, or `GMT+02:00`."""
+    if offset := _WHOLE_HOURS.fullmatch(name):
+        name = f"Etc/GMT{'-' if offset[1] == '+' else '+'}{int(offset[2])}"
+    parts = name.lower().split("/")
+    return next(filter(None, (_known().get("/".join(parts[first:])) for first in range(len(parts)))), None)
+
+
+@cache
+def _known() -> dict[str, str]:
+    windows = {name.lower(): zone for name, zone in WINDOWS_TO_OLSON.items()}
+    return windows | {name.lower(): name for name in available_timezones() - {"localtime"}}
+
+
+def _registered(zone: Block) -> str | None:
+    """Make a calendar's own zone known to icalendar, and return its id; None if its definition is invalid.
+
+    icalendar keeps one zone per id for the whole process, and Outlook calls different zones "Customized Time Zone".
+    The id is therefore made from the definition.
+    """
+    rules = Block([line for line in zone.lines if line.name != "TZID" and not line.name.startswith("X-")])
+    name = f"zone-{hashlib.sha256(rules.text('VTIMEZONE').encode()).hexdigest()[:16]}"
+    try:
+        text = Block([Line("TZID", "", name), *rules.lines]).text("VTIMEZONE")
+        icalendar.Calendar.from_ical(f"BEGIN:VCALENDAR\r\n{text}END:VCALENDAR\r\n")
+    except (ValueError, KeyError, IndexError, AttributeError, TypeError, AssertionError):
+        return None
+    return name if tzp.timezone(name) else None

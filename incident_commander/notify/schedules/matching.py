@@ -1,0 +1,54 @@
+"""Turns the shifts of a calendar into covers by people of the routes file, and reports those that name nobody."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from .names import Named, Names
+from .shifts import Shift
+from .turns import Cover
+
+
+@dataclass(frozen=True, slots=True)
+class Matched:
+    """The shifts that name people, and the others."""
+
+    covers: tuple[Cover, ...]
+    unmatched: tuple[tuple[Shift, Named], ...]
+
+    def problems(self, now: datetime) -> tuple[str, ...]:
+        """A sentence for each unknown name in a shift that has not ended.
+
+        Other events, such as a team lunch, are not reported while a shift of the same or a higher layer covers them.
+        """
+        strangers: dict[str, None] = {}
+        for shift, named in self.unmatched:
+            if shift.end > now and named.stranger not in strangers and (named.certain or not self._covered(shift, now)):
+                strangers[named.stranger] = None
+        return tuple(
+            f"{stranger[:120]!r} is not in the routes file; add the person, or add this name to a person's 'names'."
+            for stranger in strangers
+        )
+
+    def _covered(self, shift: Shift, now: datetime) -> bool:
+        reached = max(shift.start, now)
+        for cover in self.covers:
+            if cover.start > reached or reached >= shift.end:
+                break
+            if cover.rank >= _rank(shift):
+                reached = max(reached, cover.end)
+        return reached >= shift.end
+
+
+def matched(shifts: Sequence[Shift], people: Mapping[str, Sequence[str]], schedule: str) -> Matched:
+    """Match shifts with people, who are given with their other names. A shift that names nobody hides no other."""
+    names = Names(people, schedule, shifts)
+    found = [(shift, names.of(shift)) for shift in sorted(shifts, key=lambda shift: shift.start)]
+    return Matched(
+        tuple(Cover(shift.start, shift.end, named.people, _rank(shift)) for shift, named in found if named.people),
+        tuple((shift, named) for shift, named in found if named.stranger),
+    )
+
+
+def _rank(shift: Shift) -> tuple[int, int]:
+    return int(shift.override), shift.layer
