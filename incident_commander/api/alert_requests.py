@@ -10,6 +10,7 @@ from pydantic import BaseModel, JsonValue
 from ..ingest import BadAlert, Outcome, Parsed, TooManyAlerts, shown
 from ..ingest.truncated import record_truncated
 from .body import read_parsed
+from .json_size import TooManyValues
 from .problems import Fault, Problem, Refused, TooLarge, fault_of
 from .services import ApiServices
 
@@ -77,8 +78,8 @@ async def read_alerts(request: Request, services: ApiServices, parse: Callable[[
     sender = request.client.host if request.client else "an unknown sender"
     try:
         return await read_parsed(request, parse)
-    except (TooLarge, TooManyAlerts) as error:
-        problem = error.fault.problem if isinstance(error, TooLarge) else error.problem
+    except (TooLarge, TooManyValues, TooManyAlerts) as error:
+        problem = error.fault.problem if isinstance(error, Refused) else error.problem
         services.lost_alerts.report(request.url.path, sender, problem)
         raise
     except (BadAlert, Refused) as error:

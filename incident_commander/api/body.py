@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
@@ -13,6 +14,7 @@ from pydantic import BaseModel, JsonValue, ValidationError
 from starlette.requests import ClientDisconnect
 
 from ..ingest import MAX_BODY_BYTES, Overloaded
+from .json_size import SLICE_BYTES, TooManyValues, ValueCounter
 from .json_steps import loads_in_steps
 from .problems import Refused, TooLarge
 
@@ -25,11 +27,14 @@ MAX_OWN_BYTES = 4 * 1024 * 1024
 MAX_DRAINED_BYTES = 3 * MAX_BODY_BYTES
 """How much is read and discarded beyond the limit. Some senders only read the response after sending the whole body."""
 
-MAX_HELD_BYTES = 4 * MAX_BODY_BYTES
+MAX_HELD_BYTES = 3 * MAX_BODY_BYTES
 """The maximum size of all request bodies in memory. Further requests get a 503 and can be repeated later."""
 
 LARGE_BYTES = 128 * 1024
 """Bodies of this size or more are parsed in a thread, because that takes longer than a millisecond."""
+
+_TURN_SECONDS = 0.001
+"""How long values are counted before other requests get a turn."""
 
 _READ = "incident_commander.body"
 """The key in the ASGI scope of a body that the gate has read before the route."""
@@ -45,7 +50,7 @@ async def read_bytes(request: Request) -> bytes:
         Refused: it is too large, or incomplete.
     """
     with _Memory() as memory:
-        raw = request.scope[_READ] = await _read_bytes(request, MAX_OWN_BYTES, memory)
+        raw = request.scope[_READ] = bytes(await _read_bytes(request, MAX_OWN_BYTES, memory))
     return raw
 
 
@@ -53,9 +58,11 @@ async def read_json(request: Request, empty: JsonValue = None) -> JsonValue:
     """The JSON body of a request without alerts. If the body is empty, `empty` is returned, if given.
 
     Raises:
-        Refused: it is too large (413), compressed (415), or is not JSON (400).
+        Refused: it is too large or has too many values (413), compressed (415), or is not JSON (400).
     """
     raw = await read_bytes(request)
+    if len(raw) >= LARGE_BYTES:
+        return await asyncio.get_running_loop().run_in_executor(_parser, _decode, raw, request)
     return empty if not raw and empty is not None else _decode(raw, request)
 
 
@@ -68,7 +75,7 @@ async def read_parsed(request: Request, parse: Callable[[JsonValue], T]) -> T:
         Exception: whatever `parse` raises.
     """
     with _Memory() as memory:
-        raw = await _read_bytes(request, MAX_BODY_BYTES, memory)
+        raw = await _read_bytes(request, MAX_BODY_BYTES, memory, count_values=True)
         if len(raw) < LARGE_BYTES:
             return parse(_decode(raw, request))
         return await asyncio.get_running_loop().run_in_executor(_parser, lambda: parse(_decode(raw, request)))
@@ -113,47 +120,78 @@ class _Memory:
         self._own += size
         _Memory.held += size
 
+    def release(self) -> None:
+        _Memory.held -= self._own
+        self._own = 0
+
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        _Memory.held -= self._own
+        self.release()
 
 
-async def _read_bytes(request: Request, most: int, memory: _Memory) -> bytes:
+async def _read_bytes(request: Request, most: int, memory: _Memory, *, count_values: bool = False) -> bytearray:
+    """Receive a body. With `count_values`, one with too many values is dropped before all of it is in memory."""
     if _READ in request.scope:
-        return bytes(request.scope[_READ])
+        return bytearray(request.scope[_READ])
     declared = request.headers.get("content-length", "")
     if declared.isdecimal() and int(declared) > most and request.headers.get("expect"):
         raise TooLarge(most)  # the sender waits for a response before it sends the body
-    chunks: list[bytes] = []
-    size = 0
+    body, size, counted = bytearray(), 0, 0
+    counter: ValueCounter | None = None
+    refusal: Refused | None = None
     try:
         async for chunk in request.stream():
             size += len(chunk)
-            if size <= most:
-                memory.add(len(chunk))
-                chunks.append(chunk)
-            elif size <= most + MAX_DRAINED_BYTES:
-                chunks.clear()
-            else:
+            if size > most + MAX_DRAINED_BYTES:
                 break
+            if size > most or refusal:
+                body.clear()
+                memory.release()
+                continue
+            memory.add(len(chunk))
+            body += chunk
+            if size >= LARGE_BYTES and count_values and not _compression(request):
+                counter = counter or ValueCounter(json.detect_encoding(body))
+                refusal, counted = await _count(counter, body, counted), size
     except ClientDisconnect as error:
         raise Refused(
             400, "body", f"{size} bytes", "the connection ended before the end of the body", "send it again"
         ) from error
     if size > most:
         raise TooLarge(most)
-    return b"".join(chunks)
+    if refusal:
+        raise refusal
+    return body
 
 
-def _decode(raw: bytes, request: Request) -> JsonValue:
-    compressed = request.headers.get("content-encoding", "").strip().lower()
-    if compressed not in ("", "identity"):
+async def _count(counter: ValueCounter, body: bytearray, start: int) -> TooManyValues | None:
+    """Count the values from `start` on, and let other requests run in between; returns the refusal, if there is one."""
+    resumed = time.monotonic()
+    for at in range(start, len(body), SLICE_BYTES):
+        try:
+            counter.add(bytes(body[at : at + SLICE_BYTES]))
+        except TooManyValues as refusal:
+            body.clear()
+            return refusal
+        if time.monotonic() - resumed > _TURN_SECONDS:
+            await asyncio.sleep(0)
+            resumed = time.monotonic()
+    return None
+
+
+def _compression(request: Request) -> str:
+    named = request.headers.get("content-encoding", "").strip().lower()
+    return "" if named == "identity" else named
+
+
+def _decode(raw: bytes | bytearray, request: Request) -> JsonValue:
+    if compressed := _compression(request):
         remedy = "send the same JSON uncompressed, without this header"
         raise Refused(415, "Content-Encoding", compressed, "compressed bodies are not supported", remedy)
     text = _text(raw, request)
     try:
-        return json.loads(text) if len(raw) < LARGE_BYTES else loads_in_steps(text)
+        return json.loads(text) if len(raw) < LARGE_BYTES else _load_large(text)
     except json.JSONDecodeError as error:
         where = f"line {error.lineno}, column {error.colno}"
         raise Refused(400, "body", text[:80], f"this is not JSON: {error.msg} at {where}", "send JSON") from error
@@ -167,7 +205,15 @@ def _decode(raw: bytes, request: Request) -> JsonValue:
         ) from error
 
 
-def _text(raw: bytes, request: Request) -> str:
+def _load_large(text: str) -> JsonValue:
+    # A signed body, or one in a charset that its header names, was not counted while it was received.
+    counter = ValueCounter()
+    for at in range(0, len(text), SLICE_BYTES):
+        counter.add(text[at : at + SLICE_BYTES].encode("ascii", "replace"))
+    return loads_in_steps(text)
+
+
+def _text(raw: bytes | bytearray, request: Request) -> str:
     """Decode a body as UTF-8, -16 or -32, according to its first bytes, else with the charset in Content-Type."""
     encoding = json.detect_encoding(raw)
     try:
@@ -177,7 +223,7 @@ def _text(raw: bytes, request: Request) -> str:
         header["Content-Type"] = request.headers.get("content-type", "")
         try:
             return raw.decode(header.get_content_charset(encoding))
-        except (UnicodeDecodeError, LookupError):
+        except (UnicodeError, LookupError):
             remedy = "send JSON in UTF-8, or name the encoding: `Content-Type: application/json; charset=...`"
             problem = f"byte {error.start} is not {encoding.upper()}"
-            raise Refused(400, "body", raw[:40], problem, remedy) from error
+            raise Refused(400, "body", bytes(raw[:40]), problem, remedy) from error

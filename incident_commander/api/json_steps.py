@@ -8,8 +8,8 @@ from json import JSONDecodeError, JSONDecoder
 
 from pydantic import JsonValue
 
-_DEPTH = 2
-"""How many levels are parsed entry by entry: the document and the lists directly in it, such as `alerts`."""
+_DEPTH = 3
+"""How many levels are parsed entry by entry, down to the first list: enough for a CloudEvent's `data.alerts`."""
 _SPACE = re.compile(r"[ \t\n\r]*")
 _read_value = JSONDecoder().raw_decode
 
@@ -29,7 +29,7 @@ def loads_in_steps(text: str) -> JsonValue:
 
 def _read(text: str, at: int, depth: int) -> tuple[JsonValue, int]:
     if depth and text.startswith("[", at):
-        return _read_list(text, _skip(text, at + 1), depth - 1)
+        return _read_list(text, _skip(text, at + 1))
     if depth and text.startswith("{", at):
         return _read_object(text, _skip(text, at + 1), depth - 1)
     try:
@@ -38,12 +38,12 @@ def _read(text: str, at: int, depth: int) -> tuple[JsonValue, int]:
         raise JSONDecodeError("Expecting value", text, at) from error
 
 
-def _read_list(text: str, at: int, depth: int) -> tuple[JsonValue, int]:
+def _read_list(text: str, at: int) -> tuple[JsonValue, int]:
     entries: list[JsonValue] = []
     if text.startswith("]", at):
         return entries, at + 1
     while True:
-        entry, at = _read(text, at, depth)
+        entry, at = _read(text, at, 0)
         entries.append(entry)
         at, more = _after_entry(text, at, "]")
         if not more:

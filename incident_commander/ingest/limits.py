@@ -8,6 +8,18 @@ MAX_BODY_BYTES = 64 * 1024 * 1024
 MAX_ALERTS = 20_000
 """In one request. Alertmanager sends whole groups, unless `max_alerts` is set, and does not repeat refused ones."""
 
+MAX_VALUES = 3_000_000
+"""JSON values in one request: 150 for each of MAX_ALERTS. An alert from Kubernetes has about 40."""
+
+MAX_CONTAINERS = 25 * MAX_ALERTS
+"""JSON lists and objects in one request. An alert has three or four."""
+
+MAX_EXTRA_ENTRIES = 2 * MAX_ALERTS
+"""Entries after the first MAX_LABELS of a list or object, summed over one request. Only the list of alerts has any."""
+
+VALUES_OF_ANY_SHAPE = 250_000
+"""Up to this many values, MAX_EXTRA_ENTRIES does not apply: parsing is cheap, and the answer can name the field."""
+
 RESOLVE_TIMEOUT = timedelta(minutes=5)
 """How long an alert without an end fires unless it is sent again: Alertmanager's default `resolve_timeout`."""
 

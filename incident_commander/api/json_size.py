@@ -1,0 +1,67 @@
+"""Counts the values in JSON without parsing it. Parsed, a body can need 25 times its size in memory."""
+
+import codecs
+import re
+
+from ..ingest.limits import MAX_CONTAINERS, MAX_EXTRA_ENTRIES, MAX_LABELS, MAX_VALUES, VALUES_OF_ANY_SHAPE
+from .problems import Refused
+
+SLICE_BYTES = 16 * 1024
+"""How much to count at once: it takes a few milliseconds at worst."""
+
+_NOT_STRUCTURE = bytes(set(range(256)) - set(b'"[]{},'))
+_TOKENS = re.compile(rb"[\[\]{}]|,+")
+
+
+class TooManyValues(Refused):
+    """A body with more JSON values than the largest valid request has."""
+
+    def __init__(self, problem: str) -> None:
+        remedy = "send fewer alerts or labels in one request; Alertmanager's setting is `max_alerts`"
+        super().__init__(413, "body", "too many values", problem, remedy)
+
+
+class ValueCounter:
+    """Counts the values of one JSON document, which may be cut anywhere. It does not check the syntax."""
+
+    def __init__(self, encoding: str = "utf-8") -> None:
+        self._decoder = None if encoding == "utf-8" else codecs.getincrementaldecoder(encoding)("replace")
+        self._values = self._containers = self._extra_entries = 0
+        self._entries = [1]  # so far, of the document and of each list or object that is still open
+        self._in_string = False
+        self._open_escape = b""
+
+    def add(self, part: bytes) -> None:
+        """Count the next part of the document. Raises TooManyValues as soon as a limit is passed."""
+        if self._decoder:
+            part = self._decoder.decode(part).encode("ascii", "replace")
+        entries = self._entries
+        for token in _TOKENS.findall(self._structure(part)):
+            if token in b"[{":
+                self._containers += 1
+                self._values += 1
+                entries.append(1)
+            elif token not in b"]}":
+                self._values += len(token)
+                entries[-1] += len(token)
+                if entries[-1] > MAX_LABELS:
+                    self._extra_entries += min(len(token), entries[-1] - MAX_LABELS)
+            elif len(entries) > 1:
+                entries.pop()
+        if self._values > VALUES_OF_ANY_SHAPE and self._extra_entries > MAX_EXTRA_ENTRIES:
+            raise TooManyValues("the body has far too many alerts, labels or other entries in its lists and objects")
+        if self._containers > MAX_CONTAINERS:
+            raise TooManyValues(f"the body has more than {MAX_CONTAINERS} lists and objects")
+        if self._values > MAX_VALUES:
+            raise TooManyValues(f"the body has more than {MAX_VALUES} values")
+
+    def _structure(self, part: bytes) -> bytes:
+        """The brackets and commas that are not inside strings."""
+        part = self._open_escape + part
+        if b"\\" in part:
+            part = part.replace(b"\\\\", b"").replace(b'\\"', b"")
+        self._open_escape = b"\\" if part.endswith(b"\\") else b""
+        pieces = part.translate(None, _NOT_STRUCTURE).replace(b'""', b"").split(b'"')
+        outside = pieces[self._in_string :: 2]
+        self._in_string ^= len(pieces) % 2 == 0
+        return b"".join(outside)
