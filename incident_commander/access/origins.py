@@ -1,10 +1,17 @@
-"""Checks that a browser's request comes from this installation's pages, not from another site."""
+"""Checks that a request names this server as its host, and that a browser's request comes from our own pages."""
 
 import ipaddress
+import os
+import socket
 from urllib.parse import urlsplit
+
+from starlette.requests import HTTPConnection
 
 from ..domain.settings import Settings
 from .bind import is_loopback
+
+_PRIVATE_DOMAINS = (".internal", ".svc", ".cluster.local", ".home.arpa")
+"""Nobody can register a name below these in the public DNS."""
 
 
 class Origins:
@@ -12,13 +19,16 @@ class Origins:
 
     def __init__(self, settings: Settings) -> None:
         self._listed = frozenset(settings.origins())
-        self._names = frozenset(map(_host_name, self._listed))
+        own = (*self._listed, *public_addresses(settings), f"//{socket.gethostname()}")
+        self._names = frozenset(map(host_name, own)) - {""}
+        self._trusts_proxy = settings.trusts_proxy
+        self.on_network = not is_loopback(settings.host)
         # A server that others reach, and whose address is not set, cannot know its names.
-        self._any_name = not settings.public_url and not is_loopback(settings.host)
+        self._any_name = not settings.public_url and self.on_network
 
     def is_our_host(self, host: str) -> bool:
         """Whether a Host header is none that a stranger's DNS could point here (DNS rebinding)."""
-        name = _host_name(f"//{host}")
+        name = host_name(f"//{host}")
         if self._any_name or name in self._names or (name and "." not in name) or name.endswith(".localhost"):
             return True
         try:
@@ -31,9 +41,31 @@ class Origins:
         """Whether an Origin header is a listed one, or this server's own."""
         return origin in self._listed or (origin.partition("://")[2] == host and self.is_our_host(host))
 
+    def admits_read(self, request: HTTPConnection) -> bool:
+        """Whether a read may go on without credentials, since it cannot come from a page that uses DNS rebinding."""
+        host, peer = request.headers.get("host"), request.scope.get("peer", "")
+        if not host or self.is_our_host(host) or request.headers.get("origin") in self._listed:
+            return True
+        if host_name(f"//{host}").endswith(_PRIVATE_DOMAINS):
+            return True
+        # A proxy elsewhere decides which names it serves. On this machine, a browser looks the same as a proxy.
+        return self._trusts_proxy(peer) and not is_loopback(peer.removeprefix("::ffff:"))
 
-def _host_name(url: str) -> str:
+
+def public_addresses(settings: Settings) -> tuple[str, ...]:
+    """The URLs of the pages and of the backend, as far as they are set."""
+    return tuple(filter(None, (settings.public_url, settings.backend_url, os.environ.get("REFLEX_API_URL"))))
+
+
+def how_to_admit(host: str) -> str:
+    """What to set so that a refused Host header is accepted."""
+    name = ascii(host_name(f"//{host}")[:100])[1:-1] or "NAME"
+    return f'add "http://{name}" to IC_ALLOWED_ORIGINS, or set IC_PUBLIC_URL if this is the address of the pages'
+
+
+def host_name(url: str) -> str:
+    """The host of a URL in lower case, without a port or a final dot; empty if it has none."""
     try:
-        return urlsplit(url).hostname or ""
+        return (urlsplit(url).hostname or "").removesuffix(".")
     except ValueError:
         return ""

@@ -8,7 +8,7 @@ from starlette.types import ASGIApp
 
 from ...access import Operator
 from ...access.identity import client_of, cookie_name
-from ...access.origins import Origins
+from ...access.origins import Origins, how_to_admit
 from ...access.rights import Forbidden
 from ...access.rules import Rule, rules
 from ...access.senders import Senders, UnknownSender
@@ -22,6 +22,12 @@ _IN_PROCESS = "incident_commander.in_process"
 """A key in the ASGI scope of requests that this process makes to itself. No request from outside can have it."""
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
+_BY_ANY_NAME = frozenset(
+    ("/health/live", "/health/ready", "/ping", "/_health", "/status", "/status/", "/status/{name}")
+)
+"""Probes, and the public status page, which may have a domain of its own."""
+_BY_ANY_NAME_ON_NETWORK = frozenset(("/health", "/metrics", "/api/session"))
+"""They show no incident. Monitoring and proxies call a server on a network by names that it cannot know."""
 _SET_ADDRESS = "set IC_PUBLIC_URL to the address of the pages, or add it to IC_ALLOWED_ORIGINS"
 
 
@@ -40,7 +46,8 @@ class RequestGate:
     async def __call__(self, request: Request) -> None:
         """Return if the request may go on; else raise what `problems` turns into a refusal."""
         path = request.scope["path"]
-        rule = rule_of(request.method, path if path in _SOURCES else request.scope["route"].path_format)
+        route = path if path in _SOURCES else request.scope["route"].path_format
+        rule = rule_of(request.method, route)
         if rule is None:
             raise Forbidden("this route has no row in the table of rights")
         if request.scope.get(_IN_PROCESS):
@@ -48,6 +55,8 @@ class RequestGate:
             return
         if request.method not in ("GET", "HEAD"):
             self._check_site(request, rule)
+        elif not self._origins.admits_read(request):
+            await self._check_read_by_other_name(request, route)
         if rule.needs == "sender":
             await self._check_sender(request, path)
         elif rule.needs not in ("nothing", "signature"):
@@ -63,11 +72,18 @@ class RequestGate:
         if origin is not None and not self._origins.is_our_page(origin, host):
             raise Refused(403, "Origin", origin, "pages of this address may not use this server", _SET_ADDRESS)
         if origin is None and not by_any_name and not self._origins.is_our_host(host):
-            raise Refused(403, "Host", host, "this is not a name of this server", _SET_ADDRESS)
+            raise _unknown_host(host)
         kind = headers.get("content-type", "")
         if from_browser and kind.partition(";")[0].strip().lower() != "application/json":
             problem = "a request with an Origin or a session must be JSON"
             raise Refused(415, "Content-Type", kind, problem, "send Content-Type: application/json")
+
+    async def _check_read_by_other_name(self, request: Request, route: str) -> None:
+        if route in _BY_ANY_NAME or (self._origins.on_network and route in _BY_ANY_NAME_ON_NETWORK):
+            return
+        # A foreign page can send any header, even that of a proxy, but has no valid token or session.
+        if not (await self._identity.of(request)).proof:
+            raise _unknown_host(request.headers["host"])
 
     async def _check_sender(self, request: Request, path: str) -> None:
         if self._checks_its_senders.get(path) or await self._senders.admit(request, partial(read_bytes, request)):
@@ -91,6 +107,10 @@ def rule_of(method: str, path: str) -> Rule | None:
     """The rule of a route, by the path that it is declared with."""
     path = "/api/alerts/{source}" if path in _SOURCES else path
     return rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
+
+
+def _unknown_host(host: str) -> Refused:
+    return Refused(403, "Host", host, "this is not a name of this server", how_to_admit(host))
 
 
 async def _fields(request: Request) -> Fields:

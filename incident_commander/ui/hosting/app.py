@@ -12,7 +12,7 @@ from starlette.types import ASGIApp
 
 from ...domain.settings import Settings
 from .config import in_project
-from .proxy import BehindProxy
+from .proxy import BehindProxy, KnownHosts
 from .static import StaticPages
 
 
@@ -39,7 +39,8 @@ class HostedApp(rx.App):
         config.frontend_path = ""
         match routes := self._api.routes if self._api else []:
             case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
-                routes[-1] = Mount("", StaticPages(folder, self.settings.base_path, self.router), name="frontend")
+                pages = StaticPages(folder, self.settings.base_path, self.router)
+                routes[-1] = Mount("", KnownHosts(pages, self.settings), name="frontend")
         return BehindProxy(self.shortcut(application) if self.shortcut else application, self.settings)
 
 

@@ -1,4 +1,4 @@
-"""The outermost middleware: finds the real client of a request, removes the sub-path and checks websocket origins."""
+"""The outermost middleware: finds the real client of a request, removes the sub-path and guards the websocket."""
 
 import functools
 import ipaddress
@@ -6,10 +6,12 @@ import logging
 import re
 
 from starlette.datastructures import Headers
+from starlette.requests import HTTPConnection
+from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from ...access.origins import Origins
+from ...access.origins import Origins, how_to_admit
 from ...domain.settings import Settings
 
 log = logging.getLogger(__name__)
@@ -29,7 +31,7 @@ class BehindProxy:
         self._app = app
         self._base = settings.base_path
         self._origins = frozenset(settings.origins())
-        self._is_our_host = Origins(settings).is_our_host
+        self._names = Origins(settings)
         self._trusts = functools.lru_cache(1024)(settings.trusts_proxy)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -66,16 +68,45 @@ class BehindProxy:
 
     def _allows_origin(self, scope: Scope) -> bool:
         origin = Headers(scope=scope).get("origin")
-        if origin is None or origin in self._origins:
+        if origin is None:
+            return self._names.on_network or _admits_host(self._names, scope)
+        if origin in self._origins:
             return True
         hosts = _values(scope, b"host")
         if self._trusts(scope["peer"]):
             hosts += _values(scope, b"x-forwarded-host")
         scheme, _, host = origin.partition("://")
-        if host in hosts and self._is_our_host(host) and (scheme == "https" or scope["scheme"] not in ("https", "wss")):
+        secure_enough = scheme == "https" or scope["scheme"] not in ("https", "wss")
+        if host in hosts and self._names.is_our_host(host) and secure_enough:
             return True
         log.warning("origin=<%.200r> | websocket refused; set IC_PUBLIC_URL or IC_ALLOWED_ORIGINS to allow it", origin)
         return False
+
+
+class KnownHosts:
+    """Serves the pages of a server on loopback only under its own names.
+
+    On a network they are served under any name, since a proxy may replace Host, and their files contain no data.
+    """
+
+    def __init__(self, app: ASGIApp, settings: Settings) -> None:
+        self._app, self._names = app, Origins(settings)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass the request on, or answer 403 with the setting that admits its Host."""
+        if scope["type"] != "http" or self._names.on_network or _admits_host(self._names, scope):
+            await self._app(scope, receive, send)
+        else:
+            remedy = how_to_admit(Headers(scope=scope)["host"])
+            await PlainTextResponse(f"This is not a name of this server; {remedy}.\n", 403)(scope, receive, send)
+
+
+def _admits_host(names: Origins, scope: Scope) -> bool:
+    if names.admits_read(HTTPConnection(scope)):
+        return True
+    host = Headers(scope=scope)["host"]
+    log.warning("host=<%.200r> | this is not a name of this server; %s", host, how_to_admit(host))
+    return False
 
 
 def _values(scope: Scope, header: bytes) -> list[str]:
