@@ -1,5 +1,6 @@
 """`incident-commander backup` and `restore`."""
 
+import asyncio
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path
@@ -8,12 +9,13 @@ from typing import Annotated
 import typer
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..domain.settings import read_settings
+from ..domain.settings import Settings, read_settings
 from ..operating.backup import BackupRefused, back_up, restore_from
-from ..store import Database
+from ..operating.keys import database_of
+from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
 from ..store.upkeep.outage import brief
 from .installed import on_database
-from .ledger import verify
+from .ledger import show_report
 
 
 def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]) -> None:
@@ -26,20 +28,43 @@ def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]
     typer.echo("Restoring it needs the same IC_SECRET_KEY." if settings.secret_key else "It contains the private keys.")
 
 
-def restore(file: Annotated[Path, typer.Argument(help="A file that `backup` wrote.")]) -> None:
+def restore(
+    file: Annotated[Path, typer.Argument(help="A file that `backup` wrote.")],
+    into: Annotated[
+        Path | None,
+        typer.Option(metavar="FOLDER", help="Restore to SQLite in this new folder, not to the configured database."),
+    ] = None,
+) -> None:
     """Restore a backup to an empty SQLite or PostgreSQL database, and verify its ledger."""
+    settings = read_settings()
+    if into is not None:
+        apart = {"data_dir": into.expanduser(), "database_url": "", "workflow_database_url": "", "archive_dir": None}
+        settings = settings.model_copy(update=apart)
     with _reported("the backup was not restored"):
-        made, loaded = restore_from(read_settings(), file)
-    typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC")
+        made, loaded = restore_from(settings, file)
+    where = shown_url(settings.resolved_database_url())
+    typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC to {where}")
     if foreign := sorted(made.rows.keys() - loaded.rows.keys()):
         typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
-    verify()
+    with _reported("the restored ledger cannot be checked"):
+        report = asyncio.run(_verify(settings))
+    show_report(report)
+
+
+async def _verify(settings: Settings) -> LedgerReport:
+    database = database_of(settings)
+    await database.open()
+    try:
+        async with database.read() as unit:
+            return await unit.ledger.verify()
+    finally:
+        await database.close()
 
 
 @contextlib.contextmanager
 def _reported(what: str) -> Iterator[None]:
     try:
         yield
-    except (BackupRefused, OSError, SQLAlchemyError) as error:
+    except (BackupRefused, DatabaseUnusable, LedgerKeyUnusable, OSError, SQLAlchemyError) as error:
         typer.echo(f"{what}: {brief(error)}", err=True)
         raise typer.Exit(2) from error

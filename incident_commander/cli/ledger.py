@@ -7,7 +7,7 @@ import typer
 
 from ..domain.settings import read_settings
 from ..operating import retention
-from ..store import Database, LedgerBroken, LedgerReport
+from ..store import Database, LedgerBroken, LedgerReport, shown_url
 from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
@@ -32,7 +32,14 @@ def verify(
     report = on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
     if mirror and report.valid:
         report = on_database("the mirror cannot be checked", partial(_verify_mirror, report))
-    if json:
+    if report.valid and (url := read_settings().database_url):
+        typer.echo(f"checked {shown_url(url)}, the database of IC_DATABASE_URL", err=True)
+    show_report(report, as_json=json)
+
+
+def show_report(report: LedgerReport, *, as_json: bool = False) -> None:
+    """Print the result of a verification, and exit with 1 if the ledger is not valid."""
+    if as_json:
         typer.echo(report.model_dump_json())
     elif report.valid:
         typer.echo(f"valid: {report.events} events, every one as it was written")

@@ -60,7 +60,8 @@ def restore_from(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
     url, manifest = settings.resolved_database_url(), _checked(path)
     for each in (url, settings.resolved_workflow_database_url()):
         if not is_unused(each):
-            raise BackupRefused(f"{shown_url(each)} is not empty; name a new IC_DATA_DIR or IC_DATABASE_URL")
+            remedy = "name a new folder with --into, or an empty database in IC_DATABASE_URL"
+            raise BackupRefused(f"{shown_url(each)} is not empty; {remedy}")
     with ZipFile(path) as backup:
         given = given_ledger_key(settings)
         if not (given.fingerprint == manifest.ledger_key if given else f"keys/{LEDGER_FILE}" in backup.namelist()):

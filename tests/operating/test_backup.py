@@ -1,12 +1,15 @@
 """Backups are tried by restoring them."""
 
 import asyncio
+import re
 from pathlib import Path
 from zipfile import ZipFile
 
+from incident_commander.store import shown_url
 from incident_commander.store.dialect import migration_engine
 
 from ..response.serving import commander, ended, post
+from ..running import REPOSITORY
 from ..store.databases import Home
 from .commands import Command
 
@@ -64,3 +67,18 @@ def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Co
     for status, output in (command("migrate"), command("restore", "newer.zip", **ELSEWHERE)):
         assert (status, "from a newer version (schema 9999)" in output) == (2, True), output
     assert command("restore", "first.zip", **ELSEWHERE)[0] == 0
+
+
+def test_the_documented_drill_verifies_the_restored_copy_and_not_the_live_database(
+    command: Command, restored: str
+) -> None:
+    page = (REPOSITORY / "docs" / "running" / "operating.md").read_text()
+    (drill,) = re.findall(r"```\n(incident-commander backup.*?)```", page, flags=re.DOTALL)
+    first, last = (line.split()[1:] for line in drill.splitlines())
+    assert command(*first)[0] == 0
+    at_backup = re.findall("valid: .*", command("ledger", "verify")[1])
+    assert command("kill-switch", "on", "--reason", "the live ledger goes on")[0] == 0
+    status, output = command(*last)
+    assert (status, re.findall("valid: .*", output)) == (0, at_backup), output
+    assert f"to sqlite {Path('restored').resolve()}" in output
+    assert f"checked {shown_url(restored)}" in command("ledger", "verify")[1]
