@@ -8,13 +8,14 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from ...response.people.assistance import Assistance
 from ...response.people.permission import Permission
+from .refusals import JsonRpcRoute
 
 PATH = "/api/mcp"
 
 
 def mcp_router(assistance: Assistance, permission: Permission) -> APIRouter:
     """`POST /api/mcp`."""
-    router, loading = APIRouter(tags=["mcp"]), asyncio.Lock()
+    router, loading = APIRouter(tags=["mcp"], route_class=JsonRpcRoute), asyncio.Lock()
 
     @cache
     def load() -> ASGIApp:

@@ -147,3 +147,14 @@ async def test_a_personal_token_has_the_rights_that_it_has_in_the_api(tmp_path):
                 assert noted.is_success == (not refused) == ("respond" in scopes)
                 if refused:
                     assert "needs the role" in await refusal(client, "diagnose_incident", {"incident_id": own})
+
+
+@pytest.mark.parametrize("mode", ["auto", "legacy"])
+async def test_over_http_the_client_shows_that_a_token_is_needed(tmp_path, mode):
+    async with team_in(tmp_path, anonymous="none") as team:
+        with pytest.RaisesGroup(pytest.RaisesExc(MCPError, match="Bearer TOKEN"), flatten_subgroups=True):
+            async with over_http("http://127.0.0.1", {}, mode, httpx2.ASGITransport(team.commander.api)) as client:
+                await client.list_tools()
+        answer = await team.visitor().post("/api/mcp", json={})
+    assert (answer.status_code, answer.headers["www-authenticate"]) == (401, "Bearer")
+    assert answer.json()["error"]["field"] == "token"
