@@ -74,10 +74,11 @@ def people_router(services: ApiServices) -> APIRouter:
         asked = await read_as(requests.OrderAsked, request)
         return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked)
 
-    @router.get("/api/silences", summary="The silences that are in force or planned")
-    async def listed() -> Silences:
+    @router.get("/api/silences", summary="The silences of your services that are in force or planned")
+    async def listed(request: Request) -> Silences:
         async with database.read() as unit:
-            return Silences(silences=await silences(unit, datetime.now(UTC)))
+            found = await silences(unit, datetime.now(UTC))
+        return Silences(silences=[each for each in found if request.user.rights.has("read", [each.service])])
 
     @router.post("/api/silences", summary="Silence alerts until a time", openapi_extra=body_of(requests.SilenceAsked))
     async def silence(request: Request, operator: Acting) -> Silence:

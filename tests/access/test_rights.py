@@ -193,3 +193,13 @@ async def test_the_public_reads_only_what_was_made_public(tmp_path):
             assert (await team.visitor().get("/api/incidents")).status_code == 401
         assert (await team.visitor().get("/health")).json()["dependencies"] == []
         assert (await team.operator.get("/health")).json()["dependencies"]
+
+
+async def test_a_responder_for_a_team_lists_the_silences_of_its_services(team):
+    client = await team.member("responder:@shop")
+    asked = {"reason": "maintenance", "ends_at": (datetime.now(UTC) + timedelta(hours=1)).isoformat()}
+    for who, service in ((client, "Checkout"), (team.operator, "billing")):
+        (await who.post("/api/silences", json=asked | {"service": service})).raise_for_status()
+    for who, services_listed in ((client, {"Checkout"}), (team.operator, {"Checkout", "billing"})):
+        listed = (await who.get("/api/silences")).raise_for_status().json()["silences"]
+        assert {each["service"] for each in listed} == services_listed
