@@ -15,6 +15,7 @@ from pydantic import SecretStr
 from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import SetToken, TokenUnusable, WeakToken, token_source
+from ..access.open_intake import intake_row
 from ..actions.catalogue import load_catalogue
 from ..actions.policy_file import PolicyError, load_policy
 from ..connections import queues_of, sources_of
@@ -159,6 +160,7 @@ def _examine(settings: Settings) -> tuple[HealthRow, ...]:
         _resources(settings.resources_file, settings.runbook_secrets),
         *_accounts(settings.resources_file),
         _operator_token(settings),
+        intake_row(settings),
         _pagerduty(settings.pagerduty_routing_keys),
         *notifications(settings),
         *_telemetry(settings),

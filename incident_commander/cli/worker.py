@@ -8,6 +8,7 @@ import structlog
 import typer
 import uvicorn
 
+from ..access.open_intake import open_intake_warnings
 from ..composition import Commander, build, running
 from ..domain.settings import read_settings
 from ..operating.jobs import in_background
@@ -30,8 +31,8 @@ def worker(
     settings = read_settings()
     settings = settings.model_copy(update={"host": host or settings.host, "port": port or settings.port})
     configure_logs(settings)
-    for ignored in ignored_settings():
-        _log.warning(ignored)
+    for warning in (*ignored_settings(), *open_intake_warnings(settings)):
+        _log.warning(warning)
     require_startable(settings, settings.host)
     if problem := port_problem(settings.host, settings.port):
         typer.echo(problem, err=True)

@@ -38,7 +38,7 @@ def port_problem(host: str, port: int) -> str:
 
 
 def ignored_settings() -> Iterator[str]:
-    """Describe each unknown `IC_` name, and each line of `.env` that cannot be read. Values are never shown."""
+    """Describe each unknown `IC_` name, and each line of `.env` that has no effect. Values are never shown."""
     file = Path(".env")
     places = dict.fromkeys(os.environ, "the environment")
     if file.is_file():
@@ -49,6 +49,8 @@ def ignored_settings() -> Iterator[str]:
         if field != name.lower() and field not in Settings.model_fields:
             (nearest,) = get_close_matches(field, Settings.model_fields, 1, cutoff=0)
             yield f"{name} in {place} is not a setting and is ignored; the nearest is IC_{nearest.upper()}"
+        elif name.upper().startswith("REFLEX_") and name.upper() not in os.environ:
+            yield f"{name} in {place} is ignored; Reflex reads {name.upper()} only from the environment, so export it"
 
 
 def _data(settings: Settings) -> None:

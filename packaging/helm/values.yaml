@@ -13,7 +13,8 @@ publicUrl: ""
 # The addresses or networks of the ingress controller's pods.
 trustedProxies: []
 
-# A Secret with IC_DATABASE_URL, IC_OPERATOR_TOKEN, IC_SECRET_KEY and any other secret settings.
+# A Secret with IC_DATABASE_URL, IC_OPERATOR_TOKEN, IC_SECRET_KEY, IC_ALERT_SECRETS and any other secret settings.
+# Without IC_ALERT_SECRETS, anybody who reaches the Service or the Ingress can send alerts.
 existingSecret: incident-commander
 
 # Other settings of docs/settings.md.

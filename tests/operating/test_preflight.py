@@ -5,6 +5,7 @@ import socket
 from pathlib import Path
 
 import pytest
+from structlog.testing import capture_logs
 
 from incident_commander.domain.settings import Settings, read_settings
 from incident_commander.operating.data_folder import prepare_data_folder
@@ -75,3 +76,31 @@ def test_earlier_files_become_private_and_a_shared_folder_keeps_its_mode(tmp_pat
     tmp_path.chmod(0o755)
     prepare_data_folder(Settings(data_dir=tmp_path))
     assert (database.stat().st_mode & 0o777, tmp_path.stat().st_mode & 0o777) == (0o600, mode)
+
+
+def test_a_variable_of_reflex_in_the_env_file_is_reported_unless_it_is_exported(command: Command) -> None:
+    Path(".env").write_text("REFLEX_REDIS_URL=redis://:hunter2@127.0.0.1\n")
+    output = command("doctor")[1]
+    assert ("REFLEX_REDIS_URL in .env is ignored" in output, "hunter2" in output) == (True, False)
+    assert "is ignored" not in command("doctor", REFLEX_REDIS_URL="redis://127.0.0.1")[1]
+
+
+@pytest.mark.parametrize(
+    ("settings", "state"),
+    [
+        ({}, "off"),
+        ({"IC_PUBLIC_URL": "http://localhost:8000"}, "off"),
+        ({"IC_PUBLIC_URL": "https://name.reflex.run"}, "degraded"),
+        ({"IC_HOST": "0.0.0.0"}, "degraded"),
+        ({"IC_HOST": "0.0.0.0", "IC_ALERT_SECRETS": json.dumps({"default": "s" * 20})}, "ok"),
+    ],
+)
+def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
+    command: Command, monkeypatch: pytest.MonkeyPatch, settings: dict[str, str], state: str
+) -> None:
+    rows = json.loads(command("doctor", "--json", **settings)[1])["checks"]
+    assert [row["state"] for row in rows if row["name"] == "alert intake"] == [state]
+    monkeypatch.setattr("incident_commander.cli.worker.configure_logs", lambda _: None)
+    with capture_logs() as logged:
+        command("worker", IC_OPERATOR_TOKEN="too short to start", **settings)
+    assert any("alert intake is open" in each["event"] for each in logged) == (state == "degraded")

@@ -106,7 +106,7 @@ def _database(stack: cdk.Stack, stage: Stage, net: Network, password: secretsman
 
 
 def _redis(stack: cdk.Stack, stage: Stage, net: Network) -> secretsmanager.Secret:
-    """Define redis, which holds only the state of open tabs; returns the secret with its URL."""
+    """Define redis, which holds only which worker each open tab is connected to; returns the secret with its URL."""
     password = _secret(stack, "RedisPassword").secret_value.unsafe_unwrap()  # a reference, not the value
     subnet_ids = [subnet.subnet_id for subnet in net.vpc.isolated_subnets]
     subnets = elasticache.CfnSubnetGroup(stack, "RedisSubnets", description=stage.prefix, subnet_ids=subnet_ids)

@@ -1,0 +1,27 @@
+"""Finds out whether strangers can send alerts, for `doctor` and for the warning at the start."""
+
+from ..domain.health import HealthRow
+from ..domain.settings import Settings
+from .bind import is_loopback
+from .origins import host_name, public_addresses
+
+_REMEDY = """set IC_ALERT_SECRETS='{"default": "SECRET"}' after giving that secret to every sender"""
+
+
+def intake_row(settings: Settings) -> HealthRow:
+    """Who may send alerts. It is `degraded` if other machines can reach the server and need no secret."""
+    name = "alert intake"
+    if settings.alert_secrets:
+        return HealthRow(name=name, state="ok", detail=f"senders need one of {len(settings.alert_secrets)} secret(s)")
+    for host in (*map(host_name, public_addresses(settings)), settings.host):
+        if not is_loopback(host):
+            detail = f"anybody who can reach this server at {host} can send alerts and page people; {_REMEDY}"
+            return HealthRow(name=name, state="degraded", detail=detail)
+    detail = f"any program on this machine can send alerts; before others can reach the server, {_REMEDY}"
+    return HealthRow(name=name, state="off", detail=detail)
+
+
+def open_intake_warnings(settings: Settings) -> tuple[str, ...]:
+    """The warning for a server that accepts alerts from strangers; none for any other."""
+    row = intake_row(settings)
+    return (f"alert intake is open: {row.detail}",) if row.state == "degraded" else ()

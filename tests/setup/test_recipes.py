@@ -1,0 +1,53 @@
+"""The recipes of docs/running do what they say."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from incident_commander.domain.settings import Settings
+
+from ..access.team import team_in
+from ..running import REPOSITORY
+
+ALERT = {"name": "Anon", "service": "x", "severity": "critical"}
+BLOCKS = [
+    block
+    for page in sorted((REPOSITORY / "docs" / "running").glob("*.md"))
+    for block in re.findall(r"```\n(.*?)```", page.read_text(), flags=re.DOTALL)
+]
+
+
+def block_with(text: str) -> str:
+    (block,) = (each for each in BLOCKS if text in each)
+    return block
+
+
+def test_every_recipe_that_exposes_the_server_closes_alert_intake():
+    exposing = [block for block in BLOCKS if re.search("IC_PUBLIC_URL=|helm install|compose up", block)]
+    assert exposing
+    assert [block for block in exposing if "IC_ALERT_SECRETS=" not in block] == []
+
+
+@pytest.fixture(params=["reflex.run", "compose up"])
+def secret(request, tmp_path, monkeypatch):
+    """Writes .env as a recipe says; the secret for alerts that is in it."""
+    monkeypatch.chdir(tmp_path)
+    recipe = block_with(request.param)
+    if request.param == "compose up":
+        subprocess.run(["sh", "-ec", "\n".join(recipe.splitlines()[1:-1])], check=True)
+    else:
+        Path(".env").write_text(recipe.replace("...", "0123456789abcdef" * 3))
+    return Settings().alert_secrets["default"].get_secret_value()
+
+
+async def test_with_the_settings_of_a_recipe_only_a_sender_with_the_secret_opens_an_incident(tmp_path, secret):
+    async with team_in(tmp_path, database_url="") as team:
+        for headers, status in (({}, 401), ({"Authorization": f"Bearer {secret}"}, 200)):
+            assert (await team.visitor(**headers).post("/api/alerts/generic", json=ALERT)).status_code == status
+
+
+def test_pinned_requirements_are_installed_without_resolving_them():
+    """Debian 12's pip 23.0 refuses a hashed requirement that another package asks for with an extra."""
+    assert "--no-deps" in block_with("-r requirements.txt")
