@@ -13,6 +13,7 @@ from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
 from ..domain.impact import Assessment
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
+from ..domain.override import Override
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
 from ..domain.reasoning import AiAnswers, Passage, Suspicion
 from ..domain.texts import wording as text
@@ -120,6 +121,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"The order of {by} takes the place of a vote")
         case "silence.set" | "silence.ended":
             return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
+        case "override.set" | "override.removed":
+            did = "added" if event.kind == "override.set" else "removed"
+            return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
         case "access.changed":
             return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
         case "incidents.archived":

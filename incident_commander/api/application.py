@@ -22,6 +22,7 @@ from .incidents import incidents_router
 from .manual import manual_router
 from .mcp.route import mcp_router
 from .memory import memory_router
+from .on_call.overrides import overrides_router
 from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
@@ -94,6 +95,8 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(router)
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))
+    if services.overrides is not None:
+        app.include_router(overrides_router(services.overrides))
     if services.assistance is not None:
         app.include_router(mcp_router(services.assistance, permission))
     return app

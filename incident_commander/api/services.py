@@ -9,6 +9,7 @@ from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
+from ..response.on_call.overrides import Overrides
 from ..response.people.assistance import Assistance
 from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission
@@ -45,6 +46,7 @@ class ApiServices:
         lost_alerts: Notifies people if a request is too large.
         leads: Whether this worker is the leader.
         assistance: For the MCP endpoint; None: leave it out.
+        overrides: For the routes of on-call schedules; None: leave them out.
     """
 
     intake: Intake
@@ -60,3 +62,4 @@ class ApiServices:
     pagerduty_webhooks: PagerDutyWebhooks | None = None
     permission: Permission | None = None
     assistance: Assistance | None = None
+    overrides: Overrides | None = None

@@ -10,9 +10,11 @@ from ..domain.health import HealthRow
 from ..domain.notification import Notification
 from ..domain.settings import BadSettings, Settings
 from ..notify import BadChannel
+from ..notify.on_call import OnCall
 from ..notify.routing_file import RoutingError
 from ..operating.keys import LEDGER_FILE, database_of
 from ..response.notifying.state import NAME, notification_rows
+from ..response.on_call.overrides import load_overrides
 from ..store import DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
 
 
@@ -26,13 +28,16 @@ def notifications(settings: Settings) -> tuple[HealthRow, ...]:
     async def asked() -> tuple[HealthRow, ...]:
         if routing.on_call is not None:
             await routing.on_call.refresh()
-        return notification_rows(routing, await _waiting(settings))
+        return notification_rows(routing, await _stored(settings, routing.on_call))
 
     return asyncio.run(asked())
 
 
-async def _waiting(settings: Settings) -> Mapping[int, Notification]:
-    """The messages in the outbox; none if the database is missing or cannot be read, which its own row reports."""
+async def _stored(settings: Settings, on_call: OnCall | None) -> Mapping[int, Notification]:
+    """Load the overrides, and return the messages in the outbox.
+
+    There are none if the database is missing or cannot be read, which its own row reports.
+    """
     if settings.secret_key is None and not (settings.keys_dir / LEDGER_FILE).exists():
         return {}
     try:
@@ -43,6 +48,8 @@ async def _waiting(settings: Settings) -> Mapping[int, Notification]:
     except (SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
         return {}
     try:
+        if on_call is not None:
+            await load_overrides(database, on_call)
         async with database.read() as unit:
             return await unit.outbox.waiting()
     except SQLAlchemyError:  # an older schema, which the next start migrates

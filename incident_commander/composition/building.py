@@ -61,6 +61,7 @@ from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory, Remembering
 from ..response.notifying.service import Notifications
+from ..response.on_call.overrides import Overrides
 from ..response.people.action_items import ActionItems
 from ..response.people.assistance import Assistance
 from ..response.people.orders import Orders
@@ -197,7 +198,9 @@ def build(
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
-    notifications = Notifications(database, routing_of(settings), page)
+    routing = routing_of(settings)
+    notifications = Notifications(database, routing, page)
+    overrides = Overrides(database, routing.on_call)
     slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, page) if slack else None
     operations = Operations(
@@ -254,6 +257,7 @@ def build(
             manual=manual,
             lost_alerts=lost_alerts,
             permission=permission,
+            overrides=overrides,
             assistance=Assistance(stages, lambda: sources_of(settings, reported, reported.deploys_before), live.policy),
             leads=lambda: lifecycle.engine.launched,
         )
@@ -286,6 +290,7 @@ def build(
         permission,
         exports,
         assessor,
+        overrides,
     )
 
 

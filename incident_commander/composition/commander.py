@@ -15,6 +15,7 @@ from ..response.follow_up import FollowUp
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.notifying.service import Notifications
+from ..response.on_call.overrides import Overrides
 from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
 from ..response.voting import Voters
@@ -63,3 +64,4 @@ class Commander:
     permission: Permission
     exports: dict[str, HealthRow]
     assessor: Assessor
+    overrides: Overrides

@@ -14,6 +14,7 @@ from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
 from ..operating.traces import tracing
 from ..process import installation_id
+from ..response.on_call.overrides import LOAD_SECONDS
 from ..store import migrate
 from ..store.url import make_folder
 from .commander import Commander
@@ -41,12 +42,14 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
     await database.open()
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(database.close)
+        await commander.overrides.load()  # before anybody is paged
         for pool in (commander.analysts, commander.judges):
             pool.open()
             stack.callback(pool.close)
         jobs: list[Job] = [
             every(OTHERS_SECONDS, database.announce_others),
             every(TIDY_SECONDS, commander.company.tick),
+            every(LOAD_SECONDS, commander.overrides.load),
             commander.analysts.warm,
             commander.sources.check,
             commander.lost_alerts.run,

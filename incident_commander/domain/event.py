@@ -22,6 +22,8 @@ EventKind = Literal[
     "access.changed",
     "silence.set",
     "silence.ended",
+    "override.set",
+    "override.removed",
     "postmortem.edited",
     "report.edited",
     "investigation.requested",

@@ -1,0 +1,1 @@
+"""Routes for on-call schedules."""

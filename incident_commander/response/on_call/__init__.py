@@ -1,0 +1,1 @@
+"""Overrides of on-call schedules, notices about handovers and gaps, and calendar subscriptions."""
