@@ -35,8 +35,13 @@ class ValueCounter:
         """Count the next part of the document. Raises TooManyValues as soon as a limit is passed."""
         if self._decoder:
             part = self._decoder.decode(part).encode("ascii", "replace")
-        entries = self._entries
-        for token in _TOKENS.findall(self._structure(part)):
+        entries, structure = self._entries, self._structure(part)
+        for smallest in (b"{}", b"[]"):  # they need no turn of the loop below
+            found = structure.count(smallest)
+            self._containers += found
+            self._values += found
+            structure = structure.replace(smallest, b"")
+        for token in _TOKENS.findall(structure):
             if token in b"[{":
                 self._containers += 1
                 self._values += 1

@@ -27,7 +27,7 @@ class LargeBodyCost:
         problem: What the first answer says is wrong; empty if it was accepted.
         wall_seconds: From the first byte sent to the last answer.
         cpu_seconds: Of all processes of the server.
-        memory_before_mb: The resident memory of the process that grew most, before the requests.
+        memory_before_mb: The resident memory of the server's largest process, before the requests.
         peak_memory_mb: The highest resident memory of that process.
         slowest_probe_seconds: The longest that `/health/live` took meanwhile.
     """
@@ -58,14 +58,14 @@ def measure_large_body(
             slowest = max(slowest, client.get("/health/live").elapsed.total_seconds())
         wall_seconds = time.perf_counter() - began
     answers = [each.result() for each in sent]
-    grown = max(processes, key=lambda process: _peak_mb(process) - before[process])
+    largest = max(processes, key=_peak_mb)
     return LargeBodyCost(
         statuses=tuple(answer.status_code for answer in answers),
         problem="" if answers[0].is_success else answers[0].json().get("fault", answers[0].json()["error"])["problem"],
         wall_seconds=wall_seconds,
         cpu_seconds=_cpu_seconds(processes) - cpu_before,
-        memory_before_mb=before[grown],
-        peak_memory_mb=_peak_mb(grown),
+        memory_before_mb=before[largest],
+        peak_memory_mb=_peak_mb(largest),
         slowest_probe_seconds=slowest,
     )
 
