@@ -44,9 +44,11 @@ class Origins:
     def admits_read(self, request: HTTPConnection) -> bool:
         """Whether a read may go on without credentials, since it cannot come from a page that uses DNS rebinding."""
         host, peer = request.headers.get("host"), request.scope.get("peer", "")
-        if not host or self.is_our_host(host) or request.headers.get("origin") in self._listed:
+        if not host or self.is_our_host(host) or host_name(f"//{host}").endswith(_PRIVATE_DOMAINS):
             return True
-        if host_name(f"//{host}").endswith(_PRIVATE_DOMAINS):
+        # A script can put neither another site's Origin nor its Referer on a request. Links send only the latter.
+        page = request.headers.get("origin") or request.headers.get("referer", "")
+        if "/".join(page.split("/")[:3]) in self._listed:
             return True
         # A proxy elsewhere decides which names it serves. On this machine, a browser looks the same as a proxy.
         return self._trusts_proxy(peer) and not is_loopback(peer.removeprefix("::ffff:"))

@@ -22,12 +22,22 @@ OWN_NAMES = (
 async def test_a_read_under_a_foreign_name_is_refused_whatever_headers_the_page_adds(tmp_path):
     async with team_in(tmp_path, proxy_user_header="X-User", group_roles={"*": "admin"}) as team:
         for path in ("/api/incidents", "/api/silences", "/metrics", "/health"):
-            for forged in ({}, {"X-Forwarded-Host": "localhost"}, {"X-User": "Eve"}, {"Authorization": "Basic eA=="}):
+            for forged in (
+                {"Referer": "http://other.example:8000/"},
+                {"X-Forwarded-Host": "localhost"},
+                {"X-User": "Eve"},
+                {"Authorization": "Basic eA=="},
+            ):
                 refusal = assert_refused(await team.visitor(**FOREIGN, **forged).get(path), 403, "Host")
                 assert 'add "http://other.example" to IC_ALLOWED_ORIGINS' in refusal["remedy"]
         guess = await team.visitor(**FOREIGN, Authorization="Bearer guessed").get("/api/incidents")
         assert guess.status_code == 401
-        assert (await team.visitor(**FOREIGN).get("/health/ready")).status_code == 200
+
+
+async def test_the_backend_of_reflex_deploy_answers_probes_under_a_name_that_it_does_not_know(tmp_path):
+    async with team_in(tmp_path, public_url=PUBLIC, anonymous="none") as team:
+        for path in ("/health", "/health/live", "/health/ready", "/docs", "/openapi.json"):
+            assert (await team.visitor(**FOREIGN).get(path)).status_code == 200, path
 
 
 async def test_addresses_private_names_and_configured_names_may_read(tmp_path):
@@ -46,7 +56,7 @@ async def test_on_a_network_senders_scrapes_proxies_and_people_use_names_that_th
             assert (await program.get(path)).status_code == 200, path
         assert_refused(await program.get("/api/incidents"), 403, "Host")
         session = {"Cookie": "; ".join(map("=".join, (await team.member("viewer")).cookies.items()))}
-        for proof in (ACTING, session, {"Origin": PUBLIC}):
+        for proof in (ACTING, session, {"Origin": PUBLIC}, {"Referer": f"{PUBLIC}/ops"}):
             assert (await program.get("/api/incidents", headers=proof)).status_code == 200, proof
         assert (await team.visitor("10.9.0.1", **FOREIGN).get("/api/incidents")).status_code == 200
 

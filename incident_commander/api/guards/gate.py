@@ -22,10 +22,11 @@ _IN_PROCESS = "incident_commander.in_process"
 """A key in the ASGI scope of requests that this process makes to itself. No request from outside can have it."""
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
-_BY_ANY_NAME = frozenset(
-    ("/health/live", "/health/ready", "/ping", "/_health", "/status", "/status/", "/status/{name}")
-)
-"""Probes, and the public status page, which may have a domain of its own."""
+_BY_ANY_NAME = frozenset((
+    "/health/live", "/health/ready", "/ping", "/_health", "/docs", "/openapi.json", "/status", "/status/",
+    "/status/{name}",
+))  # fmt: skip
+"""Probes, the API's reference, and the public status page, which may have a domain of its own."""
 _BY_ANY_NAME_ON_NETWORK = frozenset(("/health", "/metrics", "/api/session"))
 """They show no incident. Monitoring and proxies call a server on a network by names that it cannot know."""
 _SET_ADDRESS = "set IC_PUBLIC_URL to the address of the pages, or add it to IC_ALLOWED_ORIGINS"
@@ -81,6 +82,8 @@ class RequestGate:
     async def _check_read_by_other_name(self, request: Request, route: str) -> None:
         if route in _BY_ANY_NAME or (self._origins.on_network and route in _BY_ANY_NAME_ON_NETWORK):
             return
+        if route == "/health" and not (await self._identity.or_nobody(request)).rights.has("read"):
+            return  # it gives this caller no details
         # A foreign page can send any header, even that of a proxy, but has no valid token or session.
         if not (await self._identity.of(request)).proof:
             raise _unknown_host(request.headers["host"])
