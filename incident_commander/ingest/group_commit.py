@@ -21,11 +21,14 @@ ALERTS_PER_TRANSACTION = 100
 GATHERING_SECONDS = 0.016
 """While several senders wait, transactions begin at least so far apart; otherwise the server would only commit."""
 
+ARRIVING_SECONDS = 0.002
+"""Senders that were just answered send again. A transaction waits for them while one arrives within this time."""
+
 STRETCH_SECONDS = 0.01
 """How long alerts are placed before other tasks may use the event loop."""
 
-TRANSACTIONS_IN_A_ROW = 50
-"""How many consecutive transactions share what they have read, which bounds its memory."""
+TRANSACTIONS_IN_A_ROW, LONGEST_PAUSE_SECONDS = 100, 1.0
+"""How many transactions share what they have read, which bounds its memory, and how far apart they may be."""
 
 STORM_ALERTS, STORM_SECONDS = 200, 5.0
 """So many alerts within this time are an alert storm."""
@@ -45,6 +48,7 @@ class GroupCommit:
         self._backlog = Backlog()
         self._writer: asyncio.Task[None] | None = None
         self._previous: Unit | None = None
+        self._forgetting: asyncio.TimerHandle | None = None
         self._transactions = 0
         self._written: deque[float] = deque(maxlen=STORM_ALERTS)
 
@@ -71,21 +75,37 @@ class GroupCommit:
         return tuple(request.outcomes[position] for position in range(len(alerts)))
 
     async def _write_all(self) -> None:
+        if self._forgetting is not None:
+            self._forgetting.cancel()
         batch: list[Delivery] = []
         try:
             while self._backlog:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
                 self._written.extend(begun for _ in batch)
-                shared = len({delivery.request for delivery in batch}) > 1
-                if (shared or self._backlog) and len(self._backlog) < ALERTS_PER_TRANSACTION:
-                    await asyncio.sleep(max(0.0, begun + GATHERING_SECONDS - time.monotonic()))
+                requests = len({delivery.request for delivery in batch})
+                if requests > 1 or self._backlog:
+                    await self._gather(len(self._backlog) + requests, begun + GATHERING_SECONDS)
         except BaseException:
             for delivery in (*batch, *self._backlog.take(len(self._backlog))):
                 delivery.request.done.cancel()
             raise
         finally:
-            self._writer = self._previous = None
+            self._writer = None
+            self._forgetting = asyncio.get_running_loop().call_later(LONGEST_PAUSE_SECONDS, self._forget)
+
+    def _forget(self) -> None:
+        self._previous = None
+
+    async def _gather(self, expected: int, earliest: float) -> None:
+        """Let alerts arrive until `earliest`, and then as long as they keep coming, until `expected` of them wait."""
+        if len(self._backlog) >= ALERTS_PER_TRANSACTION:
+            return
+        await asyncio.sleep(max(0.0, earliest - time.monotonic()))
+        before, latest = -1, time.monotonic() + GATHERING_SECONDS
+        while before < len(self._backlog) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
+            before = len(self._backlog) or -1  # the first may take longer
+            await asyncio.sleep(ARRIVING_SECONDS)
 
     async def _write(self, batch: list[Delivery]) -> None:
         """Write a batch in one transaction; if an alert makes it fail, retry with halves until that alert is alone.

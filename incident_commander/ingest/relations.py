@@ -3,6 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Literal, get_args
 
 from ..domain.alert import Alert
@@ -30,7 +31,7 @@ _RANDOM = re.compile(r"[0-9a-f]{8,}(?:-[0-9a-f]{4,})*|\d+(?:\.\d+)?", re.IGNOREC
 """IDs and numbers, which two alerts share only by chance."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Keys:
     """The keys of an alert.
 
@@ -42,7 +43,7 @@ class Keys:
     own: tuple[str, ...]
     asked: tuple[str, ...]
 
-    @property
+    @cached_property
     def decisive(self) -> tuple[str, ...]:
         """Those of its own rule and alarm. If an open incident has one, no other key needs to be looked up."""
         return tuple([each for each in (*self.own, *self.asked) if each.startswith(_DECISIVE)])

@@ -4,8 +4,10 @@ import asyncio
 import math
 import secrets
 import time
-from collections.abc import AsyncIterator, Callable
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
@@ -56,6 +58,9 @@ from .write_lock import WriteLock
 READERS, URGENT_READERS = 12, 3
 """The most connections that a process opens for reading. It opens one more for writing."""
 
+COMMITS_REMEMBERED = 64
+"""After more commits of others, a writer does not reuse what its previous transaction read."""
+
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = structlog.get_logger(__name__)
 _UNAVAILABLE = (OperationalError, InterfaceError, InternalError, TimeoutError, LedgerBroken)
@@ -72,15 +77,26 @@ class SchemaMissing(Exception):
     """The database has no schema, or an old one; the message says how to migrate."""
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class _Commit:
+    """What a transaction changed. `regrouped`: alerts or ties, or it opened, ended or reopened an incident."""
+
+    touched: frozenset[IncidentId]
+    events: int
+    regrouped: bool
+
+
 class Unit:
     """One transaction, with all repositories."""
 
     def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
         self._session, self._key, self._now = session, key, now
         self._touched: set[IncidentId] = set()
+        self._alerts_changed = False
+        self._commit: _Commit | None = None
         self.ledger = Ledger(session, key, self._touched.add, self._now)
         self.incidents = Incidents(session, self._touched.add, self.flush)
-        self.alerts = Alerts(session, self._touched.add, self.flush)
+        self.alerts = Alerts(session, self._touch_alerts, self.flush)
         self.incident_list = IncidentList(session)
         self.backlog = Backlog(session)
         self.accounts = StoredAccounts(session)
@@ -100,15 +116,20 @@ class Unit:
         self.heartbeats = Heartbeats(session)
         self.grouping_decisions = GroupingDecisions(session)
 
-    async def resumed(self) -> "Unit":
-        """The unit for the next transaction of this session: this one, unless another process has appended events."""
+    async def resumed(self, since: Sequence[_Commit]) -> "Unit":
+        """The unit for the next transaction of this session: this one, unless another process has appended events.
+
+        Args:
+            since: What this process has committed in between.
+        """
         ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add, self._now)
-        if not await self.ledger.continues(ledger):
+        if not await self.ledger.continues(ledger, sum(commit.events for commit in since)):
             self._session.expunge_all()
             return Unit(self._session, self._key, self._now)
         self._touched.clear()
+        self.incidents.forget(incident_id for commit in since for incident_id in commit.touched)
         # An alert that is sent again changes without an event.
-        self.alerts = Alerts(self._session, self._touched.add, self.flush)
+        self.alerts = Alerts(self._session, self._touch_alerts, self.flush)
         return self
 
     async def flush(self) -> None:
@@ -122,6 +143,15 @@ class Unit:
     def touched(self) -> frozenset[IncidentId]:
         """The incidents that this transaction has changed so far."""
         return frozenset(self._touched)
+
+    def _touch_alerts(self, incident_id: IncidentId) -> None:
+        self._alerts_changed = True
+        self._touched.add(incident_id)
+
+    def _committed(self) -> _Commit:
+        regrouped = self._alerts_changed or self.ties.changed or self.incidents.opened_or_ended
+        self._commit = _Commit(self.touched, len(self.ledger.written), regrouped)
+        return self._commit
 
 
 class _Engines(NamedTuple):
@@ -158,7 +188,7 @@ class Database:
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
         self._writing = WriteLock()
-        self._last: tuple[Unit, AsyncSession] | None = None
+        self._commits: deque[_Commit] = deque(maxlen=COMMITS_REMEMBERED)
         self._listeners: list[Listener] = []
 
     async def open(self) -> None:
@@ -186,7 +216,8 @@ class Database:
 
     async def close(self) -> None:
         """Close all connections. Can be called twice."""
-        engines, self._engines, self._last = self._engines, None, None
+        engines, self._engines = self._engines, None
+        self._commits.clear()
         if engines is not None:
             await engines.dispose()
 
@@ -197,17 +228,18 @@ class Database:
         Do not wait for anything slow inside: all other writers wait meanwhile.
 
         Args:
-            after: The caller's previous transaction. If nobody has written since, the incidents, ties and senders that
-                it read are not read again.
+            after: The caller's previous transaction. The incidents, ties and senders that it read are not read again,
+                unless they may have changed since.
             urgent: Whether to go before the ordinary writers that wait in this process. For pages and critical alerts.
         """
         engines, key = self._opened()
         async with self._writing.held(urgent=urgent):
-            last, self._last = self._last if self._last and self._last[0] is after else None, None
-            session = last[1] if last else AsyncSession(engines.writing, expire_on_commit=False)
+            since = self._harmless_commits_since(after) if after else None
+            last = None if since is None else after
+            session = last._session if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
                 with on_driver(session, await session.connection(execution_options={WRITES: True})):
-                    unit = await last[0].resumed() if last else Unit(session, key, self.now)
+                    unit = await last.resumed(since or ()) if last else Unit(session, key, self.now)
                     yield unit
                     await unit.flush()
                     await unit.ledger.sign_head()
@@ -217,10 +249,11 @@ class Database:
                     self.failed_at = time.monotonic()
                 await asyncio.shield(session.close())
                 raise
-            self._last, self.committed_at = (unit, session), time.monotonic()
+            self._commits.append(commit := unit._committed())
+            self.committed_at = time.monotonic()
             if self._announced + 1 in unit.ledger.written:
                 self._announced = unit.ledger.written[-1]
-        self._tell(unit.touched)
+        self._tell(commit.touched)
 
     @asynccontextmanager
     async def read(self, *, urgent: bool = False) -> AsyncIterator[Unit]:
@@ -279,6 +312,14 @@ class Database:
                 self._listeners.remove(listener)
 
         return unsubscribe
+
+    def _harmless_commits_since(self, unit: Unit) -> list[_Commit] | None:
+        """This process's commits after that of a unit; None if the unit must not be resumed."""
+        own, unit._commit = unit._commit, None  # it is set again only if the next transaction succeeds
+        if own is None or own not in self._commits or unit.ties.depend_on_alerts:
+            return None
+        since = list(self._commits)[self._commits.index(own) + 1 :]
+        return None if any(commit.regrouped for commit in since) else since
 
     def _opened(self) -> tuple[_Engines, LedgerKey]:
         if self._engines is None or self._key is None:

@@ -1,6 +1,6 @@
 """Stores the current state of incidents."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from datetime import UTC, datetime
 
 from sqlalchemy import ColumnElement, Select, bindparam, func, insert, select, update
@@ -35,6 +35,9 @@ class Incidents:
 
     Args:
         flush: Writes all pending changes of the transaction's repositories.
+
+    Attributes:
+        opened_or_ended: Whether an incident was added, ended or reopened.
     """
 
     def __init__(
@@ -43,6 +46,7 @@ class Incidents:
         self._session = session
         self._touch = touch
         self._flush_all = flush
+        self.opened_or_ended = False
         self._held: dict[IncidentId, str] = {}
         self._known: dict[IncidentId, Incident] = {}
         self._unsaved: dict[IncidentId, Incident] = {}
@@ -57,6 +61,7 @@ class Incidents:
         """Store a new incident later, together with others. Until then only alerts, ties and events may refer to it."""
         self._known[incident.id] = self._unsaved[incident.id] = incident
         self._new[incident.id] = datetime.now(UTC)
+        self.opened_or_ended = True
         self._touch(incident.id)
 
     async def get(self, incident_id: IncidentId) -> Incident:
@@ -83,13 +88,19 @@ class Incidents:
         """Keep a document that another query of this transaction has read, so that it is not read again."""
         self._held[incident_id] = document
 
+    def forget(self, incidents: Iterable[IncidentId]) -> None:
+        """Read these incidents again when they are needed, because another transaction has changed them."""
+        for incident_id in incidents:
+            self._known.pop(incident_id, None)
+            self._held.pop(incident_id, None)
+
     async def update(self, incident: Incident) -> None:
         """Store an incident's current state.
 
         Raises:
             UnknownIncident: it was never added.
         """
-        await self.get(incident.id)
+        self.opened_or_ended |= (await self.get(incident.id)).ended_at != incident.ended_at
         self._known[incident.id] = self._unsaved[incident.id] = incident
         self._touch(incident.id)
 

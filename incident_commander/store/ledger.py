@@ -264,9 +264,10 @@ class Ledger:
         """Whether this installation signed exactly this order."""
         return self._key.signed(order.signed, order.signature)
 
-    async def continues(self, earlier: "Ledger") -> bool:
-        """Whether the ledger is known to end where an earlier transaction left it."""
-        return await self._end() == (earlier._head or earlier._began_at)
+    async def continues(self, earlier: "Ledger", appended: int) -> bool:
+        """Whether the ledger is known to have exactly `appended` more events than an earlier transaction left."""
+        left = earlier._head or earlier._began_at
+        return left is not None and (await self._end())[0] == left[0] + appended
 
     @property
     def written(self) -> range:

@@ -82,11 +82,12 @@ class _Row:
 
 
 class Ties:
-    """The ties within one transaction."""
+    """The ties within one transaction. `changed` says whether any was written or deleted."""
 
     def __init__(self, session: AsyncSession, incidents: Incidents) -> None:
         self._session = session
         self._incidents = incidents
+        self.changed = False
         self._rows: dict[str, dict[IncidentId, _Row]] = {}
         self._unsaved: dict[_Pair, _Row] = {}
         self._left_firing: set[IncidentId] = set()
@@ -95,16 +96,23 @@ class Ties:
         self._complete: set[IncidentId] = set()
         self._partial: dict[IncidentId, set[str]] = {}
 
+    @property
+    def depend_on_alerts(self) -> bool:
+        """Whether an incident was read that accepts alerts only while one fires, as earlier versions left some."""
+        return bool(self._left_firing)
+
     async def read_keys(self, keys: Iterable[str], ended_after: datetime | None) -> None:
         """Load the ties with these keys in few queries, unless they were read before and as far back."""
         read = self._read_back_to
         missing = [key for key in dict.fromkeys(keys) if key not in read or _is_before(ended_after, read[key])]
-        for some in _chunks(missing, _KEYS_READ):
+        for some in _chunks(missing, _KEYS_READ) if missing else ():
             await self._read_keys(some, ended_after)
 
     async def read_incidents(self, incidents: Iterable[IncidentId], keys: Collection[str]) -> None:
         """Load the ties that these incidents have with these keys, however many other incidents have the keys."""
         unread = [each for each in dict.fromkeys(incidents) if each not in self._complete]
+        if not unread:
+            return
         for some in _chunks([each for each in unread if each not in self._partial], _INCIDENTS_READ):
             found = (await self._session.execute(_ALL_OF_INCIDENTS, {"incidents": some})).all()
             if len(found) < _MOST_OF_INCIDENTS:
@@ -121,13 +129,12 @@ class Ties:
     async def incidents_with(
         self, key: str, run: RunId | None, ended_after: datetime | None, since: datetime | None = None
     ) -> list[Incident]:
-        """The incidents with a key, of a practice run, or real ones for None.
+        """The incidents with a key, of a practice run, or real ones for None. Call `read_keys` first.
 
         Args:
             ended_after: Include incidents that ended after this; None: only those that still accept alerts.
             since: Leave out those whose last alert with the key began before this.
         """
-        await self.read_keys((key,), ended_after)
         found = []
         for incident_id, row in self._rows.get(key, {}).items():
             if since is None or row.last_at >= since:
@@ -174,6 +181,7 @@ class Ties:
     async def flush(self) -> None:
         """Write the new and changed ties. Their incidents must have been written."""
         unsaved, self._unsaved = self._unsaved, {}
+        self.changed |= bool(unsaved)
         new, changed = [], []
         for (incident_id, key), row in unsaved.items():
             columns = {"rules": row.rules, "first_at": row.first_at, "last_at": row.last_at}
@@ -190,6 +198,7 @@ class Ties:
     async def remove(self, incident_id: IncidentId) -> None:
         """Delete the ties of an incident."""
         await self._session.execute(delete(IncidentTieRow).where(col(IncidentTieRow.incident_id) == incident_id))
+        self.changed = True
         self._unsaved = {pair: row for pair, row in self._unsaved.items() if pair[0] != incident_id}
         for rows in self._rows.values():
             rows.pop(incident_id, None)
