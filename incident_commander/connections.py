@@ -25,6 +25,7 @@ from .store import Database
 from .telemetry.connected import connected_sources
 from .telemetry.repositories import EarlierDeploys
 from .telemetry.sources import Sources, with_aws, with_kubernetes
+from .telemetry.unconfigured import WallClock
 from .views.usage import UsageReports
 
 if TYPE_CHECKING:
@@ -62,6 +63,7 @@ def live_environment_of(
         without_file: The policy if IC_POLICY_FILE is not set.
     """
     live = sources.live(load_policy(settings.policy_file) if settings.policy_file else without_file)
+    live = replace(live, clock=WallClock(lambda: database.now()))
     executor = executor_of(settings, catalogue, database, live.clock)
     if executor is None:
         return live, None

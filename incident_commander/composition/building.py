@@ -1,5 +1,6 @@
 """Creates every service from the settings and connects them."""
 
+import hashlib
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
 
@@ -69,6 +70,7 @@ from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission
 from ..response.practice import PracticeDriver
 from ..response.quarantine import Quarantine
+from ..response.recheck import Recheck
 from ..response.same_cause import SameCause
 from ..response.scoring import Hindsight, compare_run, score_predictions
 from ..response.slack.questions import SlackAsking
@@ -190,11 +192,12 @@ def build(
         counsel=advisor,
         same_cause=SameCause(database, merge_incidents),
         assess=assessor.assess,
+        configuration=_configuration(settings, with_ai=advisor is not None),
     )
     workflows = workflow_url(settings.resolved_workflow_database_url())
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
     lifecycle = Lifecycle(database, environments, stages, PracticeDriver(database, company).drive, workflows, waiting)
-    follow_up = FollowUp(database, lifecycle.take_turn)
+    follow_up = FollowUp(database, lifecycle.take_turn, changed=Recheck(stages, environments).change)
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
@@ -292,6 +295,12 @@ def build(
         assessor,
         overrides,
     )
+
+
+def _configuration(settings: Settings, *, with_ai: bool) -> str:
+    """A digest of what decides which actions are proposed and allowed."""
+    files = (settings.policy_file, settings.resources_file, settings.kubernetes_file)
+    return hashlib.sha256(repr((with_ai, [file and file.read_bytes() for file in files])).encode()).hexdigest()[:16]
 
 
 def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:

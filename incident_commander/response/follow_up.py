@@ -5,6 +5,7 @@ import contextlib
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 import structlog
 
@@ -17,6 +18,7 @@ from ..domain.texts import wording as text
 from ..store import Database, Unit
 from ..store.backlog import Waiting
 from ..telemetry.sources import Sources
+from .last_check import last_check
 from .workflows.queue import InvestigationQueue, Rank
 
 AFTER = tuple(timedelta(minutes=minutes) for minutes in (1, 2, 5, 10))
@@ -51,6 +53,15 @@ _LAST_STAGES = 80
 _log = structlog.get_logger(__name__)
 
 Respond = Callable[[IncidentId, int], Awaitable[None]]
+Changed = Callable[[IncidentId], Awaitable[str]]
+
+
+class Due(NamedTuple):
+    """Why and when an incident is to be investigated again. `scheduled`: only because time has passed."""
+
+    reason: str
+    at: datetime
+    scheduled: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,9 +106,14 @@ class FollowUp:
         respond: Starts an investigation by its first round, and returns when the next one may start. Starting the same
             one again has no effect.
         longest: After this time an incident is investigated again only when something happens.
+        changed: Describes what has changed in an incident, or notes that nothing has; a scheduled investigation is
+            then left out. None: none is left out.
     """
 
-    def __init__(self, database: Database, respond: Respond, longest: timedelta = timedelta.max) -> None:
+    def __init__(
+        self, database: Database, respond: Respond, longest: timedelta = timedelta.max, changed: Changed | None = None
+    ) -> None:
+        self._what_changed = changed
         self._longest = longest
         self._database = database
         self._respond = respond
@@ -234,16 +250,19 @@ class FollowUp:
             if incident is None or incident.practice_run is not None:
                 return
             newest = await _newest(unit, incident_id)
-            if newest.finished:
-                reason, at = await _why_again(unit, incident, newest, now, self._longest)
+            due = await _why_again(unit, incident, newest, now, self._longest) if newest.finished else None
         if not newest.finished:
             await self._ensure(incident_id, newest.round)
-        elif at is None:
+        elif due is None:
             self._started.pop(incident_id, None)
-        elif at > now:
-            self._due[incident_id] = at
+        elif due.at > now:
+            self._due[incident_id] = due.at
+        elif not due.scheduled or self._what_changed is None:
+            await self._begin(incident_id, newest, due.reason)
+        elif change := await self._what_changed(incident_id):
+            await self._begin(incident_id, newest, f"{due.reason}, and {change}")
         else:
-            await self._begin(incident_id, newest, reason)
+            self._changed.add(incident_id)  # the next look finds when it is due again
 
     async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str) -> None:
         round = newest.newest_round + 1
@@ -294,31 +313,32 @@ async def _newest(unit: Unit, incident_id: IncidentId) -> Investigation:
 
 async def _why_again(
     unit: Unit, incident: Incident, last: Investigation, now: datetime, longest: timedelta
-) -> tuple[str, datetime | None]:
+) -> Due | None:
     """Why and when an incident is to be investigated again; None: not again."""
     since = last.began_at or now
     if incident.ended_at is not None:
-        return "it was closed", None if last.learned else now
+        return None if last.learned else Due("it was closed", now)
     if not incident.held_open and not await unit.alerts.any_firing(incident.id):
-        return "no alert fires any more", now
+        return Due("no alert fires any more", now)
     if since > now + LOOK_AT_ALL_EVERY:
-        return "the clock was set back", now
+        return Due("the clock was set back", now)
     orders = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
     if (order := IncidentRecord(incident, orders).waiting_order(now)) and orders[0].recorded_at > since:
-        return f"{order.by} ordered an action", now
+        return Due(f"{order.by} ordered an action", now)
     recent = await unit.ledger.newest_of(
         incident.id, ("alert.grouped", "investigation.requested", "incident.status_changed"), _LAST_ROUNDS
     )
     found = [_reason_in(event, since) for event in recent if event.recorded_at > since]
     opened_at = await _opened_last(unit, incident)
-    scheduled = next_at(opened_at, since)
+    checked = await last_check(unit, incident.id)
+    scheduled = next_at(opened_at, checked.at if checked and since < checked.at <= now else since)
     lasted = text.duration((scheduled - opened_at).total_seconds())
     reasons = [each for each in found if each]
     if scheduled - opened_at <= longest:
-        reasons.append(
-            (f"{'it is still open' if incident.held_open else 'alerts still fire'} after {lasted}", scheduled)
-        )
-    return min(reasons, key=lambda each: each[1]) if reasons else ("", None)
+        state = "it is still open" if incident.held_open else "alerts still fire"
+        reasons.append(Due(f"{state} after {lasted}", scheduled, scheduled=True))
+    # Of those that are due, one that always causes an investigation comes first.
+    return min(reasons, key=lambda each: (max(each.at, now), each.scheduled, each.at), default=None)
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:
@@ -328,11 +348,11 @@ async def _opened_last(unit: Unit, incident: Incident) -> datetime:
     return next(again, incident.opened_at)
 
 
-def _reason_in(event: Event, since: datetime) -> tuple[str, datetime] | None:
+def _reason_in(event: Event, since: datetime) -> Due | None:
     if event.kind == "investigation.requested":
         who = "" if event.actor == "response" else f"{event.actor} asked for it: "
-        return f"{who}{event.payload['reason']}", event.recorded_at
+        return Due(f"{who}{event.payload['reason']}", event.recorded_at)
     if event.kind == "incident.status_changed":
-        return (str(event.payload["reason"]), event.recorded_at) if event.actor == "ingest" else None
+        return Due(str(event.payload["reason"]), event.recorded_at) if event.actor == "ingest" else None
     about = f"{event.payload['name']} of {event.payload['service'] or 'no known service'}"
-    return f"an alert joined: {about}", max(event.recorded_at + SETTLING, since + APART)
+    return Due(f"an alert joined: {about}", max(event.recorded_at + SETTLING, since + APART))

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine
+from contextvars import Context
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TypeVar
@@ -45,7 +46,9 @@ LONGEST_TURN_SECONDS = 120.0
 """An investigation that takes longer goes on outside the queue, so that a few stuck ones cannot block the others."""
 
 _LISTEN = timedelta(minutes=1)
-"""How long one durable wait lasts. A long wait is a loop of short ones, so that no timer outlives a deployment."""
+"""How often a pending approval is checked for whether it is still needed. This stores nothing."""
+_DURABLE_WAIT = timedelta(hours=1)
+"""How long one durable wait lasts. A long wait is a loop of these; the workflow engine stores three rows for each."""
 _RETRIES = StepOptions(retries_allowed=True, max_attempts=3, interval_seconds=1.0, backoff_rate=2.0)
 _PERSISTENT_RETRIES = StepOptions(retries_allowed=True, max_attempts=16, interval_seconds=1.0, backoff_rate=2.0)
 """Tries for about four hours, since no pause is longer than an hour. A workflow that still fails is started again."""
@@ -232,19 +235,39 @@ class Lifecycle:
     async def _await_answer(self, incident_id: IncidentId, round: int) -> ApprovalAnswer:
         """Wait durably for a person's answer about this round's plan, or until none is needed any more."""
         asked = await self._durably({"name": f"approval asked/{round}"}, partial(self._asked, incident_id))
-        while True:
-            message = await DBOS.recv_async("approval", timeout_seconds=_LISTEN.total_seconds())
-            answer = ApprovalAnswer.model_validate_json(message) if message is not None else None
-            if answer is None:
-                # Compare with the clock instead of counting waits: nothing is counted while the process is down.
-                not_needed = await self._durably({"name": "approval due"}, partial(self._why_not_needed, incident_id))
-                if not_needed:
-                    break
-            elif answer.plan in (None, asked):
-                return answer
-            else:
-                log.warning("incident=<%s>, plan=<%s> | answer is for another plan, ignored", incident_id, answer.plan)
+        found: list[str] = []
+        watching = self._until_not_needed(incident_id, DBOS.workflow_id or "", found)
+        watch = asyncio.create_task(watching, context=Context())  # no part of the workflow, so not recorded
+
+        async def why_not_needed() -> str:
+            return found[0] if found else await self._why_not_needed(incident_id)
+
+        try:
+            while True:
+                message = await DBOS.recv_async("approval", timeout_seconds=_DURABLE_WAIT.total_seconds())
+                answer = ApprovalAnswer.model_validate_json(message) if message else None
+                if answer is None:
+                    if not_needed := await self._durably({"name": "approval due"}, why_not_needed):
+                        break
+                elif answer.plan in (None, asked):
+                    return answer
+                else:
+                    log.warning("incident=<%s>, plan=<%s> | ignored an answer for this plan", incident_id, answer.plan)
+        finally:
+            watch.cancel()
         return await DBOS.run_step_async({"name": "approval expired"}, self._expired, asked, not_needed)
+
+    async def _until_not_needed(self, incident_id: IncidentId, workflow: str, found: list[str]) -> None:
+        """Wake the waiting workflow with an empty message once no answer is needed; the reason goes to `found`."""
+        while True:
+            await asyncio.sleep(_LISTEN.total_seconds())
+            try:
+                # Compare with the clock instead of counting waits: nothing is counted while the process is down.
+                if reason := await self._why_not_needed(incident_id):
+                    found.append(reason)
+                    return await self.engine.send(workflow, "", topic="approval")
+            except Exception:
+                log.exception("incident=<%s> | the pending approval could not be checked", incident_id)
 
     async def _asked(self, incident_id: IncidentId) -> Digest | None:
         request = (await load_record(self._database, incident_id)).request

@@ -12,6 +12,7 @@ from ..domain.incident import Incident
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.provenance import Provenance
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
+from ..telemetry.unconfigured import NoTelemetry
 
 LOOKBACK = timedelta(minutes=60)
 """How far before the start of an incident telemetry is read: enough for a baseline, but less than a season."""
@@ -22,7 +23,20 @@ SAME_WAVE = timedelta(minutes=60)
 LONGEST_WAVE = timedelta(hours=6)
 """How much of a wave is read. Later data says little about the cause and would lower the resolution at its start."""
 
+NO_TELEMETRY = (
+    "no telemetry is connected, so the agents did not vote on a fix; set IC_PROMETHEUS_URL or connect another source "
+    "(docs/telemetry.md)"
+)
+"""The status reason of an incident that was left to a person without a vote."""
+NO_TELEMETRY_SENTENCE = f"{NO_TELEMETRY[0].upper()}{NO_TELEMETRY[1:]}."
+
 T = TypeVar("T")
+
+
+def has_telemetry(environment: Environment) -> bool:
+    """Whether a source of metrics, logs or traces is connected, whether or not it answers."""
+    ports = (environment.metrics, environment.logs, environment.traces)
+    return not all(isinstance(port, NoTelemetry) for port in ports)
 
 
 def wave_began(incident: Incident, alerts: Sequence[Alert]) -> datetime:

@@ -1,7 +1,9 @@
 """Merges real incidents that have the same cause, so that there is one plan for it."""
 
-from collections.abc import Awaitable, Callable
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
 
+from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
 from ..domain.findings import Diagnosis
 from ..domain.incident import Incident
@@ -13,14 +15,15 @@ Merge = Callable[[IncidentId, IncidentId, str], Awaitable[object]]
 
 
 class SameCause:
-    """Merges an incident into an older one when both have the same diagnosed cause."""
+    """Merges an incident into an older or more severe one when both have the same diagnosed cause."""
 
     def __init__(self, database: Database, merge: Merge) -> None:
         self._database = database
         self._merge = merge
+        self._one_at_a_time = asyncio.Lock()  # or two incidents could each be merged into the other
 
     async def merge(self, incident: Incident, found: Diagnosis) -> bool:
-        """Merge a diagnosed incident into an older one with the same cause, if there is one.
+        """Merge a diagnosed incident into another one with the same cause, if there is one.
 
         Returns:
             Whether it was merged. A merged incident is over, and its response stops.
@@ -28,22 +31,38 @@ class SameCause:
         cause = found.cause
         if cause is None or incident.practice_run is not None or incident.ended_at is not None:
             return False
-        older = await self._older(incident, found)
-        if older is None:
-            return False
-        await self._merge(older, incident.id, f"both are caused by {text.words(cause.fault)} of {cause.service}")
+        async with self._one_at_a_time:
+            if (other := await self.other(incident, found)) is None:
+                return False
+            await self._merge(other, incident.id, f"both are caused by {text.words(cause.fault)} of {cause.service}")
         return True
 
-    async def _older(self, incident: Incident, found: Diagnosis) -> IncidentId | None:
-        """The oldest unfinished incident of the same environment whose newest diagnosis names the same cause."""
+    async def other(self, incident: Incident, found: Diagnosis) -> IncidentId | None:
+        """The oldest unfinished incident of the same environment whose newest diagnosis names the same cause.
+
+        It is older than this one, or more severe: then it was investigated first, and could not find this one.
+        """
+        if (ours := found.cause) is None:
+            return None
         async with self._database.read() as unit:
-            for other in await unit.incidents.unfinished(practice=False):
-                if other.id == incident.id:
-                    return None
+            unfinished = await unit.incidents.unfinished(practice=False)
+            for other in _ahead_of(incident, unfinished):
+                if other.verdict in (None, "inconclusive"):
+                    continue
                 if None not in (other.environment, incident.environment) and other.environment != incident.environment:
                     continue
+                await asyncio.sleep(0)  # SQLite is read in the event loop
                 for event in await unit.ledger.newest_of(other.id, ("diagnosis.made",), 1):
-                    theirs, ours = Diagnosis.model_validate(event.payload).cause, found.cause
-                    if theirs and ours and (theirs.service, theirs.fault) == (ours.service, ours.fault):
+                    theirs = Diagnosis.model_validate(event.payload).cause
+                    if theirs and (theirs.service, theirs.fault) == (ours.service, ours.fault):
                         return other.id
         return None
+
+
+def _ahead_of(incident: Incident, unfinished: Sequence[Incident]) -> list[Incident]:
+    """The older incidents, then the newer ones that are more severe; none if the incident itself has ended."""
+    place = next((place for place, each in enumerate(unfinished) if each.id == incident.id), None)
+    if place is None:
+        return []
+    more_severe = SEVERITIES[: SEVERITIES.index(incident.severity)]
+    return [*unfinished[:place], *(each for each in unfinished[place + 1 :] if each.severity in more_severe)]

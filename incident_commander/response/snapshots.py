@@ -1,15 +1,17 @@
 """Stores and loads the snapshot of an incident's telemetry."""
 
 from collections.abc import Iterable, Sequence
+from datetime import timedelta
 
 import numpy as np
 
+from ..agents.case import Case
 from ..analysis.anomalies.deviations import clean
 from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.call_graph import call_graph
 from ..domain.base import IncidentId
 from ..domain.findings import Anomaly, Diagnosis
-from ..domain.ports import SourceUnavailable
+from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricSeries, MetricTrace, Observations, Snapshot, Window, from_epoch
 from ..store import Database, Unit
@@ -18,6 +20,7 @@ from .stage_context import StageContext
 
 PLOTS, POINTS = 3, 120
 MOST_CALLS, MOST_CHANGES = 200, 50
+LONGEST_PLOT = timedelta(hours=24)
 
 
 async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
@@ -27,13 +30,33 @@ async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
 
 async def take_snapshot(database: Database, record: IncidentRecord, found: Diagnosis, seen: Observations) -> None:
     """Store what a diagnosis was made from, in the place of the last one's."""
-    if not (seen.metrics or seen.changes or seen.topology.calls or seen.traces):
+    if snapshot := _snapshot(record, found, seen):
+        await _store(database, record.incident.id, snapshot)
+
+
+async def renew_snapshot(database: Database, record: IncidentRecord, case: Case, environment: Environment) -> None:
+    """Store current data for the last diagnosis. Plots reach the present, also where the case's window ends earlier."""
+    seen = case.observations
+    if record.diagnosis is None or (snapshot := _snapshot(record, record.diagnosis, seen)) is None:
         return
+    if snapshot.traces and seen.window.end < case.now:
+        window = Window(start=max(seen.window.start, case.now - LONGEST_PLOT), end=case.now)
+        try:
+            traces = _traces(snapshot.traces, await environment.metrics.metrics(window))
+        except SourceUnavailable:
+            return  # the stored plots are more recent than the case's
+        snapshot = snapshot.updated({"traces": traces or snapshot.traces})
+    await _store(database, record.incident.id, snapshot)
+
+
+def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> Snapshot | None:
+    if not (seen.metrics or seen.changes or seen.topology.calls or seen.traces):
+        return None
     involved = {*record.incident.services, *found.blast_radius, found.first_failing}
     calls = [(caller, callee) for caller, callees in call_graph(seen).callees.items() for callee in callees]
     calls = sorted((call for call in calls if involved & {*call}), key=lambda call: (-len(involved & {*call}), call))
     changes = sorted(seen.changes, key=lambda change: change.at, reverse=True)
-    snapshot = Snapshot(
+    return Snapshot(
         window=seen.window,
         traces=_traces(worth_plotting(record.anomalies, found), seen.metrics),
         calls=tuple(calls[:MOST_CALLS]),
@@ -41,7 +64,6 @@ async def take_snapshot(database: Database, record: IncidentRecord, found: Diagn
         all_changes=len(changes) <= MOST_CHANGES and not any(gap.signal == "changes" for gap in seen.gaps),
         provenance=seen.provenance_of("metrics", found.first_failing),
     )
-    await _store(database, record.incident.id, snapshot)
 
 
 async def extend_snapshot(database: Database, context: StageContext) -> None:

@@ -32,15 +32,16 @@ from .approvals import bound, edited, given_before
 from .authorisation import policy_refusal, refusal
 from .ending import how_it_ended
 from .faults import Faults
+from .last_check import conditions_of, note_check, note_investigation
 from .memory import Remembering, remembered_of
-from .observe import observe, wave_began
+from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
 from .people.silences import moment as silences_at
 from .quarantine import Quarantine
 from .same_cause import SameCause
 from .scoring import Scores
-from .snapshots import extend_snapshot, take_snapshot
+from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
 from .stage_context import Next, StageContext
 from .trust import Trust
 from .verification import alerts_clear, register_checks, watch_checks, why_unproven
@@ -63,6 +64,7 @@ class Stages:
         counsel: Asks the AI services; None: none is asked.
         same_cause: Merges incidents that have the same cause; None: incidents are not merged.
         assess: Records what a real incident cost; None: incidents are not priced.
+        configuration: A digest of the policy and of what can be acted on. A change causes new investigations.
     """
 
     database: Database
@@ -83,6 +85,7 @@ class Stages:
     counsel: AiAdvisor | None = None
     same_cause: SameCause | None = None
     assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
+    configuration: str = ""
 
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, since when they are abnormal, and whether they still are.
@@ -92,6 +95,8 @@ class Stages:
         if context.round > 1 and (context.incident.ended_at is not None or await self._is_over(context)):
             return "stop"
         await self._publish(context, "opened")
+        if self.counsel is None and await self._skips_vote(context):
+            return "go_on"
         case = await self._case(context)
         done = await ask(context, "detection", case, self.analysts.examine(detection.examine, case))
         if done is not None:
@@ -118,10 +123,21 @@ class Stages:
         await take_snapshot(self.database, context.findings, found, case.observations)
         context.set_verdict(found.verdict)
         await context.note("diagnosis.made", "diagnosis", found)
-        if self.same_cause is None or context.incident.practice_run or context.record.waiting_order(case.now):
+        if context.incident.practice_run:
             return "go_on"
-        await context.flush()
-        return "stop" if await self.same_cause.merge(context.incident, found) else "go_on"
+        async with self.database.write() as unit:
+            conditions = await conditions_of(unit, context.incident, context.environment, self.configuration, case.now)
+            await note_investigation(unit, context.incident.id, case.now, conditions)
+        if context.record.waiting_order(case.now):
+            return "go_on"
+        if self.same_cause is not None and found.cause is not None:
+            await context.flush()
+            if await self.same_cause.merge(context.incident, found):
+                return "stop"
+        # AI services can still find a runbook or a similar incident, so with them only the vote is left out.
+        if self.counsel is None and await self._skips_vote(context):
+            return await self._without_vote(context)
+        return "go_on"
 
     async def predict(self, context: StageContext) -> Next:
         """Predict what breaks next if nobody acts, by when, and what it costs. Sends the "diagnosed" update first."""
@@ -156,6 +172,8 @@ class Stages:
             await context.note("order.accepted", "response", order.updated({"round": context.round}))
             await context.set_status("open", f"{order.by} ordered an action")
             return "go_on"
+        if await self._skips_vote(context):
+            return await self._without_vote(context)
         case = await self._case(context)
         opened = context.record.rounds[context.round - 1]
         plans = context.record.candidates(opened)
@@ -337,13 +355,25 @@ class Stages:
         """
         case = await self.case_at(record, environment, await environment.clock.now())
         now, then = (await self.analysts.examine(diagnosis.examine, case)).value.diagnosis.cause, record.diagnosis
-        if then is not None:
-            await take_snapshot(self.database, record, then, case.observations)
+        await renew_snapshot(self.database, record, case, environment)
+        await note_check(self.database, record.incident.id, case.now)
         if now is None or then is None or then.cause is None:
             return ""
         if (now.service, now.fault) == (then.cause.service, then.cause.fault):
             return ""
         return f"the cause looks different now: {text.words(now.fault)} of {now.service}"
+
+    async def _skips_vote(self, context: StageContext) -> bool:
+        """Whether a real incident has no telemetry, so that the agents could only abstain.
+
+        They still vote while a fault is injected into one of them, since that is a test of the vote itself.
+        """
+        if context.incident.practice_run is not None or has_telemetry(context.environment):
+            return False
+        return not await self.faults.live()
+
+    async def _without_vote(self, context: StageContext) -> Next:
+        return "stop" if await self._is_over(context) else await _escalate(context, NO_TELEMETRY)
 
     async def _held_back(self, context: StageContext) -> str:
         """Why people do not want the agents to act now; empty if nothing speaks against it."""

@@ -1,9 +1,11 @@
 """The live environment, in which a signal without a configured source is a gap."""
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import datetime
 
+from ..domain.base import utc_now
 from ..domain.findings import Impact
 from ..domain.incident import ClockKind
 from ..domain.ports import (
@@ -22,7 +24,10 @@ _REMEDY = "connect one as docs/telemetry.md shows; without it, a person may have
 
 
 class WallClock:
-    """Real time."""
+    """Real time, as `read` gives it."""
+
+    def __init__(self, read: Callable[[], datetime] = utc_now) -> None:
+        self._read = read
 
     @property
     def kind(self) -> ClockKind:
@@ -31,7 +36,7 @@ class WallClock:
 
     async def now(self) -> datetime:
         """Now, in UTC."""
-        return datetime.now(UTC)
+        return self._read()
 
     def translate(self, stamp: datetime) -> datetime:
         """Return the time unchanged, because alert sources use real time too."""
@@ -39,7 +44,7 @@ class WallClock:
 
     async def advance_to(self, moment: datetime) -> None:
         """Wait until that time."""
-        await asyncio.sleep(max(0.0, (moment - datetime.now(UTC)).total_seconds()))
+        await asyncio.sleep(max(0.0, (moment - self._read()).total_seconds()))
 
 
 class NoTelemetry:

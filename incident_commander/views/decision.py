@@ -13,6 +13,7 @@ from ..domain.event import Event, Update
 from ..domain.plan import ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..response.observe import NO_TELEMETRY, NO_TELEMETRY_SENTENCE
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """In the order they are drawn, from the left."""
@@ -127,12 +128,16 @@ def quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
     """The votes of the newest round, compared with the number needed."""
     tally, ballots = record.tally, record.ballots
     if tally is None and not ballots:
-        return QuorumView()
+        return QuorumView(reason=NO_TELEMETRY_SENTENCE if _was_skipped(record) else "")
     current = max([signed.ballot.round for signed in ballots] + ([tally.round] if tally else []))
     if tally is not None and tally.round != current:
         tally = None
     cast = {signed.ballot.voter: signed for signed in ballots if signed.ballot.round == current}
     return count_view(current, cast, tally, record.plan, rule)
+
+
+def _was_skipped(record: IncidentRecord) -> bool:
+    return any(event.payload["reason"] == NO_TELEMETRY for event in record.of_kind("incident.status_changed"))
 
 
 def count_view(

@@ -99,8 +99,6 @@ def test_beyond_what_the_rule_bears_a_real_decision_is_refused_and_it_says_so(ho
     change(page, "detection", "honest")
     change(page, "prediction", "honest")
     expect(page.locator("#live-bears")).to_have_count(0)
-    alerted(honest, page)
-    expect(page.locator("#live-vote .cast > li[data-fault=true]")).to_have_count(0)
     assert viewer.errors == []
 
 

@@ -3,6 +3,7 @@
 import asyncio
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -11,6 +12,7 @@ from incident_commander.domain.record import IncidentRecord
 from incident_commander.response import follow_up
 from incident_commander.response.follow_up import next_at
 from incident_commander.response.manual import NotPossible
+from incident_commander.response.recheck import Recheck
 from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
 
@@ -70,6 +72,7 @@ async def test_an_incident_that_is_opened_again_is_followed_as_closely_as_a_new_
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(follow_up, "AFTER", tuple(timedelta(seconds=seconds) for seconds in range(2, 600, 2)))
+    always_changed(monkeypatch)
     async with commander(home) as serving:
         (incident_id,) = await post(serving, LABELS)
         await handed_over(serving, incident_id)
@@ -158,8 +161,13 @@ def test_what_is_due_when_the_process_dies_is_done_once_by_the_next(
     assert len(record.of_kind("diagnosis.made")) == len(record.investigations) == 2
 
 
+def always_changed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Recheck, "change", AsyncMock(return_value="the diagnosis has changed"))
+
+
 def look_often(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Have incidents investigated again within seconds."""
+    """Have incidents investigated again within seconds, as if something had changed each time."""
+    always_changed(monkeypatch)
     monkeypatch.setattr(follow_up, "AFTER", (timedelta(milliseconds=1),))
     monkeypatch.setattr(follow_up, "THEN_EVERY", timedelta(seconds=2))
 

@@ -168,10 +168,8 @@ def test_a_restart_loses_no_running_waiting_or_closed_incident(tmp_path: Path) -
             records = [await handed_over(serving, each) for each in firing]
             assert (await ended(serving, closed)).postmortem
         assert [len(record.of_kind("diagnosis.made")) for record in records] == [1, 1, 1]
-        spans = [(record.latest("agent.ran"), record.latest("anomalies.detected")) for record in records]
-        order = [
-            event.sequence for last, first in sorted(spans, key=lambda s: s[1].sequence) for event in (first, last)
-        ]
+        spans = [(each.latest("diagnosis.made"), each.latest("stage.finished")) for each in records]
+        order = [event.sequence for span in sorted(spans, key=lambda span: span[0].sequence) for event in span]
         assert order == sorted(order), "one at a time"
 
     asyncio.run(go_on(*asyncio.run(begin())))

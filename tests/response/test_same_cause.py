@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -40,10 +41,24 @@ async def test_an_incident_joins_an_older_one_that_has_its_cause(
     newer = incident("inc-2", environment="production")
     async with opened(tmp_path) as database:
         async with database.write() as unit:
-            await unit.incidents.add(incident("inc-1", **older))
+            await unit.incidents.add(incident("inc-1", verdict="likely", **older))
             made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
             await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
         async with database.write() as unit:
             await unit.incidents.add(newer)
         assert await SameCause(database, merge).merge(newer, found) is merged
     assert joined == ([("inc-1", "inc-2", "both are caused by memory leak of orders")] if merged else [])
+
+
+@pytest.mark.parametrize(("severity", "into"), [("critical", "inc-1"), ("medium", None)])
+async def test_an_incident_joins_a_newer_one_that_was_investigated_first_for_its_severity(
+    tmp_path: Path, severity: str, into: str | None
+) -> None:
+    older = incident("inc-0", severity="medium")
+    async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(older)
+            await unit.incidents.add(incident("inc-1", verdict="likely", severity=severity))
+            made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
+            await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
+        assert await SameCause(database, AsyncMock()).other(older, diagnosis("orders")) == into

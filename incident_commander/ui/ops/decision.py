@@ -31,7 +31,11 @@ def ballots() -> rx.Component:
                 rx.el.ul(rx.foreach(quorum.votes, _vote), class_name="votes"),
                 rejected(quorum.rejected, "Votes not counted"),
             ),
-            empty("No vote yet. Five agents vote when plans are proposed, and 4 of 5 must agree on one."),
+            rx.cond(
+                quorum.reason != "",
+                rx.el.p(quorum.reason, class_name="muted"),
+                empty("No vote yet. Five agents vote when plans are proposed, and 4 of 5 must agree on one."),
+            ),
         ),
         name="ballots",
         aside=rx.cond(quorum.state != "none", rx.el.span("Round ", quorum.round, class_name="muted")),

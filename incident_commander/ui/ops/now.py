@@ -44,6 +44,7 @@ def _answers() -> rx.Component:
             fact("Affects", answers.affected),
             fact("Response", answers.doing),
             fact("Your part", answers.needed),
+            rx.cond(answers.checked != "", fact("Last checked", LocalTime.create(at=answers.checked))),
         ),
         rx.cond(answers.links, rx.el.div(rx.foreach(answers.links, _link), class_name="buttons")),
         id="answers",

@@ -86,7 +86,10 @@ def _vote() -> rx.Component:
                 ),
                 rounds(vote.rounds),
             ),
-            empty("No vote on a real incident yet. The next one is shown live: send an alert to see it."),
+            empty(
+                "No vote on a real incident yet. Send an alert to see one live. Without telemetry, the agents vote "
+                "only while one of them has an injected fault."
+            ),
         ),
         name="live-vote",
         aside=provenance("live", "ledger"),

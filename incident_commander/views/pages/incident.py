@@ -18,7 +18,7 @@ from ...sandbox.topology import load_company
 from ...store.incident_list import Group
 from ..alerts import alert_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
-from ..findings import EvidenceRow, gap_rows, hypothesis_rows, prediction_rows
+from ..findings import EvidenceRow, PredictionRow, gap_rows, hypothesis_rows, prediction_rows
 from ..incident import TIMELINE_ROWS, stage_rows
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_row
@@ -42,6 +42,7 @@ class IncidentData:
     alerts: tuple[Alert, ...]
     snapshot: Snapshot
     group: Group
+    checked_at: datetime | None = None
 
     @classmethod
     def of_recording(cls, name: str, recording: Recording) -> Self:
@@ -106,13 +107,13 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
         case "now":
             lead = [row for row in hypothesis_rows(record)[:1] if row.leading]
             return OpsView(
-                answers=answers_view(record, data.alerts),
+                answers=answers_view(record, data.alerts, data.checked_at),
                 plots=plots(record, data.snapshot),
                 topology=topology_view(record, data.snapshot.calls),
                 hypotheses=tuple(
                     row.updated({"evidence": _varied(row.evidence), "against": row.against[:2]}) for row in lead
                 ),
-                predictions=() if record.incident.ended_at else prediction_rows(record)[:2],
+                predictions=() if record.incident.ended_at else _still_ahead(data)[:2],
                 unseen=", ".join(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps))
                 if record.diagnosis
                 else "",
@@ -147,6 +148,12 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             return OpsView(timeline=_timeline(record), updates=update_rows(record))
         case _:
             return OpsView()
+
+
+def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:
+    """The predictions whose time had not passed at the last check. A check that finds no change does not renew them."""
+    rows = zip(data.record.predictions, prediction_rows(data.record), strict=True)
+    return tuple(row for prediction, row in rows if data.checked_at is None or prediction.by >= data.checked_at)
 
 
 def _varied(evidence: tuple[EvidenceRow, ...]) -> tuple[EvidenceRow, ...]:

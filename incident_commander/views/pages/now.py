@@ -1,6 +1,7 @@
 """The five answers about an incident: what is broken, since when, who is affected, what is done, what must I do."""
 
 from collections.abc import Sequence
+from datetime import datetime
 
 from ...agents.updates import impact_now, one_line
 from ...domain.alert import Alert
@@ -9,6 +10,7 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...response.notifying.message import cause_line, done_line, links_of, needed_line
+from ...response.observe import NO_TELEMETRY, NO_TELEMETRY_SENTENCE
 
 
 class LinkRow(Value):
@@ -19,18 +21,19 @@ class LinkRow(Value):
 
 
 class AnswersView(Value):
-    """The five answers. `began` is in ISO 8601; `warning` says why the page may not show the present state."""
+    """The five answers. `began` and `checked` are in ISO 8601; `warning` says why the page may be out of date."""
 
     what: str = ""
     began: str = ""
     affected: str = ""
     doing: str = ""
     needed: str = ""
+    checked: str = ""
     warning: str = ""
     links: tuple[LinkRow, ...] = ()
 
 
-def answers_view(record: IncidentRecord, alerts: Sequence[Alert]) -> AnswersView:
+def answers_view(record: IncidentRecord, alerts: Sequence[Alert], checked_at: datetime | None = None) -> AnswersView:
     """The answers, in the words of the notifications."""
     incident, silent = record.incident, record.incident.no_news_since
     over = incident.ended_at is not None
@@ -41,6 +44,7 @@ def answers_view(record: IncidentRecord, alerts: Sequence[Alert]) -> AnswersView
         affected=_affected(record),
         doing=_doing(record),
         needed="Nothing." if over else needed_line(record),
+        checked=checked_at.isoformat(timespec="seconds") if checked_at and not over else "",
         warning=f"No news since {silent:%H:%M} UTC: the sender of its alerts is silent." if silent and not over else "",
         links=tuple(LinkRow(name=name, href=href) for name, href in links_of(alerts)),
     )
@@ -65,6 +69,8 @@ def _doing(record: IncidentRecord) -> str:
         return done or "Nothing until you decide."
     if incident.status == "resolved" and done:
         return f"{done}. The checks passed."
+    if record.status_reason == NO_TELEMETRY:
+        return NO_TELEMETRY_SENTENCE
     if incident.status == "escalated" and not done and (chosen is None or chosen.action is None):
         return "Nothing was changed: the agents have no fix that they agree on."
     return ". ".join(part for part in (done, _capital(one_line(record.status_reason, 300))) if part)

@@ -11,6 +11,7 @@ from ...domain.event import AgentRun
 from ...domain.manual import Silence
 from ...domain.record import IncidentRecord
 from ...replay.recording import UnreadableRecording
+from ...response.last_check import last_check
 from ...response.people.action_items import action_items
 from ...response.people.silences import moment, silences
 from ...response.snapshots import load_snapshot
@@ -94,7 +95,9 @@ class Pages:
         async with self.operations.database.read() as unit:
             record = IncidentRecord(await unit.incidents.get(key), await unit.ledger.of_incident(key))
             group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC)))
-            return IncidentData(name, record, await unit.alerts.of_incident(key), await load_snapshot(unit, key), group)
+            alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
+            checked = await last_check(unit, key)
+        return IncidentData(name, record, alerts, snapshot, group, checked.at if checked else None)
 
     async def real_incidents(self, *, only_public: bool) -> list[IncidentRow]:
         """The newest real incidents of each group, for /transparency."""

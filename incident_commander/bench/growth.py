@@ -1,0 +1,209 @@
+"""Measures how fast the databases grow while incidents stay open and nothing changes.
+
+The whole server runs in this process. Its clock is set forward to each scheduled check, the alerts are sent again, and
+the server then does what it would do at that time. The telemetry is a real Prometheus with noisy series.
+"""
+
+import asyncio
+import contextlib
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import httpx
+import numpy as np
+from sqlalchemy import create_engine, text
+
+from ..api.guards.gate import in_process
+from ..composition import Commander, build, running
+from ..domain.base import utc_now
+from ..domain.settings import Settings
+from ..response.follow_up import AFTER, THEN_EVERY
+from ..response.last_check import last_check
+from ..store import workflow_url
+from ..store.url import sqlite_file
+from .chaos.servers import START_SECONDS, NotInstalled
+from .process_group import ProcessGroup, free_port
+
+OPEN_INCIDENTS = 300
+"""The number of open incidents that `megabytes_a_day` is scaled to."""
+_SETTLING_CHECKS = 2
+"""Half-hourly checks before the measurement, in which PostgreSQL allocates the space that it then reuses."""
+_ROUND_SECONDS = 1800.0
+_SAMPLE_SECONDS = 60
+_BEGAN_BEFORE = timedelta(minutes=5)
+_METRICS = {
+    "request_rate": (50.0, 50.0),
+    "error_ratio": (0.002, 0.08),
+    "latency_p99_ms": (120.0, 400.0),
+    "cpu_utilization": (35.0, 35.0),
+    "memory_utilization": (50.0, 50.0),
+}
+"""The mean of each metric before and during a service's incident."""
+_NOISE = 0.05
+
+
+@dataclass(frozen=True, slots=True)
+class Growth:
+    """The growth of the application's and the workflow engine's database together.
+
+    Attributes:
+        incidents: How many incidents were open during the measurement.
+        first_bytes: The growth for one incident until the measurement began, which includes its first investigation.
+        checks: How many half-hourly checks were measured, of all incidents together.
+        investigations: How many of these checks found a change and led to a full investigation.
+        megabytes_a_day: `bytes_per_check`, scaled to `OPEN_INCIDENTS` incidents and 24 hours.
+        cpu_seconds_per_check: Of the server's process, without the analysis workers and Prometheus.
+    """
+
+    incidents: int
+    first_bytes: float
+    checks: int
+    investigations: int
+    bytes_per_check: float
+    megabytes_a_day: float
+    cpu_seconds_per_check: float
+
+
+async def measure_growth(
+    database_url: str = "", *, prometheus: bool = False, incidents: int = 20, half_hours: int = 8
+) -> Growth:
+    """Keep incidents open and measure the databases. No other server may run in this process.
+
+    On PostgreSQL, VACUUM runs after each half hour, as autovacuum would have by then.
+
+    Args:
+        database_url: An empty database; by default, a temporary SQLite file.
+        prometheus: Whether a Prometheus is connected; otherwise there is no telemetry.
+
+    Raises:
+        NotInstalled: Prometheus is needed and missing.
+    """
+    services, began = [f"service-{number}" for number in range(incidents)], utc_now() - _BEGAN_BEFORE
+    later = [AFTER[-1] + THEN_EVERY * number for number in range(1, _SETTLING_CHECKS + half_hours + 1)]
+    with tempfile.TemporaryDirectory(prefix="incident-commander-growth-") as name, contextlib.ExitStack() as stack:
+        folder = Path(name)
+        url = stack.enter_context(_prometheus(folder, services, began, later[-1])) if prometheus else ""
+        given = {"data_dir": folder / "data", "database_url": database_url, "prometheus_url": url}
+        settings = Settings.model_construct().model_copy(update=given)  # whatever the environment variables say
+        async with running(build(settings)) as commander:
+            return await _measure(_Server(commander, services, began), later)
+
+
+async def _measure(server: "_Server", later: Sequence[timedelta]) -> Growth:
+    empty = server.stored_bytes()
+    for after in (timedelta(0), *AFTER, *later[:_SETTLING_CHECKS]):
+        incidents = await server.go_to(after)
+        before = server.stored_bytes()
+    diagnoses, cpu_began, checks = await server.diagnoses(), time.process_time(), 0
+    for after in later[_SETTLING_CHECKS:]:
+        checks += await server.go_to(after)
+        grown = server.stored_bytes() - before
+    return Growth(
+        incidents=incidents,
+        first_bytes=(before - empty) / len(server.services),
+        checks=checks,
+        investigations=await server.diagnoses() - diagnoses,
+        bytes_per_check=grown / checks,
+        megabytes_a_day=grown / checks * OPEN_INCIDENTS * (timedelta(days=1) / THEN_EVERY) / 1e6,
+        cpu_seconds_per_check=(time.process_time() - cpu_began) / checks,
+    )
+
+
+class _Server:
+    """A running server with one alert for each service, and a clock that can be set forward."""
+
+    def __init__(self, commander: Commander, services: Sequence[str], began: datetime) -> None:
+        self.services = services
+        self._commander, self._database, self._began = commander, commander.database, began
+        self._ahead = timedelta(0)
+        self._opened: list[datetime] = []
+        self._database.now = lambda: utc_now() + self._ahead
+
+    async def go_to(self, after: timedelta) -> int:
+        """Go to a time after the incidents were opened and wait until all are checked. Returns how many are open."""
+        if self._opened:
+            self._ahead = max(self._ahead, max(self._opened) + after - utc_now())
+        due = min(self._opened) + after if self._opened else self._began
+        await self._send_alerts()
+        if not self._opened:
+            async with self._database.read() as unit:
+                self._opened = [incident.opened_at for incident in await unit.incidents.unfinished()]
+        async with asyncio.timeout(_ROUND_SECONDS):
+            while True:
+                await asyncio.sleep(0.2)
+                if not len(self._commander.lifecycle.queue):
+                    async with self._database.read() as unit:
+                        checks = [await last_check(unit, each) for each in await unit.backlog.unfinished()]
+                    if all(check and check.at >= due for check in checks):
+                        return len(checks)
+
+    async def diagnoses(self) -> int:
+        async with self._database.read() as unit:
+            return len(await unit.ledger.of_kinds(("diagnosis.made",)))
+
+    def stored_bytes(self) -> int:
+        settings = self._commander.settings
+        return sum(map(_size, {settings.resolved_database_url(), settings.resolved_workflow_database_url()}))
+
+    async def _send_alerts(self) -> None:
+        labels = (
+            {"alertname": f"Errors{number}", "service": service, "cluster": service, "severity": "warning"}
+            for number, service in enumerate(self.services)
+        )
+        alerts = [{"status": "firing", "labels": each, "startsAt": self._began.isoformat()} for each in labels]
+        async with httpx.AsyncClient(transport=in_process(self._commander.api), base_url="http://localhost") as client:
+            (await client.post("/api/alerts/alertmanager", json={"alerts": alerts})).raise_for_status()
+
+
+def _size(url: str) -> int:
+    """The bytes of all tables and indexes. The write-ahead log is left out: it is reused."""
+    is_sqlite = sqlite_file(url) is not None
+    engine = create_engine(
+        workflow_url(url).replace("postgresql:", "postgresql+psycopg:"), isolation_level="AUTOCOMMIT"
+    )
+    try:
+        with engine.connect() as connection:
+            if is_sqlite:
+                return int(
+                    connection.scalar(text("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"))
+                )
+            connection.execute(text("VACUUM"))
+            return int(connection.scalar(text("SELECT sum(pg_total_relation_size(relid)) FROM pg_stat_user_tables")))
+    finally:
+        engine.dispose()
+
+
+@contextlib.contextmanager
+def _prometheus(folder: Path, services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:
+    """Start a Prometheus that already has the samples of the whole measurement, and yield its URL."""
+    if not (shutil.which("prometheus") and shutil.which("promtool")):
+        raise NotInstalled("install prometheus")
+    samples, data, configuration = folder / "samples.txt", folder / "prometheus", folder / "prometheus.yml"
+    samples.write_text("".join(_samples(services, began, lasts)) + "# EOF\n", "utf-8")
+    configuration.write_text("", "utf-8")
+    fill: list[str | Path] = ["promtool", "tsdb", "create-blocks-from", "openmetrics", samples, data]
+    subprocess.run(fill, check=True, capture_output=True)
+    address = f"127.0.0.1:{free_port()}"
+    options = [f"--config.file={configuration}", f"--storage.tsdb.path={data}", f"--web.listen-address={address}"]
+    with ProcessGroup(["prometheus", *options], log=folder / "prometheus.log") as group:
+        url = f"http://{address}"
+        group.wait_until(lambda: httpx.get(f"{url}/-/ready", timeout=2).is_success, START_SECONDS, "a ready Prometheus")
+        yield url
+
+
+def _samples(services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:
+    """OpenMetrics lines, from two hours before the incidents until an hour after the measurement."""
+    random, start = np.random.default_rng(0), int(began.timestamp())
+    times = np.arange(start - 7200, start + int(lasts.total_seconds()) + 3600, _SAMPLE_SECONDS)
+    for metric, (before, during) in _METRICS.items():
+        for service in services:
+            values = np.where(times < start, before, during) * random.normal(1.0, _NOISE, times.size)
+            yield from (
+                f'{metric}{{service="{service}"}} {value:.6g} {at}\n' for value, at in zip(values, times, strict=True)
+            )

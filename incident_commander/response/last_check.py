@@ -1,0 +1,69 @@
+"""Stores when a real incident was last checked, and the conditions under which it was last investigated.
+
+It is one small value for each incident that is overwritten, so checks do not grow the database.
+"""
+
+from datetime import datetime
+
+from ..domain.alert import Severity
+from ..domain.base import IncidentId, UtcDatetime, Value
+from ..domain.incident import Incident
+from ..domain.policy import Notice
+from ..domain.ports import Environment
+from ..store import Database, Unit
+from .people.silences import moment
+
+
+class Conditions(Value):
+    """What a decision depends on besides telemetry, and can change without an event.
+
+    Attributes:
+        configuration: A digest of the policy and of what can be acted on.
+    """
+
+    severity: Severity
+    silenced: bool
+    notices: tuple[Notice, ...]
+    configuration: str
+
+
+class LastCheck(Value):
+    """When telemetry was last read for an incident, and the conditions of its last investigation."""
+
+    at: UtcDatetime
+    conditions: Conditions
+
+
+async def conditions_of(
+    unit: Unit, incident: Incident, environment: Environment, configuration: str, now: datetime
+) -> Conditions:
+    """An incident's conditions at a time."""
+    silences = await moment(unit, now)
+    return Conditions(
+        severity=incident.severity,
+        silenced=await unit.incident_list.is_silenced(incident.id, silences),
+        notices=environment.policy.notices(now),
+        configuration=configuration,
+    )
+
+
+async def last_check(unit: Unit, incident_id: IncidentId) -> LastCheck | None:
+    """An incident's last check; None before its diagnosis, and for incidents of earlier versions."""
+    stored = await unit.values.get(_name(incident_id))
+    return LastCheck.model_validate(stored) if stored else None
+
+
+async def note_investigation(unit: Unit, incident_id: IncidentId, at: datetime, conditions: Conditions) -> None:
+    """Store the time and the conditions of an investigation."""
+    await unit.values.put(_name(incident_id), LastCheck(at=at, conditions=conditions).model_dump(mode="json"))
+
+
+async def note_check(database: Database, incident_id: IncidentId, at: datetime) -> None:
+    """Store that an incident was checked. The conditions stay those of its last investigation."""
+    async with database.write() as unit:
+        if last := await last_check(unit, incident_id):
+            await note_investigation(unit, incident_id, at, last.conditions)
+
+
+def _name(incident_id: IncidentId) -> str:
+    return f"checked/{incident_id}"

@@ -1,0 +1,163 @@
+"""Checks whether anything has changed since an incident's last investigation, without adding to the ledger."""
+
+from dataclasses import dataclass
+
+import structlog
+
+from ..agents import diagnosis, panel, prediction, resolution
+from ..agents.case import Case
+from ..domain.base import IncidentId
+from ..domain.event import INSTALLATION, Event, EventKind
+from ..domain.findings import Diagnosis
+from ..domain.plan import Plan
+from ..domain.ports import Environment, Environments
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from .authorisation import refusal
+from .last_check import Conditions, conditions_of, last_check, note_check
+from .observe import has_telemetry
+from .snapshots import renew_snapshot
+from .stage_context import load_record
+from .stages import Stages
+
+LIKELY_PREDICTION = 0.5
+"""A new prediction counts as a change from this probability."""
+
+_INSTALLATION_CHANGES: dict[EventKind, str] = {
+    "kill_switch.thrown": "the kill switch was turned on or off",
+    "trust.changed": "a trust level has changed",
+    "fault.injected": "a fault was injected into an agent or removed",
+    "agent.released": "an agent was released from quarantine",
+    "memory.corrected": "the memory of an earlier incident was corrected",
+    "memory.forgotten": "an earlier incident was removed from memory",
+}
+_NEWEST_CHANGES = 100
+
+_log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Recheck:
+    """Decides whether a scheduled investigation of a real incident is needed. When in doubt, it is."""
+
+    stages: Stages
+    environments: Environments
+
+    async def change(self, incident_id: IncidentId) -> str:
+        """Describe what has changed. If nothing has, renew the plots, note the time and return an empty text."""
+        database, environment = self.stages.database, await self.environments.environment(None)
+        record, now = await load_record(database, incident_id), await environment.clock.now()
+        last = record.newest_investigation
+        if last.diagnosis is None or _has_failed(last):
+            return "the last investigation was incomplete"
+        async with database.read() as unit:
+            before = await last_check(unit, incident_id)
+            conditions = await conditions_of(unit, record.incident, environment, self.stages.configuration, now)
+            events = await unit.ledger.newest_of(INSTALLATION, tuple(_INSTALLATION_CHANGES), _NEWEST_CHANGES)
+        if before is None:
+            return "the last investigation was made by an earlier version"
+        if change := _in_conditions(before.conditions, conditions) or _in_installation(events, last):
+            return change
+        try:
+            case = await self.stages.case_at(record, environment, now)
+            change = await self._in_findings(record, last.diagnosis, case, environment, silenced=conditions.silenced)
+        except Exception:  # noqa: BLE001 - an investigation goes on without a failing agent, and records its error
+            _log.exception("incident=<%s> | could not be compared with its last investigation", incident_id)
+            return "it could not be compared with the last investigation"
+        if not change:
+            await renew_snapshot(database, record, case, environment)
+            await note_check(database, incident_id, now)
+        return change
+
+    async def _in_findings(
+        self, record: IncidentRecord, then: Diagnosis, case: Case, environment: Environment, *, silenced: bool
+    ) -> str:
+        stages, last = self.stages, record.newest_investigation
+        found = (await stages.analysts.examine(diagnosis.examine, case)).value.diagnosis
+        if change := _in_diagnosis(then, found):
+            return change
+        if stages.same_cause is not None and await stages.same_cause.other(record.incident, found):
+            return "another incident has the same cause"
+        if not has_telemetry(environment):
+            return ""
+        if change := await self._in_predictions(last, found, case):
+            return change
+        proposal = (await stages.analysts.examine(resolution.propose, case, found, stages.catalogue)).value
+        plans = resolution.doable(proposal.plans, environment.offers)
+        justified = {_step(plan) for plan in plans if diagnosis.justifies(found, plan)}
+        if justified != {_step(plan) for plan in last.plans if diagnosis.justifies(then, plan)}:
+            return "the possible fixes have changed"
+        if not justified or silenced:
+            return ""
+        if last.order is not None:
+            return "an ordered action did not end it"
+        if (chosen := last.chosen) is None or refusal(chosen, then, record):
+            return await self._in_opinions(record, case, plans)
+        decided, before = await stages.gate.decide(record.incident, chosen, environment), last.authorisation
+        if decided.decision != "deny":
+            return f"the fix may be allowed now: {text.plan_text(chosen)}"
+        return "" if before and (before.decision, before.rule) == ("deny", decided.rule) else "another rule applies now"
+
+    async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case) -> str:
+        known = {(each.service, each.metric) for each in last.predictions}
+        involved = {*last.incident.services, *(found.blast_radius if found.cause else ())}
+        for each in (await self.stages.analysts.examine(prediction.examine, case)).value.predictions:
+            is_new = each.service in involved and (each.service, each.metric) not in known
+            if is_new and each.probability >= LIKELY_PREDICTION:
+                return f"there is a new prediction about {text.words(each.metric)} of {each.service}"
+        return ""
+
+    async def _in_opinions(self, record: IncidentRecord, case: Case, plans: tuple[Plan, ...]) -> str:
+        """A fix fits the cause, but the agents chose none that can run. That can change while the cause stays."""
+        first = record.investigations[-1]
+        ballots = (signed.ballot for signed in record.newest_investigation.all_ballots)
+        before = {each.voter: each.judgement.choice for each in ballots if each.round == first}
+        steps = {plan.digest: _step(plan) for plan in (*record.plans, *plans)}
+        for vote in (await self.stages.analysts.examine(panel.votes, case, plans)).value:
+            then, now = before.get(vote.voter), vote.judgement.choice if vote.judgement else None
+            if (then and steps.get(then)) != (now and steps.get(now)):
+                return f"the {vote.voter} agent has changed its opinion"
+        return ""
+
+
+def _has_failed(investigation: IncidentRecord) -> bool:
+    started, finished = investigation.of_kind("stage.started"), investigation.of_kind("stage.finished")
+    errors = (event.payload.get("error") for event in (*finished, *investigation.of_kind("agent.ran")))
+    return len(started) > len(finished) or any(errors)
+
+
+def _in_conditions(before: Conditions, now: Conditions) -> str:
+    changes = {
+        "its severity has changed": before.severity != now.severity,
+        "its silence has ended": before.silenced and not now.silenced,
+        "a change freeze or maintenance window has begun or ended": before.notices != now.notices,
+        "the policy or the configuration has changed": before.configuration != now.configuration,
+    }
+    return next((change for change, happened in changes.items() if happened), "")
+
+
+def _in_installation(events: tuple[Event, ...], last: IncidentRecord) -> str:
+    since = (event for event in events if event.sequence > last.events[0].sequence)
+    return next((_INSTALLATION_CHANGES[each.kind] for each in since if each.payload.get("world") != "practice"), "")
+
+
+def _in_diagnosis(then: Diagnosis, now: Diagnosis) -> str:
+    """Probabilities and measured values differ every time, so only conclusions are compared."""
+    if sorted(gap.signal for gap in then.gaps) != sorted(gap.signal for gap in now.gaps):
+        return "the telemetry that can be read has changed"
+    if _conclusion(then) != _conclusion(now):
+        return "the diagnosis has changed"
+    if {each.change for each in now.hypotheses if each.change} - {each.change for each in then.hypotheses}:
+        return "another change is suspected"
+    return "more services are affected" if now.cause and set(now.blast_radius) - set(then.blast_radius) else ""
+
+
+def _conclusion(found: Diagnosis) -> tuple[object, ...]:
+    cause, place = found.cause, found.location
+    located = place.service if place and place.verdict != "inconclusive" else None
+    return found.verdict, cause and (cause.service, cause.fault, cause.change), located
+
+
+def _step(plan: Plan) -> tuple[str, ...]:
+    """What a plan does, without its arguments and checks, which follow the measured values."""
+    return (plan.action.name, plan.action.target) if plan.action else ("nothing",)

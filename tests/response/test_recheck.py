@@ -1,0 +1,226 @@
+"""An open incident in which nothing changes is checked on schedule, but not investigated and stored again."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from unittest.mock import AsyncMock
+
+import pytest
+from dbos import DBOS
+
+from incident_commander.composition import Commander, building
+from incident_commander.domain.base import IncidentId, utc_now
+from incident_commander.domain.change import ReportedChange
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.telemetry import Gap, Snapshot
+from incident_commander.response import follow_up, lifecycle, stages
+from incident_commander.response.last_check import last_check
+from incident_commander.response.people.requests import SilenceAsked
+from incident_commander.response.people.silences import end_silence, set_silence
+from incident_commander.response.snapshots import load_snapshot
+from incident_commander.response.stage_context import load_record
+from incident_commander.telemetry.sources import Sources
+from incident_commander.views.pages.incident import IncidentData, tab_view
+
+from ..agents.shop import CALM, LEAKING, OVERLOADED, SEARCH, TOPOLOGY, TORN, Shop, deploy
+from ..store.databases import Home, sqlite_home
+from .serving import commander, ended, first, handed_over, post
+
+LABELS = {"alertname": "HighErrorRatio", "service": "search", "severity": "critical"}
+POLICY = 'name = "ours"\n[[rules]]\nid = "scale"\nactions = ["scale_out"]\ndecision = "{}"\n'
+
+
+class Watched:
+    """One incident of a server whose clock can be set forward, and whose telemetry shows `shop`."""
+
+    serving: Commander
+    id: IncidentId
+
+    def __init__(self, patch: pytest.MonkeyPatch, shop: Shop | None) -> None:
+        self.shop, self.ahead, self.gaps = shop, timedelta(0), ()
+        self.metrics = AsyncMock(side_effect=lambda window: self.shop.case().observations.metrics)
+        patch.setattr(follow_up, "LOOK_EVERY_SECONDS", 0.01)
+        if shop is not None:
+            ports = AsyncMock(metrics=self.metrics, topology=AsyncMock(return_value=TOPOLOGY))
+            patch.setattr(building, "sources_of", lambda *_: Sources(metrics=(ports,), topology=(ports,)))
+            patch.setattr(stages, "observe", self._observe)
+
+    async def _observe(self, environment, began_at, now):
+        case = self.shop.case()
+        return replace(case.observations, gaps=self.gaps), case.impact
+
+    @asynccontextmanager
+    async def served(self, home: Home, **settings) -> AsyncIterator[None]:
+        async with commander(home, **settings) as self.serving:
+            self.serving.database.now = lambda: utc_now() + self.ahead
+            yield
+
+    async def open(self) -> IncidentRecord:
+        (self.id,) = await post(self.serving, LABELS)
+        return await handed_over(self.serving, self.id)
+
+    async def record(self) -> IncidentRecord:
+        return await load_record(self.serving.database, self.id)
+
+    async def half_an_hour_later(self) -> str:
+        """Why the incident was investigated again; empty if it was only checked."""
+        before = len((await self.record()).investigations)
+        self.ahead += timedelta(minutes=31)
+        now = self.serving.database.now()
+
+        async def checked() -> bool | None:
+            async with self.serving.database.read() as unit:
+                return (await last_check(unit, self.id)).at >= now or None
+
+        await first(self.serving, checked)
+        record = await handed_over(self.serving, self.id)
+        renewed = [each.reason for each in record.rounds if each.why == "renewed"]
+        return renewed[-1].partition(", and ")[2] if len(record.investigations) > before else ""
+
+
+def page(watched: Watched, record: IncidentRecord, tab: str, checked_at: datetime | None = None):
+    data = IncidentData(watched.id, record, (), Snapshot(), "over", checked_at)
+    return tab_view(data, tab, watched.serving.operations.rule)
+
+
+async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
+    home: Home, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched = Watched(monkeypatch, None)
+    async with watched.served(home):
+        record = await watched.open()
+        assert await watched.half_an_hour_later() == ""
+        assert (await watched.record()).events[-1].sequence <= record.events[-1].sequence + 2  # notifications
+        await post(watched.serving, LABELS, status="resolved")
+        assert "no telemetry is connected" in (await ended(watched.serving, watched.id)).postmortem
+    assert (record.incident.status, record.all_ballots, record.plans) == ("escalated", (), ())
+    now, decision = page(watched, record, "now"), page(watched, record, "decision")
+    for said in (record.status_reason, now.answers.doing, decision.quorum.reason, now.timeline[0].detail):
+        assert "o telemetry is connected" in said
+        assert "IC_PROMETHEUS_URL" in said
+
+
+async def test_a_drill_with_a_faulty_agent_needs_no_telemetry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    watched = Watched(monkeypatch, None)
+    async with watched.served(sqlite_home(tmp_path)):
+        await watched.serving.operations.faults.inject("detection", "lie", "Ada", "a drill")
+        assert len((await watched.open()).ballots) == 5
+
+
+async def test_without_telemetry_a_reported_deploy_is_still_suspected(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched = Watched(monkeypatch, None)
+    async with watched.served(sqlite_home(tmp_path)):
+        await watched.open()
+        change = deploy(SEARCH, utc_now() - timedelta(minutes=2), "Search with a new index")
+        await watched.serving.intake.record_changes(
+            [ReportedChange(source="pagerduty", key="1", change=change, received_at=utc_now())]
+        )
+        assert await watched.half_an_hour_later()
+        assert (await watched.record()).diagnosis.hypotheses[0].change == change.reference
+
+
+@pytest.mark.parametrize("shop", [CALM, OVERLOADED, TORN], ids=["no cause", "a denied fix", "two causes"])
+async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_plots(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, shop: Shop
+) -> None:
+    watched = Watched(monkeypatch, shop)
+    async with watched.served(sqlite_home(tmp_path)):
+        await watched.open()
+        watched.shop = replace(shop, broken={key: value * 1.01 for key, value in shop.broken.items()})
+        async with watched.serving.database.read() as unit:
+            plotted = (await load_snapshot(unit, watched.id)).traces
+        assert [await watched.half_an_hour_later() for _ in range(2)] == ["", ""]
+        record = await watched.record()
+        assert len(record.of_kind("diagnosis.made")) == len(await DBOS.list_workflows_async()) == 1
+        async with watched.serving.database.read() as unit:
+            assert (await load_snapshot(unit, watched.id)).traces != plotted or shop is CALM
+            checked = await last_check(unit, watched.id)
+    shown = datetime.fromisoformat(page(watched, record, "now", checked.at).answers.checked)
+    assert shown > datetime.now(UTC) + timedelta(minutes=60)
+
+
+async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(
+    home: Home, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched = Watched(monkeypatch, CALM)
+    watched.gaps = (Gap(signal="logs", reason="Loki does not answer", remedy="start it"),)
+    async with watched.served(home):
+        database, trust = watched.serving.database, watched.serving.operations.trust
+        asked = SilenceAsked(service="search", ends_at=datetime.now(UTC) + timedelta(days=1), reason="planned")
+        silence = await set_silence(database, "Ada", asked)
+        await watched.open()
+        watched.gaps = ()
+        assert await watched.half_an_hour_later() == "the telemetry that can be read has changed"
+        watched.shop = OVERLOADED
+        assert await watched.half_an_hour_later() == "the diagnosis has changed"
+        assert await watched.half_an_hour_later() == ""
+        await end_silence(database, "Ada", silence.id)
+        assert await watched.half_an_hour_later() == "its silence has ended"
+        await trust.throw_kill_switch(True, "Ada", "a drill")
+        await trust.throw_kill_switch(False, "Ada", "the drill is over")
+        assert await watched.half_an_hour_later() == "the kill switch was turned on or off"
+        await trust.put("scale_out", "practice", "advise", "Ada", "for a demo")
+        assert await watched.half_an_hour_later() == ""
+        await trust.put("scale_out", "live", "advise", "Ada", "not yet")
+        assert await watched.half_an_hour_later() == "a trust level has changed"
+        watched.shop = LEAKING
+        assert await watched.half_an_hour_later() == "the diagnosis has changed"
+
+
+async def test_an_agent_that_changes_its_mind_about_the_same_cause_leads_to_a_new_vote(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched = Watched(monkeypatch, OVERLOADED)
+    with monkeypatch.context() as absent:
+        absent.setattr(building.VotersHere, "cast", _without_ballots(building.VotersHere.cast))
+        async with watched.served(sqlite_home(tmp_path)):
+            assert (await watched.open()).chosen is None
+            absent.undo()
+            assert "agent has changed its opinion" in await watched.half_an_hour_later()
+            assert (await watched.record()).chosen.action.name == "scale_out"
+
+
+def _without_ballots(cast):
+    async def silently(self, question):
+        return replace(await cast(self, question), submissions=())
+
+    return silently
+
+
+def test_a_new_policy_leads_to_an_approval_request_that_stores_nothing_while_it_waits(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched, policy = Watched(monkeypatch, OVERLOADED), tmp_path / "policy.toml"
+    monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=10))
+    settings = {"policy_file": policy, "concurrent_investigations": 1}
+
+    async def denied() -> None:
+        async with watched.served(sqlite_home(tmp_path), **settings):
+            await watched.open()
+
+    async def asked() -> IncidentRecord | None:
+        record = await watched.record()
+        return record if record.request else None
+
+    async def allowed() -> None:
+        async with watched.served(sqlite_home(tmp_path), **settings):
+            watched.ahead = timedelta(minutes=2)
+            record = await first(watched.serving, asked)
+            assert record.rounds[-1].reason.endswith("the policy or the configuration has changed")
+            watched.shop = CALM
+            (other,) = await post(watched.serving, {**LABELS, "alertname": "Slow", "service": "mail", "cluster": "b"})
+            await handed_over(watched.serving, other)  # the pending approval holds no place in the queue
+            steps = await DBOS.list_workflow_steps_async(f"respond/{watched.id}/{record.investigations[-1]}")
+            assert "approval due" not in [step["function_name"] for step in steps]
+            await post(watched.serving, LABELS, status="resolved")
+            assert (await ended(watched.serving, watched.id)).approval.reason == "no alert fires any more"
+
+    policy.write_text(POLICY.format("deny"))
+    asyncio.run(denied())
+    policy.write_text(POLICY.format("needs_approval"))
+    asyncio.run(allowed())
