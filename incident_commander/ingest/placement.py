@@ -273,7 +273,7 @@ class Placement:
             environment=about.environment,
             scope=dict(about.scope),
         )
-        await self._unit.incidents.add(incident)
+        self._unit.incidents.queue(incident)
         self._events.append(
             f"{incident.id}/opened",
             "incident.opened",
