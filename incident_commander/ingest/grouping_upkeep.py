@@ -14,16 +14,12 @@ _TIES_KEPT = timedelta(days=1)
 """How long keys are stored after an incident's end; longer than it can be reopened."""
 
 
-async def tidy_grouping(database: Database, live: Context) -> tuple[IncidentId, ...]:
-    """Do the work that is due, and return the incidents that were opened or reopened."""
-    ended_before = live.now - _TIES_KEPT
+async def report_stopped_heartbeats(database: Database, live: Context) -> tuple[IncidentId, ...]:
+    """Raise an alert for each heartbeat that has stopped, and return the incidents that were opened or reopened."""
     async with database.read() as unit:
-        untied, stopped = await unit.ties.missing(), await stopped_heartbeats(unit, live.now)
-        if not untied and not stopped and not await unit.ties.any_ended(ended_before):
+        if not await stopped_heartbeats(unit, live.now):
             return ()
     async with database.write() as unit:
-        await unit.ties.forget_ended(ended_before)
-        await _tie(unit, untied, live)
         placement = Placement(unit, live)
         alerts = [await report_stopped(unit, each, live.now) for each in await stopped_heartbeats(unit, live.now)]
         outcomes = [await placement.place(alert) for alert in alerts]
@@ -32,8 +28,20 @@ async def tidy_grouping(database: Database, live: Context) -> tuple[IncidentId, 
     )
 
 
-async def _tie(unit: Unit, untied: Sequence[IncidentId], live: Context) -> None:
-    """Store the keys of incidents from earlier versions, so that later alerts find them."""
+async def tidy_ties(database: Database, live: Context) -> None:
+    """Delete the keys of long ended incidents, and store those that earlier versions lack. Reads all open incidents."""
+    ended_before = live.now - _TIES_KEPT
+    async with database.read() as unit:
+        untied = await unit.ties.missing()
+        if not untied and not await unit.ties.any_ended(ended_before):
+            return
+    async with database.write() as unit:
+        await unit.ties.forget_ended(ended_before)
+        await tie(unit, untied, live)
+
+
+async def tie(unit: Unit, untied: Sequence[IncidentId], live: Context) -> None:
+    """Store the keys of incidents from their alerts, so that later alerts find them."""
     for incident_id in untied:
         incident = await unit.incidents.get(incident_id)
         grouping = Grouping(unit, incident.practice_run, live.paths)

@@ -21,7 +21,7 @@ from ..domain.telemetry import Topology
 from ..store import Database, StoredAlert, Unit
 from .events import Context
 from .group_commit import GroupCommit
-from .grouping_upkeep import tidy_grouping
+from .grouping_upkeep import report_stopped_heartbeats, tidy_ties
 from .placement import Outcome, Placement, firing_alert
 
 MAX_WAITING = 20_000
@@ -36,6 +36,9 @@ EXPIRED_PER_TRANSACTION = 200
 
 SHARE_OF_TIME = 0.05
 """The largest share of time that checking for expired alerts takes after an alert storm."""
+
+TIDY_TIES_SECONDS = 300.0
+"""How often the keys of incidents are tidied, which takes longer the more incidents are open."""
 
 TOPOLOGY_WAIT_SECONDS = 1.0
 """How long an alert waits for a live topology; without one it is grouped by service and labels alone."""
@@ -95,7 +98,7 @@ class Intake:
         self._opened = opened
         self._waiting = 0
         self._commits = GroupCommit(database)
-        self._expire_again_at = 0.0
+        self._expire_again_at = self._tidy_again_at = 0.0
         self._topologies: TTLCache[RunId | None, tuple[Topology, str]] = TTLCache(16, TOPOLOGY_SHARED_SECONDS)
 
     @property
@@ -162,7 +165,10 @@ class Intake:
             return
         began = time.monotonic()
         live = await self._context(None, with_topology=False)
-        for incident_id in await tidy_grouping(self._database, live):
+        if began >= self._tidy_again_at:
+            await tidy_ties(self._database, live)
+            self._tidy_again_at = began + TIDY_TIES_SECONDS
+        for incident_id in await report_stopped_heartbeats(self._database, live):
             await self._tell(incident_id)
         async with self._database.read() as unit:
             ending = await unit.alerts.past_end(live.now)

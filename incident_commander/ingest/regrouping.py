@@ -9,6 +9,7 @@ from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
 from .correlation import CallPaths
 from .events import AlertEvents, Context
 from .grouping import subject
+from .grouping_upkeep import tie
 from .placement import Placement
 from .relations import RELATIONS, Subject, relation_by
 
@@ -187,6 +188,8 @@ async def _record_moved(
     await unit.ties.remove(source.id)
     if not any_left:
         await _close(unit, context, source, f"{by} moved its last alert to {to}: {reason}", by)
+    elif source.ended_at is None:
+        await tie(unit, [source.id], context)
 
 
 async def _close(unit: Unit, context: Context, incident: Incident, reason: str, by: str) -> None:

@@ -101,3 +101,11 @@ async def test_what_cannot_be_is_refused_and_changes_nothing(bench: IntakeBench)
     with pytest.raises(CannotRegroup, match="is over"):
         await merge(database, context, seats.id, archive.id, "Ada", "x")
     assert await alerts(bench) == [{"ManyErrors"}, {"TapeFull"}]
+
+
+async def test_the_next_alert_finds_an_incident_at_once_after_a_split(bench: IntakeBench) -> None:
+    slow = (await bench.fire(ERRORS, SLOW))[1].fingerprint
+    (incident,) = await bench.incidents()
+    await split(bench.database, await bench.intake.live_context(), incident.id, [slow], "Ada", "it is always slow")
+    (outcome,) = await bench.fire(ERRORS | {"instance": "seats-2"})
+    assert outcome.incident_id == incident.id
