@@ -80,6 +80,7 @@ MOVED = {
     "bench.petshop": "bench.public_data.petshop",
     "bench.petshop_data": "bench.public_data.petshop_data",
     "bench.rootcause": "bench.public_data.rootcause",
+    "cli.notifications": "cli.checks.notifications",
     "domain.advice": "domain.model_hypotheses",
     "domain.fault_texts": "domain.texts.fault_texts",
     "domain.messages": "domain.texts.messages",

@@ -12,7 +12,7 @@ from .rights import Right
 class Rule(Value):
     """One row of the table, whose head explains the values."""
 
-    needs: Right | Literal["nothing", "account", "sender", "signature"]
+    needs: Right | Literal["nothing", "account", "sender", "signature", "link"]
     over: Literal["all", "any", "incident", "both incidents", "target", "silence", "kill switch"] = "all"
     limited: bool = False
     routes: tuple[str, ...] = ()

@@ -97,6 +97,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(title, reason, tone)
         case "incident.taken":
             return EventText(f"{by} has it", reason, "mark")
+        case "incident.released" if event.actor == "paging":
+            return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
         case "incident.released":
             return EventText(f"{by} released it", reason, "mark")
         case "investigation.requested":
@@ -105,6 +107,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"Note by {event.actor}", _string(payload, "text"), "mark")
         case "incident.edited" if payload["field"] == "public":
             return EventText(f"{event.actor} made it {'public' if payload['to'] else 'private'}", tone="mark")
+        case "incident.edited" if event.actor == "paging":
+            return EventText("The title was changed to match the firing alerts", _string(payload, "to"), "quiet")
         case "incident.edited":
             change = f"from {payload['from']} to {payload['to']}"
             return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
@@ -124,6 +128,10 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         case "override.set" | "override.removed":
             did = "added" if event.kind == "override.set" else "removed"
             return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
+        case "routes.loaded":
+            return EventText("The routes file was loaded", _string(payload, "changes"))
+        case "routes.refused":
+            return EventText("The changed routes file is invalid, so the previous routes still apply", reason, "bad")
         case "access.changed":
             return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
         case "incidents.archived":

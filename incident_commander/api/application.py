@@ -7,6 +7,7 @@ from ..access.identity import Identity
 from ..domain.settings import Settings
 from ..response.people.permission import Permission
 from ..views.reports.status.file import load_status_file
+from .acknowledge import acknowledge_router
 from .action_items import action_items_router
 from .alert_shortcut import AlertShortcut
 from .alerts import alerts_router
@@ -22,6 +23,7 @@ from .incidents import incidents_router
 from .manual import manual_router
 from .mcp.route import mcp_router
 from .memory import memory_router
+from .notify import notify_router
 from .on_call.overrides import overrides_router
 from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
@@ -93,6 +95,9 @@ def build_api(services: ApiServices) -> FastAPI:
         probes_router(services),
     ):
         app.include_router(router)
+    if services.notifications is not None:
+        app.include_router(notify_router(services.notifications))
+        app.include_router(acknowledge_router(services.database, services.notifications))
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))
     if services.overrides is not None:

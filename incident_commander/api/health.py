@@ -4,7 +4,7 @@ import asyncio
 from typing import Literal
 
 from fastapi import APIRouter, Request
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 from sqlalchemy.exc import SQLAlchemyError
 
 from ..access.identity import Identity
@@ -22,6 +22,9 @@ class Health(BaseModel):
 
     status: Literal["ok", "degraded"]
     dependencies: tuple[HealthRow, ...]
+    oldest_undelivered_page_seconds: float | None = Field(
+        default=None, description="0 if no page is waiting; null if that is unknown or you may not read it."
+    )
 
 
 def health_router(services: ApiServices, identity: Identity) -> APIRouter:
@@ -30,16 +33,20 @@ def health_router(services: ApiServices, identity: Identity) -> APIRouter:
 
     @router.get("/health", summary="200 while the process serves")
     async def health(request: Request) -> Health:
+        page_age = None
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
+                page_age = await services.notifications.oldest_page_seconds() if services.notifications else None
                 dependencies = await services.operations.health()
         except (SQLAlchemyError, DatabaseClosed, OSError, TimeoutError) as error:
             detail = f"the dependencies could not be checked: {type(error).__name__}; see the server's log"
             dependencies = (HealthRow(name="database", state="down", detail=detail),)
         well = all(row.state in ("ok", "off") for row in dependencies)
         if not (identity.nobody.rights.has("read") or (await identity.or_nobody(request)).rights.has("read")):
-            dependencies = ()
-        return Health(status="ok" if well else "degraded", dependencies=dependencies)
+            dependencies, page_age = (), None
+        return Health(
+            status="ok" if well else "degraded", dependencies=dependencies, oldest_undelivered_page_seconds=page_age
+        )
 
     @router.get("/api/ledger/verify", responses={503: {"model": Problem}}, summary="Check the whole ledger")
     async def verify() -> LedgerReport:

@@ -84,11 +84,13 @@ async def _stored_gauges(services: ApiServices) -> list[GaugeMetricFamily]:
             incidents.add_metric([status], await unit.incidents.count(statuses=(status,), practice=False))
         waiting = (await unit.outbox.waiting()).values()
     oldest = max(((datetime.now(UTC) - each.created_at).total_seconds() for each in waiting), default=0)
+    page_age = await services.notifications.oldest_page_seconds() if services.notifications else 0
     failing = sum(row.state in ("degraded", "down") for row in await services.operations.health())
     return [
         incidents,
         GaugeMetricFamily("ic_notifications_waiting", "Messages that a channel has not yet accepted", len(waiting)),
         GaugeMetricFamily("ic_notification_age_seconds", "Age of the oldest waiting message", oldest),
+        GaugeMetricFamily("ic_oldest_undelivered_page_seconds", "Age of the oldest urgent message", page_age),
         GaugeMetricFamily("ic_dependencies_failing", "Rows of /health that are degraded or down", failing),
     ]
 

@@ -9,6 +9,7 @@ from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..notify import Slack
 from ..response.manual import ManualControl
+from ..response.notifying.service import Notifications
 from ..response.on_call.overrides import Overrides
 from ..response.people.assistance import Assistance
 from ..response.people.pagerduty import PagerDutyWebhooks
@@ -46,6 +47,7 @@ class ApiServices:
         lost_alerts: Notifies people if a request is too large.
         leads: Whether this worker is the leader.
         assistance: For the MCP endpoint; None: leave it out.
+        notifications: For test pages and acknowledgement links; None: leave them out.
         overrides: For the routes of on-call schedules; None: leave them out.
     """
 
@@ -63,3 +65,4 @@ class ApiServices:
     permission: Permission | None = None
     assistance: Assistance | None = None
     overrides: Overrides | None = None
+    notifications: Notifications | None = None

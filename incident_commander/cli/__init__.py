@@ -15,6 +15,7 @@ COMMANDS = (
     "operator-token",
     "kill-switch",
     "people",
+    "notify",
     "trust",
     "backtest",
     "shadow",
@@ -100,6 +101,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import people
 
             app.add_typer(people.app, name=command, help="Accounts, invitations and roles.")
+        case "notify":
+            from . import notify
+
+            app.add_typer(notify.app, name=command, help="Send a test page, or explain who would be paged.")
         case "trust":
             from . import trust
 

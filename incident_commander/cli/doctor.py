@@ -33,7 +33,7 @@ from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, ch
 from ..store.database import has_events
 from ..telemetry.unconfigured import NoTelemetry
 from .checks.costs import cost_row
-from .notifications import notifications
+from .checks.notifications import notifications
 
 
 def doctor(

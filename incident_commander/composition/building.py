@@ -202,7 +202,9 @@ def build(
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
     routing = routing_of(settings)
-    notifications = Notifications(database, routing, page)
+    notifications = Notifications(
+        database, routing, page, api=settings.backend_url.rstrip("/"), routes_file=settings.notify_file
+    )
     overrides = Overrides(database, routing.on_call)
     slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, page) if slack else None
@@ -261,6 +263,7 @@ def build(
             lost_alerts=lost_alerts,
             permission=permission,
             overrides=overrides,
+            notifications=notifications,
             assistance=Assistance(stages, lambda: sources_of(settings, reported, reported.deploys_before), live.policy),
             leads=lambda: lifecycle.engine.launched,
         )

@@ -14,6 +14,7 @@ from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
 from ..operating.traces import tracing
 from ..process import installation_id
+from ..response.notifying.heartbeat import Heartbeat
 from ..response.on_call.overrides import LOAD_SECONDS
 from ..store import migrate
 from ..store.url import make_folder
@@ -54,6 +55,7 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
             commander.sources.check,
             commander.lost_alerts.run,
             lambda: commander.notifications.stand_by(lambda: commander.lifecycle.engine.launched),
+            lambda: commander.notifications.reload(lambda: commander.lifecycle.engine.launched),
         ]
         if commander.ai_services is not None:
             await commander.ai_services.open()
@@ -89,6 +91,9 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         lambda: follow_up.watch(commander.sources),
     ]
+    if (url := commander.settings.heartbeat_url) is not None:
+        heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)
+        jobs.append(every(commander.settings.heartbeat_seconds, heartbeat.beat))
     if commander.asking is not None:
         jobs.append(commander.asking.run)
     if (days := commander.settings.retention_days) is not None:

@@ -14,6 +14,9 @@ Severity = Literal["critical", "high", "medium", "low"]
 SEVERITIES: tuple[Severity, ...] = ("critical", "high", "medium", "low")
 """From worst to mildest."""
 
+URGENT: tuple[Severity, ...] = ("critical", "high")
+"""The severities that wake people."""
+
 PRACTICE_RUN_LABEL = "practice_run"
 """The label in which an alert of the practice company carries its run's id."""
 
@@ -54,3 +57,8 @@ class Alert(Value):
         """The practice run that this alert claims to belong to. The caller must check that the run exists."""
         run = self.labels.get(PRACTICE_RUN_LABEL)
         return RunId(run) if run else None
+
+
+def is_worse(one: Severity, other: Severity) -> bool:
+    """Whether the first severity is higher than the second."""
+    return SEVERITIES.index(one) < SEVERITIES.index(other)

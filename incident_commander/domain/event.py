@@ -20,6 +20,8 @@ EventKind = Literal[
     "order.given",
     "order.accepted",
     "access.changed",
+    "routes.loaded",
+    "routes.refused",
     "silence.set",
     "silence.ended",
     "override.set",

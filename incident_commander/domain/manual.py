@@ -35,6 +35,11 @@ class Silence(Value):
         )
         return " ".join(part for part in parts if part)
 
+    def matches(self, alert: str, service: str, environment: str) -> bool:
+        """Whether it is about the alerts with this name, service and environment, in any letter case."""
+        pairs = ((self.alert, alert), (self.service, service), (self.environment, environment))
+        return all(wanted.lower() == given.lower() for wanted, given in pairs if wanted)
+
     def holds(self, now: datetime) -> bool:
         """Whether it is in force."""
         return self.starts_at <= now < self.ends_at

@@ -9,17 +9,65 @@ Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fi
 """The state of an incident as far as it matters to the people who are notified."""
 
 
+class Page(Value):
+    """A page on one channel at one step of an escalation. It is in the outbox until it has been delivered.
+
+    Attributes:
+        step: Counted from 0, and onwards through the repeats of the chain.
+        failed_at: When the first attempt failed.
+    """
+
+    step: int
+    channel: str
+    delivered_at: UtcDatetime | None = None
+    failed_at: UtcDatetime | None = None
+
+
+class Escalation(Value):
+    """How far the alerts of one route have been escalated in an incident.
+
+    Attributes:
+        sequence: The last event of the incident when the escalation started.
+        severity: The severity that it pages for.
+        milder_since: Since when no alert of that severity has fired; None while one does.
+        remaining: The highest severity that still fires then; None if no alert does.
+        pages: Those of the current round.
+    """
+
+    started_at: UtcDatetime
+    sequence: int
+    severity: Severity
+    milder_since: UtcDatetime | None = None
+    remaining: Severity | None = None
+    pages: tuple[Page, ...] = ()
+
+
+class Paged(Value):
+    """The escalations of an incident by route, as of its event `sequence`."""
+
+    sequence: int = 0
+    escalations: dict[str, Escalation] = {}
+
+
+class PageOf(Value):
+    """Identifies the escalation and the step that a delivery is a page of."""
+
+    route: str
+    started_at: UtcDatetime
+    step: int
+
+
 class Known(Value):
     """What people were last told about an incident.
 
     Attributes:
         cause: The cause as text; empty until one was named.
         plan: The plan that they were asked to approve.
-        asked_at: When they were told that a person is needed; None if none is.
-        reminders: How many more people were notified since then, because nobody took the incident.
+        asked_at, reminders: How far an earlier version had escalated it: since when, and by how many steps.
         returns: How often the incident came back after they were told that it was over.
         channels: The names of all channels that were notified.
         acknowledged: The sequence number of the last `incident.taken` that was passed on to PagerDuty.
+        paged: Its escalations; None if an earlier version stored this.
     """
 
     phase: Phase
@@ -32,6 +80,7 @@ class Known(Value):
     returns: int = 0
     channels: tuple[str, ...] = ()
     acknowledged: int = 0
+    paged: Paged | None = None
 
 
 class Delivery(Value):
@@ -41,12 +90,14 @@ class Delivery(Value):
         attempts: How often it was tried.
         next_at: When to try next.
         failure: Why the last attempt failed; empty if none did.
+        pages: The steps of escalations that it delivers; empty for an update.
     """
 
     channel: str
     attempts: int = 0
     next_at: UtcDatetime
     failure: str = ""
+    pages: tuple[PageOf, ...] = ()
 
 
 class Notification(Value):
@@ -62,6 +113,7 @@ class Notification(Value):
         deliveries: The channels that have not accepted it yet.
         taken: The channels that accepted it since it was last recorded on the timeline.
         recorded: How often it was recorded there.
+        repeated: Whether it repeats a page. The timeline then gets only its subject.
     """
 
     incident_id: IncidentId
@@ -78,3 +130,4 @@ class Notification(Value):
     deliveries: tuple[Delivery, ...]
     taken: tuple[str, ...] = ()
     recorded: int = 0
+    repeated: bool = False

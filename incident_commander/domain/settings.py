@@ -4,10 +4,10 @@ import ipaddress
 import re
 from decimal import Decimal
 from pathlib import Path
-from typing import Literal
+from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
-from pydantic import AliasChoices, DirectoryPath, Field, SecretStr, ValidationError
+from pydantic import AfterValidator, AliasChoices, DirectoryPath, Field, SecretStr, ValidationError
 from pydantic_settings import (
     BaseSettings,
     DotEnvSettingsSource,
@@ -37,6 +37,12 @@ class _EnvFile(DotEnvSettingsSource):
             return {name.lower(): value for name, value in env_values(file_path).items()}
         except OSError as error:
             raise BadSettings(f"{file_path} cannot be read: {error.strerror}; give this user access to it") from error
+
+
+def _web_address(url: SecretStr) -> SecretStr:
+    if not url.get_secret_value().lower().startswith(("http://", "https://")):
+        raise ValueError("it must begin with https:// or http://")
+    return url
 
 
 class Settings(BaseSettings):
@@ -106,7 +112,7 @@ class Settings(BaseSettings):
     close_silence_minutes: float = Field(
         default=240, gt=0, le=7 * 24 * 60, description="how long closing an incident silences alerts that still fire"
     )
-    heartbeat_url: SecretStr | None = Field(
+    heartbeat_url: Annotated[SecretStr, AfterValidator(_web_address)] | None = Field(
         default=None, description="URL that is called regularly while alerts are accepted and pages are delivered"
     )
     heartbeat_seconds: float = Field(default=60, ge=1, le=3600, description="how often heartbeat_url is called")

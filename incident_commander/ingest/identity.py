@@ -404,13 +404,13 @@ def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | 
         if stage := _stage(read.get(label, "")):
             return stage, places
     for text in (namespace or "", places.get("cluster", "")):
-        if stage := _stage_in(text):
+        if stage := stage_in(text):
             return stage, places
     return None, places
 
 
 @lru_cache(maxsize=1024)
-def _stage_in(name: str) -> str | None:
+def stage_in(name: str) -> str | None:
     """The stage in a name. An ambiguous word counts only at the end of a name with several words."""
     *others, last = re.split(r"[-_./ ]", name.lower())
     ambiguous = identity_reading().environment.ambiguous

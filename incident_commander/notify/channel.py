@@ -1,20 +1,27 @@
 """One notification channel: an apprise URL, with the priority that matches a message's severity."""
 
+import asyncio
 import logging
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import partial
 from urllib.parse import quote, urlsplit
 
-from apprise import Apprise, AppriseResultStatus, NotifyBase, NotifyType
+from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyType
 from apprise.plugins.pagerduty import NotifyPagerDuty
 
 from ..domain.alert import Severity
+from .message import Message as Message
+from .message import fitted
 from .pagerduty import acknowledge
 
 TIMEOUT_SECONDS = 10.0
 """How long a channel may take before the message counts as not delivered."""
 
+_THREADS = 16
+_LONGEST_PAUSE_SECONDS = 1.2
 _TYPES: Mapping[Severity, NotifyType] = {
     "critical": NotifyType.FAILURE,
     "high": NotifyType.FAILURE,
@@ -46,31 +53,15 @@ class BadChannel(ValueError):
     """Apprise does not support a notification URL. The message names only its schema, as the rest is secret."""
 
 
-@dataclass(frozen=True, slots=True)
-class Message:
-    """A message to a channel.
-
-    Attributes:
-        urgent: Whether it may wake people; other messages get at most the priority of medium severity.
-        ending: Whether it says that an incident is over; it then closes the pager's own incident.
-        key: Identifies the incident, the same for all messages about it; empty for a message on its own.
-        acknowledging: Whether it only acknowledges the pager's own incident.
-    """
-
-    subject: str
-    body: str
-    severity: Severity
-    urgent: bool = True
-    ending: bool = False
-    key: str = ""
-    acknowledging: bool = False
-
-
 class Channel:
     """Sends messages to one apprise URL.
 
     Args:
         number: Its position in the list of URLs, used in its name if the host may be a secret.
+
+    Attributes:
+        person: Whose own channel it is; empty for a shared one.
+        is_later_contact: Whether it is used only when the person's first channels got no answer.
 
     Raises:
         BadChannel: Apprise does not support the URL.
@@ -82,12 +73,15 @@ class Channel:
         self._url = url
         self._schema = urlsplit(url).scheme.lower()
         self._timeout_seconds = timeout_seconds
-        plain = Apprise()
-        if not plain.add(url):
+        plain = _made(url)
+        if not plain:
             raise BadChannel(f"(schema {self._schema or 'none'!r}) is not supported by apprise")
         self.name = _name(self._schema, number, plain)
         self._apprise: dict[str, Apprise] = {"": plain}
-        plugin = plain[0]
+        self.person, self.is_later_contact = "", False
+        # Apprise's own few threads are shared by all channels, so channels that hang would hold up the others.
+        self._threads = ThreadPoolExecutor(_THREADS, "notify")
+        plugin = self._plugin = plain[0]
         self._pagerduty = plugin if isinstance(plugin, NotifyPagerDuty) else None
 
     @property
@@ -105,17 +99,16 @@ class Channel:
         if message.acknowledging and self._pagerduty is not None:
             return await acknowledge(self._pagerduty, message.key, self._timeout_seconds)
         subject, body = _plain(self._schema, message.subject), _plain(self._schema, message.body)
-        result = await self._for(message).async_notify(
-            title=subject,
-            body=body,
-            body_format="text",
-            notify_type=NotifyType.SUCCESS if message.ending else _TYPES[message.severity],
-            timeout=self._timeout_seconds,
-        )
+        subject, body = fitted(replace(message, subject=subject, body=body), self._plugin)
+        kind = NotifyType.SUCCESS if message.ending else _TYPES[message.severity]
+        send = partial(self._for(message).notify, title=subject, body=body, body_format="text", notify_type=kind)
+        try:
+            async with asyncio.timeout(self._timeout_seconds):
+                result = await asyncio.get_running_loop().run_in_executor(self._threads, send)
+        except TimeoutError:
+            return f"it did not answer within {self._timeout_seconds:g} s"
         if result.status == AppriseResultStatus.SUCCESS:
             return ""
-        if result.status == AppriseResultStatus.TIMEOUT:
-            return f"it did not answer within {self._timeout_seconds:g} s"
         return "it did not accept the message; check that it is reachable and that its credentials are valid"
 
     def _for(self, message: Message) -> Apprise:
@@ -167,9 +160,13 @@ def channels_of(urls: Sequence[str], remedy: str, timeout_seconds: float = TIMEO
     return tuple(found.values())
 
 
-def _made(url: str, parameters: str) -> Apprise:
-    made = Apprise()
-    made.add(f"{url}{'&' if '?' in url else '?'}{parameters}")
+def _made(url: str, parameters: str = "") -> Apprise:
+    """Apprise with one URL, which sends in the caller's thread; empty if it does not support the URL."""
+    made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
+    if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
+        plugin = made[0]
+        # In spite of its name this is the pause between two messages, by default 5.5 s.
+        plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
     return made
 
 

@@ -65,6 +65,11 @@ class OnCall:
         self._matched: dict[str, Matched] = {}
         self._turns: dict[str, tuple[Turn, ...]] = {}
 
+    async def prepare(self, schedules: Mapping[str, Schedule]) -> None:
+        """Read the calendars that `configure` would add, so that their copies are there when it is called."""
+        new = {name: each for name, each in schedules.items() if self.schedules.get(name) != each}
+        await OnCall(new, self.people, self._folder, *self._pagerduty).refresh()
+
     def configure(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person]) -> None:
         """Replace the schedules and the people. Call `refresh` afterwards to read new calendars."""
         before = {name: source_of(schedule) for name, schedule in self.schedules.items()}

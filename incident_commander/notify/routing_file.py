@@ -1,8 +1,10 @@
 """The routing file, which defines who is notified of which incidents: people, channels, schedules and routes."""
 
+import json
 import tomllib
 from datetime import datetime, timedelta
 from fnmatch import fnmatchcase
+from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Self
 
@@ -11,6 +13,7 @@ from pydantic import BeforeValidator, Field, ValidationError, model_validator
 from ..domain.alert import Severity
 from ..domain.base import Value
 from ..domain.hours import HoursList
+from ..domain.texts.env_file import decoded
 from ..domain.texts.toml_text import line_of, nearest
 from .schedules.mistakes import check_people, layer_keys, layer_line
 from .schedules.model import Schedule as Schedule
@@ -24,9 +27,27 @@ def _listed(value: object) -> object:
     return (value,) if isinstance(value, str) else value
 
 
+def _repeats(value: object) -> object:
+    if not isinstance(value, int) or value < 0:
+        raise ValueError("write true, false, or how often the chain is repeated")
+    return value
+
+
 Urls = Annotated[tuple[str, ...], BeforeValidator(_listed), Field(min_length=1)]
 """One or more apprise URLs."""
 Names = Annotated[tuple[str, ...], BeforeValidator(_listed)]
+
+
+class LaterContact(Value):
+    """How a person is notified if nobody has acknowledged some minutes after their previous contact was delivered."""
+
+    after_minutes: float = Field(ge=0, le=24 * 60)
+    notify: Urls
+
+    @property
+    def after(self) -> timedelta:
+        """How long to wait."""
+        return timedelta(minutes=self.after_minutes)
 
 
 class Person(Value):
@@ -34,19 +55,23 @@ class Person(Value):
 
     Attributes:
         names: Their names in schedules: names, e-mail addresses, PagerDuty ids.
+        then: Further ways to reach them about a critical or high alert, such as an SMS and then a call.
     """
 
     notify: Urls
+    then: tuple[LaterContact, ...] = Field(default=(), max_length=10)
     names: Names = ()
 
 
 class Route(Value):
-    """Who is notified of certain incidents. A missing condition matches every incident.
+    """Who is notified of certain alerts. A missing condition matches every alert.
 
     Attributes:
         services: Patterns in which `*` and `?` are wildcards, as in `environments`.
         notify: Names of people, channels and schedules; empty: nobody.
-        then: Who is notified next while nobody takes the incident, one at a time.
+        then: Who is notified next while nobody acknowledges the incident, one at a time.
+        repeat: How often the chain starts again; true: until somebody acknowledges. Unset, it is true unless the route
+            notifies only shared channels and has no `then`.
     """
 
     services: Names | None = None
@@ -56,11 +81,24 @@ class Route(Value):
     notify: Names
     then: Names = ()
     take_within_minutes: float = Field(default=10, ge=1, le=24 * 60)
+    repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
+
+    @cached_property
+    def key(self) -> str:
+        """Identifies its chain, also after a reload. Routes with the same recipients share one escalation."""
+        return json.dumps([self.notify, self.then])
 
     @property
     def take_within(self) -> timedelta:
         """How long to wait before the next person is notified."""
         return timedelta(minutes=self.take_within_minutes)
+
+    @property
+    def conditions(self) -> str:
+        """Its conditions as text: `services: checkout, pay-*; severities: critical`."""
+        hours = self.hours and [each.written for each in self.hours]
+        named = {"services": self.services, "environments": self.environments, "severities": self.severities}
+        return "; ".join(f"{key}: {', '.join(values)}" for key, values in (*named.items(), ("hours", hours)) if values)
 
     @property
     def is_for_all(self) -> bool:
@@ -70,13 +108,17 @@ class Route(Value):
     def covers(
         self, severity: Severity, services: tuple[str, ...], environments: tuple[str, ...], now: datetime
     ) -> bool:
-        """Whether it matches an incident at this time."""
+        """Whether it matches an alert at this time."""
         return (
             (self.severities is None or severity in self.severities)
             and _any_matches(self.services, services)
             and _any_matches(self.environments, environments)
-            and (self.hours is None or any(now in hours for hours in self.hours))
+            and self.applies_at(now)
         )
+
+    def applies_at(self, now: datetime) -> bool:
+        """Whether a time is within its hours."""
+        return self.hours is None or any(now in hours for hours in self.hours)
 
 
 class RoutingFile(Value):
@@ -113,8 +155,8 @@ def load_routing(path: Path) -> RoutingFile:
         RoutingError: The file cannot be read, is not TOML, or has invalid content.
     """
     try:
-        text = path.read_text("utf-8")
-    except (OSError, UnicodeDecodeError) as error:
+        text = decoded(path.read_bytes()).removeprefix("\N{BOM}")
+    except OSError as error:
         raise RoutingError(f"{path} cannot be read: {error}; correct or unset IC_NOTIFY_FILE") from error
     try:
         return RoutingFile.model_validate(tomllib.loads(text))
@@ -140,6 +182,8 @@ def _any_matches(patterns: tuple[str, ...] | None, names: tuple[str, ...]) -> bo
 def _keys_beside(location: tuple[int | str, ...]) -> tuple[str, ...]:
     tables: dict[str, type[Value]] = {"people": Person, "schedules": Schedule, "routes": Route}
     table = tables.get(str(location[0])) if len(location) > 1 else None
+    if table is Person and "then" in location[2:-1]:
+        table = LaterContact
     return layer_keys(location) or tuple((table or RoutingFile).model_fields)
 
 

@@ -1,42 +1,29 @@
-"""Records who has taken an incident. While somebody has it, nobody else is notified as a reminder."""
+"""Records who has acknowledged an incident, which stops the escalation of the alerts that they saw."""
 
-from collections.abc import Sequence
-from datetime import UTC, datetime
-
-from ..domain.base import IncidentId
-from ..domain.event import Event, EventKind, NewEvent
-from ..domain.incident import ACKNOWLEDGER
+from ..domain.base import IncidentId, JsonObject
+from ..domain.event import EventKind, NewEvent
 from ..store import Database
 from .manual import NotPossible
 
-PAGERDUTY = ACKNOWLEDGER
+_CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
+"""The events after which the same person acknowledges something new."""
 
 
-def holder(events: Sequence[Event]) -> str:
-    """Who has an incident, according to its events; empty: nobody."""
-    for event in reversed(events):
-        match event.kind:
-            case "incident.taken":
-                return str(event.payload["by"])
-            case "incident.released":
-                return ""
-            case "alert.acknowledged":
-                return PAGERDUTY
-    return ""
-
-
-async def take(database: Database, incident_id: IncidentId, by: str, operator: str, reason: str = "") -> None:
+async def take(
+    database: Database, incident_id: IncidentId, by: str, operator: str, reason: str = "", *, seen: int | None = None
+) -> None:
     """Record that somebody has taken an incident, replacing whoever had it.
 
     Args:
         by: Who has it from now on.
         operator: Who makes the change.
+        seen: The ledger's last event when the person was shown the incident; None: the last one now.
 
     Raises:
         UnknownIncident: There is no incident with this id.
         NotPossible: The incident is over.
     """
-    await _hand_over(database, incident_id, "incident.taken", by, operator, reason)
+    await _hand_over(database, incident_id, "incident.taken", by, operator, reason, seen)
 
 
 async def release(database: Database, incident_id: IncidentId, operator: str, reason: str = "") -> None:
@@ -49,19 +36,27 @@ async def release(database: Database, incident_id: IncidentId, operator: str, re
 
 
 async def _hand_over(
-    database: Database, incident_id: IncidentId, kind: EventKind, to: str, operator: str, reason: str
+    database: Database,
+    incident_id: IncidentId,
+    kind: EventKind,
+    to: str,
+    operator: str,
+    reason: str,
+    seen: int | None = None,
 ) -> None:
-    async with database.write() as unit:
+    async with database.write(urgent=True) as unit:
         incident = await unit.incidents.get(incident_id)
         events = await unit.ledger.of_incident(incident_id)
         before = incident.taken_by
-        if before == to:
+        last = next((event.kind for event in reversed(events) if event.kind in (kind, *_CHANGES)), kind)
+        if before == to and (not to or last == kind or incident.ended_at is not None):
             return
         if to and incident.status in ("resolved", "closed"):
             raise NotPossible(f"incident {incident_id!r} is {incident.status}; it can no longer be taken")
         # A simulated clock is not read here; it has not moved since the last event.
-        now = events[-1].occurred_at if incident.clock == "simulated" and events else datetime.now(UTC)
+        now = events[-1].occurred_at if incident.clock == "simulated" and events else database.now()
         await unit.incidents.update(incident.updated({"taken_by": to}))
+        payload: JsonObject = {"by": to or before, "before": before, "reason": reason}
         times = sum(event.kind == kind for event in events)
         await unit.ledger.append(
             NewEvent(
@@ -71,6 +66,6 @@ async def _hand_over(
                 actor=operator,
                 clock=incident.clock,
                 occurred_at=now,
-                payload={"by": to or before, "before": before, "reason": reason},
+                payload=payload if seen is None else {**payload, "seen": seen},
             )
         )

@@ -42,6 +42,7 @@ from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .milestones import Milestones
 from .outbox import Outbox
 from .outcomes import Outcomes
+from .paging import PagingFacts
 from .passages import Passages
 from .practice import PracticeRuns
 from .prepared import on_driver
@@ -111,6 +112,7 @@ class Unit:
         self.outcomes = Outcomes(session)
         self.archive = Archive(session)
         self.outbox = Outbox(session)
+        self.paging = PagingFacts(session)
         self.ties = Ties(session, self.incidents)
         self.senders = Senders(session)
         self.heartbeats = Heartbeats(session)
@@ -272,6 +274,10 @@ class Database:
     def file(self) -> Path | None:
         """The file of a SQLite database; None for PostgreSQL."""
         return sqlite_file(self._url)
+
+    def seal(self, message: bytes) -> str:
+        """An HMAC of a message in hex, the same on all workers. Begin the message with what it is for."""
+        return self._opened()[1].seal(message)
 
     async def try_write(self) -> None:
         """Commit a small change without telling listeners. Raises what appending an event would raise."""

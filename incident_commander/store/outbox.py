@@ -1,12 +1,22 @@
 """Stores the outbox: messages to send, and what people were last told about each incident."""
 
-from sqlalchemy import select
+from collections.abc import Collection
+from functools import lru_cache
+
+from sqlalchemy import ColumnElement, bindparam, delete, insert, select, update
 from sqlmodel import col
 
 from ..domain.base import IncidentId
 from ..domain.notification import Known, Notification
 from .repository import Repository
-from .tables import KnownRow, OutboxRow
+from .tables import OutboxRow
+
+_OUTBOX, _KNOWN = (OutboxRow.metadata.tables[name] for name in ("outbox", "notified"))
+_ADD = insert(_OUTBOX).returning(_OUTBOX.c.id)
+_UPDATE = update(_OUTBOX).where(_OUTBOX.c.id == bindparam("number"))
+_DELETE = delete(_OUTBOX).where(_OUTBOX.c.id == bindparam("number"))
+_KNOWN_OF = select(_KNOWN.c.document).where(_KNOWN.c.incident_id == bindparam("incident"))
+_REPLACE_KNOWN = update(_KNOWN).where(_KNOWN.c.incident_id == bindparam("incident")).returning(_KNOWN.c.incident_id)
 
 
 class Outbox(Repository):
@@ -14,43 +24,44 @@ class Outbox(Repository):
 
     async def add(self, notification: Notification) -> int:
         """Store a message until it is sent; returns its number."""
-        row = OutboxRow(incident_id=notification.incident_id, document=notification.model_dump_json())
-        self._session.add(row)
-        await self._session.flush()
-        if row.id is None:
-            raise RuntimeError(f"the database gave a message of {notification.incident_id!r} no number")
-        return row.id
+        row = {"incident_id": notification.incident_id, "document": notification.model_dump_json()}
+        number: int = (await self._session.execute(_ADD, row)).scalar_one()
+        return number
 
     async def waiting(self, incident_id: IncidentId | None = None) -> dict[int, Notification]:
         """The messages that still have to be sent to a channel, of one incident or all, by number, the oldest first."""
-        query = select(OutboxRow).order_by(col(OutboxRow.id))
-        if incident_id is not None:
-            query = query.where(col(OutboxRow.incident_id) == incident_id)
-        rows = await self._session.scalars(query)
-        return {row.id: Notification.model_validate_json(row.document) for row in rows if row.id is not None}
+        return await (self._read() if incident_id is None else self._read(col(OutboxRow.incident_id) == incident_id))
 
-    async def get(self, number: int) -> Notification | None:
-        """One message; None if it was sent."""
-        row = await self._session.get(OutboxRow, number, populate_existing=True)
-        return None if row is None else Notification.model_validate_json(row.document)
+    async def some(self, numbers: Collection[int]) -> dict[int, Notification]:
+        """Those of the messages with these numbers that are still waiting."""
+        return await self._read(col(OutboxRow.id).in_(list(numbers)))
 
     async def update(self, number: int, notification: Notification) -> None:
         """Store a message's remaining deliveries, or delete it if there are none."""
-        row = await self._session.get(OutboxRow, number)
-        if row is None:
-            return
         if notification.deliveries:
-            row.document = notification.model_dump_json()
+            await self._session.execute(_UPDATE, {"number": number, "document": notification.model_dump_json()})
         else:
-            await self._session.delete(row)
-        await self._session.flush()
+            await self._session.execute(_DELETE, {"number": number})
 
     async def known(self, incident_id: IncidentId) -> Known | None:
         """What people were last told about an incident; None if nothing."""
-        row = await self._session.get(KnownRow, incident_id)
-        return None if row is None else Known.model_validate_json(row.document)
+        document = (await self._session.execute(_KNOWN_OF, {"incident": incident_id})).scalar()
+        return None if document is None else Known.model_validate_json(document)
 
     async def remember(self, incident_id: IncidentId, known: Known) -> None:
         """Store what people have now been told about an incident."""
-        await self._session.merge(KnownRow(incident_id=incident_id, document=known.model_dump_json()))
-        await self._session.flush()
+        document = known.model_dump_json()
+        if (
+            await self._session.execute(_REPLACE_KNOWN, {"incident": incident_id, "document": document})
+        ).first() is None:
+            await self._session.execute(insert(_KNOWN), {"incident_id": incident_id, "document": document})
+
+    async def _read(self, *conditions: ColumnElement[bool]) -> dict[int, Notification]:
+        query = select(_OUTBOX.c.id, _OUTBOX.c.document).where(*conditions).order_by(_OUTBOX.c.id)
+        return {number: _notification(document) for number, document in await self._session.execute(query)}
+
+
+@lru_cache(maxsize=4096)
+def _notification(document: str) -> Notification:
+    """The message with this document. The outbox is read again after every delivery."""
+    return Notification.model_validate_json(document)

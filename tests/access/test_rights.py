@@ -97,7 +97,7 @@ async def test_every_route_and_handler_as_each_role(team, passes, role):
     for method, path in routes(team.commander.api):
         status = (await client.request(method, address(path), json={"on": True})).status_code
         needs = rule_of(method, path).needs
-        if needs == "signature":
+        if needs in ("signature", "link"):
             assert status >= 400, path
         elif needs in MAY[role] or needs == "sender":
             assert status not in (401, 403, 500), (method, path)

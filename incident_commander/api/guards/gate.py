@@ -54,6 +54,8 @@ class RequestGate:
         if request.scope.get(_IN_PROCESS):
             request.scope["user"] = Operator("this process", Digest(""))
             return
+        if rule.needs == "link":
+            return  # the link is the proof, so no other site or name can misuse the request
         if request.method not in ("GET", "HEAD"):
             self._check_site(request, rule)
         elif not self._origins.admits_read(request):

@@ -1,7 +1,6 @@
-"""Selects what is sent next on a channel, and updates a message after an attempt."""
+"""Selects the messages that are sent next on a channel, and combines several into one."""
 
-from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId
@@ -9,84 +8,95 @@ from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
 from ...notify import Message
 
-FIRST_RETRY = timedelta(seconds=5)
-LONGEST_RETRY = timedelta(minutes=5)
-GIVEN_UP_AFTER = timedelta(hours=24)
-MOST_TOGETHER = 25
+Waiting = Mapping[int, tuple[Notification, Delivery]]
+"""The messages for one channel by number, the oldest first."""
+
+MOST_ONE_BY_ONE = 5
+"""Up to this many urgent messages are sent separately. More are sent as a list, so that the last does not wait."""
+MOST_TOGETHER = 100
 """How many messages one list contains; the others follow in the next list."""
+MOST_IN_DETAIL = 25
+"""A longer list has only the subject and the link of each incident."""
 
 
-def next_batch(
-    due: Mapping[int, tuple[Notification, Delivery]], *, apart: bool, may_list: bool
-) -> dict[int, Notification]:
-    """The messages to send next on a channel, as one; empty: none now.
-
-    Args:
-        due: The messages that may be sent on it, by number, oldest first.
-        apart: Whether the channel gets each message separately.
-        may_list: Whether enough time has passed since its last list.
-    """
-    at_once = [number for number, (each, delivery) in due.items() if apart or (each.urgent and not delivery.attempts)]
-    if at_once:
-        return {at_once[0]: due[at_once[0]][0]}
-    return {number: each for number, (each, _) in list(due.items())[:MOST_TOGETHER]} if may_list else {}
+def urgent_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
+    """The urgent messages to send next as one, with the earlier messages about their incidents; empty: none now."""
+    urgent = _by_severity(waiting, [number for number in due if waiting[number][0].urgent])
+    is_retry = any(waiting[number][1].attempts for number in urgent[:1])
+    chosen = urgent[: MOST_TOGETHER if is_retry or len(urgent) > MOST_ONE_BY_ONE else 1]
+    return _with_earlier(waiting, chosen)
 
 
-def in_order(waiting: Mapping[int, tuple[Notification, Delivery]]) -> dict[int, tuple[Notification, Delivery]]:
-    """The messages for a pager that need not wait for an earlier one about the same incident.
+def list_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
+    """The other messages to send next as one list; empty: none now."""
+    chosen = _by_severity(waiting, [number for number in due if not waiting[number][0].urgent])
+    return _with_earlier(waiting, chosen[:MOST_TOGETHER])
+
+
+def pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Notification]]:
+    """The messages to send next to a pager with its own incidents: each alone, and one for each incident.
 
     A pager drops an acknowledgement that arrives before its trigger, and a late resolve would end a newer trigger.
     """
-    ready: dict[int, tuple[Notification, Delivery]] = {}
+    ready: dict[IncidentId, int] = {}
     earlier: set[IncidentId] = set()
     ending: set[IncidentId] = set()
-    for number, (each, delivery) in waiting.items():
-        if each.incident_id not in (earlier if each.acknowledging else ending):
-            ready[number] = each, delivery
+    for number, (each, _) in waiting.items():
+        if number in due and each.incident_id not in (earlier if each.acknowledging else ending):
+            ready.setdefault(each.incident_id, number)
         earlier.add(each.incident_id)
         if each.ending:
             ending.add(each.incident_id)
-    return ready
+    return [{number: waiting[number][0]} for number in _by_severity(waiting, ready.values())]
 
 
-def message_of(notifications: Sequence[Notification]) -> Message:
-    """A single message unchanged, or a list: the newest of each incident, most severe first, ended incidents last."""
+def message_of(
+    notifications: Sequence[Notification], ops: str = "", acknowledge: Callable[[IncidentId], str] | None = None
+) -> Message:
+    """One message, or a list: the newest of each incident, the most severe first and ended incidents last.
+
+    Args:
+        ops: The URL of /ops.
+        acknowledge: Makes the recipient's link for an incident; None for a shared channel.
+    """
     newest: dict[IncidentId | str, Notification] = {}
     for each in notifications:
-        newest[each.subject if each.incident_id == INSTALLATION else each.incident_id] = each
+        key = each.subject if each.incident_id == INSTALLATION else each.incident_id
+        was_urgent = key in newest and newest[key].urgent and not each.ending
+        newest[key] = each.updated({"urgent": True}) if was_urgent else each
     listed = sorted(newest.values(), key=lambda each: (each.ending, SEVERITIES.index(each.severity)))
+    links = [
+        acknowledge(each.incident_id) if acknowledge and each.incident_id != INSTALLATION and not each.ending else ""
+        for each in listed
+    ]
     first = listed[0]
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
-        return Message(first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging)
+        footer = f"Acknowledge: {links[0]}" if links[0] else ""
+        message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
+        return Message(*message, footer=footer, link=links[0] or first.link)
     asking = sum(each.audience == "on_call" and not each.ending for each in listed)
     ended = sum(each.ending for each in listed)
     counts = ((asking, "need you"), (len(listed) - asking - ended, "for information"), (ended, "over"))
     told = ", ".join(f"{count} {what}" for count, what in counts if count)
-    body = "\n\n".join("\n".join(part for part in (each.subject, each.line, each.link) if part) for each in listed)
-    severity = first.severity.upper()
-    return Message(f"{severity}: {len(listed)} incidents ({told})", body, first.severity, first.urgent, first.ending)
+    in_detail = len(listed) <= MOST_IN_DETAIL
+    body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
+    subject = f"{first.severity.upper()}: {len(listed)} incidents ({told})"
+    return Message(subject, body, first.severity, any(each.urgent for each in listed), first.ending, link=ops)
 
 
-def after_attempt(notification: Notification, channel: str, failure: str, now: datetime) -> Notification:
-    """Update a message after an attempt on a channel; `failure` is empty if the channel accepted it."""
-    left: list[Delivery] = []
-    for delivery in notification.deliveries:
-        if delivery.channel != channel:
-            left.append(delivery)
-        elif failure and now - notification.created_at < GIVEN_UP_AFTER:
-            pause = min(LONGEST_RETRY, FIRST_RETRY * 2 ** min(delivery.attempts, 10))
-            left.append(Delivery(channel=channel, attempts=delivery.attempts + 1, next_at=now + pause, failure=failure))
-    taken = notification.taken if failure else (*notification.taken, channel)
-    return notification.model_copy(update={"deliveries": tuple(left), "taken": taken})
+def _entry(notification: Notification, acknowledge: str, *, in_detail: bool) -> str:
+    parts = (notification.subject, notification.line if in_detail else "", notification.link)
+    return "\n".join(part for part in (*parts, acknowledge and f"Acknowledge: {acknowledge}") if part)
 
 
-def is_to_record(notification: Notification) -> bool:
-    """Whether to record delivery on the timeline: after each channel was tried, then after each late success."""
-    tried = all(delivery.attempts for delivery in notification.deliveries)
-    return tried and (notification.recorded == 0 or bool(notification.taken))
+def _by_severity(waiting: Waiting, numbers: Collection[int]) -> list[int]:
+    return sorted(numbers, key=lambda n: (not waiting[n][0].urgent, SEVERITIES.index(waiting[n][0].severity), n))
 
 
-def failures_of(notification: Notification) -> tuple[str, ...]:
-    """The channels that have not accepted a message yet, with the reason."""
-    return tuple(f"{delivery.channel}: {delivery.failure}" for delivery in notification.deliveries if delivery.failure)
+def _with_earlier(waiting: Waiting, chosen: Collection[int]) -> dict[int, Notification]:
+    """The chosen messages and the earlier ones about the same incidents, which must not arrive after them."""
+    last = {waiting[number][0].incident_id: number for number in sorted(chosen)}
+    last.pop(INSTALLATION, None)
+    chosen = set(chosen)
+    return {n: each for n, (each, _) in waiting.items() if n in chosen or n < last.get(each.incident_id, 0)}

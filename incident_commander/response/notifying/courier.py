@@ -1,64 +1,82 @@
-"""Sends the messages in the outbox: urgent ones at once, others together, failed ones again with growing pauses."""
+"""Sends the messages in the outbox: urgent ones at once and in their own lane, others together, failed ones again."""
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Mapping
-from datetime import UTC, datetime, timedelta
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
 
 import structlog
 
 from ...domain.base import IncidentId
+from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
 from ...notify import Channel
-from ...store import Database, Unit
+from ...notify.routing import RouteCriteria, Routing
+from ...store import Database
 from ...store.upkeep.outage import despite_outages
-from .batch import (
-    FIRST_RETRY,
-    LONGEST_RETRY,
-    after_attempt,
-    failures_of,
-    in_order,
-    is_to_record,
-    message_of,
-    next_batch,
-)
+from .attempts import FIRST_RETRY, is_due, note_pages, record_attempt
+from .batch import Waiting, list_batch, message_of, pager_batches, urgent_batch
+from .links import Links
 from .publishing import publish
 
 TOGETHER = timedelta(seconds=15)
 """After a non-urgent message, further ones wait this long and are then sent as one."""
-LOOK_AGAIN = timedelta(seconds=5)
+LOOK_AGAIN = timedelta(seconds=4)
 """How often the outbox is read when nothing announces a change: other workers add to it too."""
+PAGER_REQUESTS = 8
+"""How many incidents are sent to one pager at the same time."""
 FINISH_SECONDS = 3.0
 """How long messages that are being sent may take at a stop. The next leader would send them again."""
 
 log = structlog.get_logger(__name__)
 
 
+@dataclass(frozen=True, slots=True)
+class _Sending:
+    channel: str
+    batch: Mapping[int, Notification]
+
+    @property
+    def is_urgent(self) -> bool:
+        return any(each.urgent for each in self.batch.values())
+
+
 class Courier:
-    """Sends messages until it is cancelled. Each channel sends one message at a time, independently of the others.
+    """Sends messages until it is cancelled. No channel waits for another, and no urgent message for a list.
 
     A message counts as sent once the channel accepted it and that is stored. If the process dies in between, the
     message is sent again.
 
     Args:
-        channels: The channels by name.
-        readdress: Returns the new channels for a message whose channels are no longer configured.
+        ops: The URL of /ops.
+        paged: Called with the incidents of which a page was delivered or has failed.
+
+    Attributes:
+        looked_at: When the outbox was last read, on the monotonic clock; None before that.
     """
 
     def __init__(
         self,
         database: Database,
-        channels: Mapping[str, Channel],
-        readdress: Callable[[Notification], tuple[str, ...]],
+        routing: Routing,
+        ops: str,
+        links: Links,
+        paged: Callable[[Iterable[IncidentId]], None],
         together: timedelta = TOGETHER,
     ) -> None:
         self._database = database
-        self._channels = channels
-        self._readdress = readdress
+        self._routing = routing
+        self._ops = ops
+        self._links = links
+        self._paged = paged
         self._together = together
         self._changed = asyncio.Event()
         self._list_at: dict[str, datetime] = {}
-        self._sending: dict[str, asyncio.Task[None]] = {}
+        self._sending: dict[asyncio.Task[None], _Sending] = {}
+        self.looked_at: float | None = None
 
     def wake(self) -> None:
         """Announce a new message in the outbox."""
@@ -67,105 +85,125 @@ class Courier:
     async def run(self) -> None:
         """Send until cancelled."""
         try:
-            await self._readdressed()
             while True:
                 self._changed.clear()
                 try:
-                    next_at = await self._start_due()
+                    wait = await self._start_due()
                 except Exception:
                     log.exception("the outbox could not be read, trying again")
-                    next_at = datetime.now(UTC) + FIRST_RETRY
+                    wait = FIRST_RETRY
                 # Not `wait_for`, which may swallow a cancellation in Python 3.11.
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(max(0.0, (next_at - datetime.now(UTC)).total_seconds())):
+                    async with asyncio.timeout(wait.total_seconds()):
                         await self._changed.wait()
         finally:
-            tasks = tuple(self._sending.values())
+            tasks = tuple(self._sending)
             if tasks:
                 await asyncio.wait(tasks, timeout=FINISH_SECONDS)
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _start_due(self) -> datetime:
-        """Start sending what is due on every idle channel. Returns when to look again."""
-        busy = set(self._sending)  # before the read, which may still return what they are sending
-        async with self._database.read() as unit:
-            waiting = await unit.outbox.waiting()
-        now = datetime.now(UTC)
-        next_at = now + LOOK_AGAIN
-        for name, channel in self._channels.items():
-            own = {
-                number: (each, delivery)
-                for number, each in waiting.items()
-                for delivery in each.deliveries
-                if delivery.channel == name
-            }
-            if not own or name in busy:
-                continue
-            if channel.keeps_incidents:
-                own = in_order(own)
-            due = {number: each for number, each in own.items() if _is_due(each[1], now)}
-            list_at = self._list_at[name] = min(self._list_at.get(name, now), now + self._together)
-            batch = next_batch(due, apart=channel.keeps_incidents, may_list=list_at <= now)
-            if batch:
-                self._sending[name] = asyncio.create_task(self._send(channel, batch))
-            else:
-                next_at = min(next_at, *(max(list_at, delivery.next_at) for _, delivery in own.values()))
-        return next_at
+    async def deliver(self) -> bool:
+        """Send everything that is due now, and return whether there was anything."""
+        await self._start_due()
+        sent = bool(self._sending)
+        while self._sending:
+            await asyncio.wait(tuple(self._sending))
+            await self._start_due()
+        return sent
+
+    async def _start_due(self) -> timedelta:
+        """Start sending what is due. Returns how long to wait at most before the next look."""
+        sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
+        async with self._database.read(urgent=True) as unit:
+            outbox = await unit.outbox.waiting()
+        now, self.looked_at = self._database.now(), time.monotonic()
+        by_channel: defaultdict[str, dict[int, tuple[Notification, Delivery]]] = defaultdict(dict)
+        for number, notification in outbox.items():
+            for delivery in notification.deliveries:
+                by_channel[delivery.channel][number] = notification, delivery
+        if by_channel.keys() - self._routing.channels.keys():
+            await self._readdress(now)
+            return timedelta()
+        times = [now + LOOK_AGAIN]
+        for name, waiting in by_channel.items():
+            channel = self._routing.channels[name]
+            for batch in self._batches(channel, waiting, [each for each in sending if each.channel == name], now):
+                task = asyncio.create_task(self._send(channel, batch))
+                self._sending[task] = _Sending(name, batch)
+                task.add_done_callback(self._sent)
+            times += (self._list_at[name], *(delivery.next_at for _, delivery in waiting.values()))
+        return min(at for at in times if at > now) - now
+
+    def _batches(
+        self, channel: Channel, waiting: Waiting, sending: Sequence[_Sending], now: datetime
+    ) -> list[dict[int, Notification]]:
+        """What can be sent on a channel now. Messages about one incident are never on their way at the same time."""
+        list_at = self._list_at[channel.name] = min(self._list_at.get(channel.name, now), now + self._together)
+        due = {number for number, (_, delivery) in waiting.items() if is_due(delivery, now)}
+        for each in sending:
+            due = _apart_from(each.batch, due, waiting)
+        if channel.keeps_incidents:
+            return pager_batches(waiting, due)[: PAGER_REQUESTS - len(sending)]
+        urgent = {} if any(each.is_urgent for each in sending) else urgent_batch(waiting, due)
+        may_list = list_at <= now and all(each.is_urgent for each in sending)
+        listed = list_batch(waiting, _apart_from(urgent, due, waiting)) if may_list else {}
+        return [batch for batch in (urgent, listed) if batch]
 
     async def _send(self, channel: Channel, batch: Mapping[int, Notification]) -> None:
         """Send messages as one, and store the result."""
+        began_at, urgent = self._database.now(), any(each.urgent for each in batch.values())
+
+        async def record() -> set[IncidentId]:
+            async with self._database.write(urgent=urgent) as unit:
+                return await record_attempt(unit, channel, batch, failure, began_at, now)
+
+        def acknowledge(incident_id: IncidentId) -> str:
+            return self._links.link(incident_id, channel.person, began_at)
+
         try:
-            failure = await channel.send(message_of(tuple(batch.values())))
-            now = datetime.now(UTC)
-            if not all(each.urgent for each in batch.values()):
+            message = message_of(tuple(batch.values()), self._ops, acknowledge if channel.person else None)
+            failure = await channel.send(message)
+            now = self._database.now()
+            if not urgent:
                 self._list_at[channel.name] = now + self._together
             if failure:
                 log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
-            await despite_outages(lambda: self._record(channel, batch, failure, now))
+            self._paged(await despite_outages(record))
         except Exception:
             log.exception("channel=<%s> | the result of a notification could not be stored, trying again", channel.name)
             await asyncio.sleep(FIRST_RETRY.total_seconds())
-        finally:
-            self._sending.pop(channel.name, None)
-            self.wake()
 
-    async def _record(self, channel: Channel, batch: Mapping[int, Notification], failure: str, now: datetime) -> None:
-        async with self._database.write() as unit:
-            for number in batch:
-                notification = await unit.outbox.get(number)
-                if notification is None:
-                    continue
-                left = after_attempt(notification, channel.name, failure, now)
-                if is_to_record(left):
-                    await publish(unit, left, failures_of(left))
-                    left = left.model_copy(update={"taken": (), "recorded": left.recorded + 1})
-                await unit.outbox.update(number, left)
-                if notification.ending and channel.keeps_incidents and not failure:
-                    await _drop_earlier(unit, notification.incident_id, number, channel.name)
+    def _sent(self, task: asyncio.Task[None]) -> None:
+        del self._sending[task]
+        self.wake()
 
-    async def _readdressed(self) -> None:
-        """Move messages whose channels are no longer configured to channels that are."""
-        async with self._database.write() as unit:
+    async def _readdress(self, now: datetime) -> None:
+        """Deal with the messages for channels that are no longer configured.
+
+        Paging decides anew who gets a page. Other messages go to those who are notified now, unless a channel is left.
+        """
+        channels, paged = self._routing.channels, set[IncidentId]()
+        async with self._database.write(urgent=True) as unit:
             for number, notification in (await unit.outbox.waiting()).items():
-                known = tuple(each for each in notification.deliveries if each.channel in self._channels)
-                if len(known) == len(notification.deliveries):
+                gone = [each for each in notification.deliveries if each.channel not in channels]
+                if not gone:
                     continue
-                now = datetime.now(UTC)
-                others = () if known or notification.acknowledging else self._readdress(notification)
-                deliveries = (*known, *(Delivery(channel=name, next_at=now) for name in others))
-                await unit.outbox.update(number, notification.model_copy(update={"deliveries": deliveries}))
+                left = [each for each in notification.deliveries if each.channel in channels]
+                for delivery in (each for each in gone if each.pages):
+                    await note_pages(unit, notification.incident_id, delivery, now, delivered=False)
+                    paged.add(notification.incident_id)
+                if not left and not notification.acknowledging and not any(each.pages for each in gone):
+                    names = self._routing.recipients(RouteCriteria(notification.severity), now).first
+                    left = [Delivery(channel=name, next_at=now) for name in names]
+                if not left and (notification.taken or not notification.recorded):
+                    publish(unit, notification, now, tuple(f"{each.channel}: it was removed" for each in gone))
+                await unit.outbox.update(number, notification.updated({"deliveries": tuple(left)}))
+        self._paged(paged)
 
 
-def _is_due(delivery: Delivery, now: datetime) -> bool:
-    """Whether its time has come, or is so far ahead that the clock must have been set back."""
-    return not now < delivery.next_at <= now + (LONGEST_RETRY if delivery.attempts else FIRST_RETRY)
-
-
-async def _drop_earlier(unit: Unit, incident_id: IncidentId, resolve: int, channel: str) -> None:
-    """Stop retrying the messages before a resolve: a late trigger would open the pager's incident again."""
-    for number, each in (await unit.outbox.waiting(incident_id)).items():
-        if number < resolve:
-            others = tuple(delivery for delivery in each.deliveries if delivery.channel != channel)
-            await unit.outbox.update(number, each.updated({"deliveries": others}))
+def _apart_from(batch: Mapping[int, Notification], due: set[int], waiting: Waiting) -> set[int]:
+    """The due messages that are neither in a batch nor about one of its incidents."""
+    incidents = {each.incident_id for each in batch.values()} - {INSTALLATION}
+    return {number for number in due if number not in batch and waiting[number][0].incident_id not in incidents}

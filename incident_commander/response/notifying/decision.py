@@ -1,17 +1,14 @@
-"""Decides whether to notify people about an incident now, by comparing it with what they were last told."""
+"""Decides whether an update about an incident is due, by comparing the incident with what people were last told."""
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...agents.event_text import cause_words
-from ...domain.alert import SEVERITIES, Severity
-from ...domain.event import Event
-from ...domain.findings import Location
+from ...domain.alert import SEVERITIES, URGENT, Severity, is_worse
+from ...domain.incident import Incident, IncidentStatus
 from ...domain.notification import Known, Phase
-from ...domain.record import IncidentRecord
-from ..assignment import holder
-from ..manual import CLOSED_BY
+from .history import Episode, History
 
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken"
@@ -19,27 +16,20 @@ Change = Literal[
 """The changes that are worth a message. All others are not notified."""
 
 PATIENCE = {
-    "critical": timedelta(seconds=10), "high": timedelta(seconds=10),
+    "critical": timedelta(seconds=2), "high": timedelta(seconds=10),
     "medium": timedelta(seconds=30), "low": timedelta(seconds=30),
 }  # fmt: skip
-"""How long a message waits for the investigation, so that one message can include its result."""
+"""How long a message waits for the investigation. A critical page must leave within 3 s, including its delivery."""
 SETTLES = timedelta(minutes=10)
 """How long a recurring incident must be over before people are told so."""
 ENDED: frozenset[Phase] = frozenset({"fixed", "over"})
 ASKS: frozenset[Phase] = frozenset({"needs_person", "needs_approval"})
-
-
-@dataclass(frozen=True, slots=True)
-class Reminders:
-    """Whom to notify while nobody takes an incident: `count` more people, one after each `every`."""
-
-    count: int = 0
-    every: timedelta = timedelta(minutes=10)
+_PHASES: dict[IncidentStatus, Phase] = {"resolved": "fixed", "closed": "over", "awaiting_approval": "needs_approval"}
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """Whether to notify people, and what they know afterwards.
+    """Whether to send an update, and what people know afterwards.
 
     Attributes:
         change: Why people are notified; None: they are not.
@@ -53,37 +43,49 @@ class Decision:
 
 
 def decide(
-    known: Known | None, record: IncidentRecord, now: datetime, reminders: Reminders, *, paged: bool = False
+    known: Known | None,
+    incident: Incident,
+    history: History,
+    active: Sequence[Episode],
+    now: datetime,
+    *,
+    at_once: bool = False,
+    in_pager: bool = False,
 ) -> Decision:
-    """Decide whether to notify people about a real incident now.
+    """Decide whether an update about a real incident is due.
 
     Args:
         known: What people were last told about it; None: nothing.
-        reminders: Who else is notified while nobody takes it.
-        paged: Whether a pager has its own incident for it, which must be resolved at the end.
+        active: Its firing alerts that are not silenced, the most severe first.
+        at_once: Whether to wait no longer for the investigation, because a page is sent now.
+        in_pager: Whether a pager has its own incident for it, which must be resolved at the end.
     """
-    current = _current(known, record)
-    if known is None and record.of_kind("update.published"):
+    current = _current(known, incident, history, active)
+    if known is None and history.was_announced:
         # An earlier version, which stored no such record, has already notified people.
         return Decision(None, current)
-    change = None if ends_quietly(known, current) and not paged else _change(known, current)
+    change = None if ends_quietly(known, current) and not in_pager else _change(known, current)
     if change is None:
-        return _reminded(known, record, current, now, reminders)
-    due = _due(change, known, record, current)
+        return Decision(None, known)
+    due = _due(change, known, current, incident, history, active)
     # A time further ahead than any wait was taken before the clock was set back.
-    if now < due <= now + 2 * max(SETTLES, *PATIENCE.values()):
+    if not at_once and now < due <= now + 2 * SETTLES:
         return Decision(None, known, due)
     if known is not None and known.phase == "needs_approval" and change == "acting":
         # Whoever approved it knows. The next message says how it ended.
-        return Decision(None, known.model_copy(update={"phase": "acting", "plan": None, "asked_at": None}))
-    return Decision(change, _learned(known, current, change, now), now)
+        return Decision(None, known.updated({"phase": "acting", "plan": None}))
+    return Decision(change, _learned(known, current, change))
+
+
+def due_at(began_at: datetime, severity: Severity, phase: Phase, history: History) -> datetime:
+    """When a message about something that began then is due: once it was investigated, or has waited long enough."""
+    settled = phase != "investigating" and (history.diagnosed_at is None or history.diagnosed_at >= began_at)
+    return began_at if settled else began_at + PATIENCE[severity]
 
 
 def is_urgent(change: Change, current: Known) -> bool:
-    """Whether a message is sent at once instead of together with others."""
-    if change == "untaken":
-        return True
-    if current.severity not in ("critical", "high") or current.phase in ENDED:
+    """Whether an update is sent at once instead of together with others."""
+    if current.severity not in URGENT or current.phase in ENDED:
         return False
     return change in ("new", "back", "needs_person", "needs_approval", "worse")
 
@@ -91,44 +93,28 @@ def is_urgent(change: Change, current: Known) -> bool:
 def ends_quietly(known: Known | None, current: Known) -> bool:
     """Whether an incident is over before anybody was needed or woken. Only pagers are told of such an end."""
     was_investigated = known is not None and known.phase == "investigating"
-    return was_investigated and current.phase == "over" and current.severity not in ("critical", "high")
+    return was_investigated and current.phase == "over" and current.severity not in URGENT
 
 
-def phase_of(record: IncidentRecord) -> Phase:
+def phase_in(incident: Incident, *, is_acting: bool) -> Phase:
     """The phase of an incident, for notifications."""
-    status = record.incident.status
-    if status == "resolved":
-        return "fixed"
-    if status == "closed":
-        return "over"
-    if status == "awaiting_approval":
-        return "needs_approval"
-    acted, turned = record.latest("action.requested"), record.latest("diagnosis.made", "incident.status_changed")
-    if acted is not None and (turned is None or acted.sequence > turned.sequence):
+    if incident.status in _PHASES:
+        return _PHASES[incident.status]
+    if is_acting:
         return "acting"
-    return "needs_person" if status == "escalated" else "investigating"
+    return "needs_person" if incident.status == "escalated" else "investigating"
 
 
-def place_words(place: Location) -> str:
-    """Describe where the cause is when its kind is unknown."""
-    return f"something in {place.service}"
-
-
-def _current(known: Known | None, record: IncidentRecord) -> Known:
+def _current(known: Known | None, incident: Incident, history: History, active: Sequence[Episode]) -> Known:
     """What people should know now. Once they know a cause, its location alone is not news."""
-    diagnosis, phase = record.diagnosis, phase_of(record)
-    cause = known.cause if known else ""
-    if diagnosis is not None and diagnosis.cause is not None:
-        cause = cause_words(diagnosis.cause)
-    elif not cause and diagnosis is not None and diagnosis.location is not None:
-        place = diagnosis.location
-        cause = place_words(place) if place.verdict != "inconclusive" else ""
+    phase = phase_in(incident, is_acting=history.is_acting)
+    alerts = [each.condition for each in active[:1]] or (() if phase in ENDED else history.last_firing)
     return Known(
         phase=phase,
-        severity=record.incident.severity,
-        services=record.incident.services,
-        cause=cause,
-        plan=record.request.plan if phase == "needs_approval" and record.request else None,
+        severity=min((each.severity for each in alerts), key=SEVERITIES.index, default=(known or incident).severity),
+        services=incident.services,
+        cause=history.cause or (known.cause if known else "") or history.place,
+        plan=history.plan if phase == "needs_approval" else None,
     )
 
 
@@ -137,88 +123,53 @@ def _change(known: Known | None, current: Known) -> Change | None:
     if known is None:
         return "new" if current.severity != "low" and current.phase != "over" else None
     if known.phase in ENDED:
-        return "back" if current.phase not in ENDED else None
+        return "back" if current.phase not in ENDED and current.severity != "low" else None
     if current.phase != "investigating" and (current.phase, current.plan) != (known.phase, known.plan):
         return current.phase
-    if _worse(current.severity, known.severity):
+    if is_worse(current.severity, known.severity):
         return "worse"
     if current.cause and current.cause != known.cause:
         return "cause"
     return "service" if set(current.services) - set(known.services) else None
 
 
-def _learned(known: Known | None, current: Known, change: Change, now: datetime) -> Known:
+def _learned(known: Known | None, current: Known, change: Change) -> Known:
     """What people know after this message."""
     if known is None:
-        return current.model_copy(update={"asked_at": now if current.phase in ASKS else None})
+        return current
     phase = known.phase if current.phase == "investigating" and change != "back" else current.phase
-    still_asked = known.asked_at if phase == known.phase and current.plan in (None, known.plan) else now
-    return Known(
-        phase=phase,
-        severity=current.severity,
-        services=current.services,
-        cause=current.cause or known.cause,
-        plan=current.plan or (known.plan if phase == "needs_approval" else None),
-        asked_at=still_asked if phase in ASKS else None,
-        reminders=known.reminders if still_asked == known.asked_at else 0,
-        returns=known.returns + (change == "back"),
-        channels=known.channels,
-        acknowledged=known.acknowledged,
+    is_milder = change != "back" and is_worse(known.severity, current.severity)
+    return known.updated(
+        {
+            "phase": phase,
+            "severity": known.severity if is_milder else current.severity,
+            "services": current.services,
+            "cause": current.cause,
+            "plan": current.plan or (known.plan if phase == "needs_approval" else None),
+            "returns": known.returns + (change == "back"),
+        }
     )
 
 
-def _due(change: Change, known: Known | None, record: IncidentRecord, current: Known) -> datetime:
+def _due(
+    change: Change, known: Known | None, current: Known, incident: Incident, history: History, active: Sequence[Episode]
+) -> datetime:
     """When the message about a change may be sent."""
-    began = _began(change, known, record)
-    if change in ("fixed", "over"):
-        ended_at = record.incident.ended_at or began
-        by_person = record.status_reason.startswith(CLOSED_BY)
-        return ended_at + SETTLES if known is not None and known.returns and not by_person else ended_at
+    if change in ENDED:
+        has_returned = known is not None and known.returns and not history.closed_by_person
+        return (incident.ended_at or incident.opened_at) + (SETTLES if has_returned else timedelta())
     if change in ("needs_person", "needs_approval", "acting"):
-        return began
-    diagnosed = record.latest("diagnosis.made")
-    settled = current.phase != "investigating" and (diagnosed is None or diagnosed.recorded_at >= began)
-    return began if settled else began + PATIENCE["medium" if change == "service" else current.severity]
-
-
-def _began(change: Change, known: Known | None, record: IncidentRecord) -> datetime:
-    """Since when the change exists."""
-    found: Event | None = None
-    alerts = record.of_kind("alert.grouped", "alert.resent")
-    if change == "new":
-        found = next((event for event in alerts if event.payload.get("severity") != "low"), None)
-    elif change == "worse" and known is not None:
-        found = next((event for event in alerts if _worse_alert(event, known.severity)), None)
+        return incident.opened_at
+    began_at = None
+    if change in ("new", "worse"):
+        began_at = _first(each for each in active if each.condition.severity == current.severity)
     elif change == "service" and known is not None:
-        services = {"", *known.services}
-        found = next((event for event in alerts if event.payload.get("service") not in services), None)
-    elif change == "cause":
-        found = record.latest("diagnosis.made")
-    elif change == "back":
-        turns = record.of_kind("incident.status_changed")
-        found = next((turn for turn in reversed(turns) if turn.payload.get("from") in ("resolved", "closed")), None)
-    return found.recorded_at if found else record.incident.opened_at
+        began_at = _first(each for each in active if each.condition.service not in ("", *known.services))
+    elif change in ("cause", "back"):
+        began_at = history.diagnosed_at if change == "cause" else history.returned_at
+    severity: Severity = "medium" if change == "service" else current.severity
+    return due_at(began_at or incident.opened_at, severity, current.phase, history)
 
 
-def _reminded(
-    known: Known | None, record: IncidentRecord, current: Known, now: datetime, reminders: Reminders
-) -> Decision:
-    """Whether the next person is notified because nobody has taken the incident."""
-    waits = known is not None and known.phase in ASKS and current.phase not in ENDED
-    if known is None or known.asked_at is None or not waits or holder(record.events):
-        return Decision(None, known)
-    if known.reminders >= reminders.count:
-        return Decision(None, known)
-    due = known.asked_at + reminders.every * (known.reminders + 1)
-    if due > now:
-        return Decision(None, known, due)
-    return Decision("untaken", known.model_copy(update={"reminders": known.reminders + 1}), now)
-
-
-def _worse(one: Severity, other: Severity) -> bool:
-    return SEVERITIES.index(one) < SEVERITIES.index(other)
-
-
-def _worse_alert(event: Event, severity: Severity) -> bool:
-    given = event.payload.get("severity")
-    return any(given == each and _worse(each, severity) for each in SEVERITIES)
+def _first(episodes: Iterable[Episode]) -> datetime | None:
+    return min((each.began_at for each in episodes), default=None)

@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from ...agents.event_text import cause_words
 from ...agents.updates import impact_now, minutes, one_line
-from ...domain.alert import SEVERITIES, Alert
+from ...domain.alert import SEVERITIES, URGENT, Alert, Severity
 from ...domain.findings import Diagnosis
 from ...domain.notification import Phase
 from ...domain.plan import Plan
@@ -15,8 +15,9 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import fault_text
 from ...domain.texts.messages import some_of
-from ..assignment import holder
-from .decision import ENDED, Change, phase_of, place_words
+from ...ingest.titles import is_about
+from .decision import ENDED, Change, phase_in
+from .history import Condition, place_words
 
 MOST_SERVICES = 6
 LONGEST_LINK = 1000
@@ -39,34 +40,37 @@ _CLOSEST = 0.2
 """From this probability on, a cause that is too uncertain to be named is mentioned as the closest."""
 
 
-def subject_of(change: Change, record: IncidentRecord, *, is_merged: bool = False) -> str:
+def subject_of(change: Change, record: IncidentRecord, severity: Severity, *, is_merged: bool = False) -> str:
     """The subject, for example `CRITICAL, needs you: HighErrorRatio on checkout`.
 
     Args:
         is_merged: Whether the incident ended because all its alerts were moved to another one.
     """
-    severity, phase = record.incident.severity.upper(), phase_of(record)
-    state = _STATES[phase]
+    state = _STATES[phase_of(record)]
     if is_merged:
         state = "now part of another incident"
     elif change == "back":
         state = f"back, {state}" if state else "back"
     elif change == "untaken":
-        state = "nobody has taken it"
+        state = "not acknowledged"
     elif change == "worse":
         state = f"now worse, {state}" if state else "now worse"
-    told = f"{severity}, {state}" if state else severity
+    told = f"{severity.upper()}, {state}" if state else severity.upper()
     return f"{told}: {one_line(record.incident.title, 160)}"
 
 
-def body_of(record: IncidentRecord, alerts: Sequence[Alert], page: str, now: datetime) -> str:
+def body_of(
+    record: IncidentRecord, alerts: Sequence[Alert], page: str, now: datetime, paged_for: Condition | None = None
+) -> str:
     """The whole message, one fact per line.
 
     Args:
         page: The URL of the incident's page.
+        paged_for: The alert whose route the message follows. Its text and its links come first.
     """
     lines = (
-        _alert_text(record, alerts),
+        _paged_for(record, paged_for),
+        _alert_text(record, _own_first(alerts, paged_for)),
         _since(record, now),
         _silence(record),
         _affected(record),
@@ -76,14 +80,21 @@ def body_of(record: IncidentRecord, alerts: Sequence[Alert], page: str, now: dat
         needed_line(record),
         _withheld_detail(record),
         f"Incident: {page}",
-        *(f"{name}: {link}" for name, link in links_of(alerts)),
+        *(f"{name}: {link}" for name, link in links_of(alerts, paged_for)),
     )
     return "\n".join(line for line in lines if line)
 
 
-def line_of(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
+def line_of(record: IncidentRecord, alerts: Sequence[Alert], paged_for: Condition | None = None) -> str:
     """The message in one line, for a list: the alert's own text, and the cause."""
-    return " ".join(part for part in (_alert_text(record, alerts), cause_line(record)) if part)
+    parts = _paged_for(record, paged_for), _alert_text(record, _own_first(alerts, paged_for)), cause_line(record)
+    return " ".join(part for part in parts if part)
+
+
+def phase_of(record: IncidentRecord) -> Phase:
+    """The phase of an incident, for notifications."""
+    last = record.latest("action.requested", "diagnosis.made", "incident.status_changed")
+    return phase_in(record.incident, is_acting=last is not None and last.kind == "action.requested")
 
 
 def page_of(ops: str, incident_id: str) -> str:
@@ -91,26 +102,42 @@ def page_of(ops: str, incident_id: str) -> str:
     return f"{ops}/incidents/{quote(incident_id, safe='')}"
 
 
-def links_of(alerts: Sequence[Alert]) -> Iterator[tuple[str, str]]:
-    """The runbook, dashboard, panel and query named by the alerts; the most severe firing alert comes first."""
-    ranked = _ranked(alerts)
+def links_of(alerts: Sequence[Alert], paged_for: Condition | None = None) -> Iterator[tuple[str, str]]:
+    """The runbook, dashboard, panel and query named by the alerts, in the order of `_own_first`."""
+    alerts = _own_first(alerts, paged_for)
     for name, annotations in _LINKS:
-        link = next((link for alert in ranked if (link := _annotated(alert, annotations))), "")
+        link = next((link for alert in alerts if (link := _annotated(alert, annotations))), "")
         if link:
             yield name, link
-    query = next((link for alert in ranked if (link := _web_address(alert.generator_url))), "")
+    query = next((link for alert in alerts if (link := _web_address(alert.generator_url))), "")
     if query:
         yield "Query", query
 
 
-def _ranked(alerts: Sequence[Alert]) -> list[Alert]:
-    """Firing alerts first, the most severe first."""
-    return sorted(alerts, key=lambda alert: (alert.status != "firing", SEVERITIES.index(alert.severity)))
+def _own_first(alerts: Sequence[Alert], paged_for: Condition | None) -> list[Alert]:
+    """Firing alerts first; among them those that are paged for, then the most severe."""
+    own = (paged_for.name, paged_for.service) if paged_for else None
+    return sorted(
+        alerts,
+        key=lambda alert: (
+            alert.status != "firing",
+            (alert.name, alert.service or "") != own,
+            SEVERITIES.index(alert.severity),
+        ),
+    )
+
+
+def _paged_for(record: IncidentRecord, condition: Condition | None) -> str:
+    """Which alert the reader is notified of, if the title is about another."""
+    if condition is None or is_about(record.incident.title, condition.name, condition.service):
+        return ""
+    where = f" on {one_line(condition.service, 60)}" if condition.service else ""
+    return f"You are notified because of {one_line(condition.name, 120)}{where}."
 
 
 def _alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
-    """The most severe alert's own text, unless the title already contains it."""
-    texts = (alert.annotations.get(name, "") for alert in _ranked(alerts) for name in ("summary", "description"))
+    """The first alert's own text, unless the title already contains it."""
+    texts = (alert.annotations.get(name, "") for alert in alerts for name in ("summary", "description"))
     said = next((one_line(written, 300) for written in texts if written.strip()), "")
     return "" if said.rstrip(".") in record.incident.title else said
 
@@ -184,7 +211,7 @@ def _ending(record: IncidentRecord) -> str:
 
 def needed_line(record: IncidentRecord) -> str:
     """What the reader has to do."""
-    phase, taken_by = phase_of(record), holder(record.events)
+    phase, taken_by = phase_of(record), record.incident.taken_by
     if phase in ("fixed", "over"):
         return "Nothing is needed from you."
     has_it = f"{one_line(taken_by, 60)} has it. " if taken_by else ""
@@ -192,6 +219,8 @@ def needed_line(record: IncidentRecord) -> str:
         until = f"{record.request.expires_at:%d %b %H:%M} UTC"
         return f"{has_it}Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
     if phase != "needs_person":
+        if record.incident.severity in URGENT and not taken_by and record.incident.practice_run is None:
+            return "The agents are working on it. Acknowledge the incident so that it is not escalated further."
         return f"{has_it}The agents are at work; nothing is needed from you yet."
     suggested = _suggested(record)
     if suggested is not None:

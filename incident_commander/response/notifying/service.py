@@ -1,24 +1,33 @@
 """Runs the notifications of one process: watches real incidents, queues messages about them and sends them."""
 
 import asyncio
-from collections.abc import Callable, Sequence
-from datetime import UTC, datetime, timedelta
+import time
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime, timedelta
+from pathlib import Path
 
 import structlog
 
-from ...domain.alert import Severity
+from ...domain.alert import URGENT, Severity
 from ...domain.event import INSTALLATION
 from ...domain.health import HealthRow
 from ...domain.notification import Delivery, Notification
 from ...notify.on_call import REFRESH_SECONDS
-from ...notify.routing import RouteCriteria, Routing
+from ...notify.routing import RouteCriteria, Routing, first_channels
+from ...notify.trial import SUBJECT, Tested, send_test
 from ...store import Database, Unit
 from .courier import TOGETHER, Courier
+from .links import Links
 from .publishing import publish
-from .state import notification_rows
+from .reloading import Reloader
+from .state import NAME, notification_rows, oldest_page_at
 from .watcher import PAUSE_SECONDS, Watcher
 
 RESTART_SECONDS = 5.0
+SCHEDULES_WAIT_SECONDS = 2.0
+"""How long the first pages after a start wait for the calendars, before their stored copies are used."""
+STALLED_SECONDS = 30.0
+"""The watcher and the courier look several times within this time, even when there is nothing to do."""
 
 log = structlog.get_logger(__name__)
 
@@ -29,6 +38,8 @@ class Notifications:
     Args:
         page: The URL of /ops, for links.
         together: How long non-urgent messages wait to be sent together.
+        api: The URL of the API, for acknowledgement links; empty if it is that of the pages.
+        routes_file: The file that `routing` was read from, which is reloaded when it changes.
     """
 
     def __init__(
@@ -38,69 +49,128 @@ class Notifications:
         page: str,
         together: timedelta = TOGETHER,
         pause_seconds: float = PAUSE_SECONDS,
+        *,
+        api: str = "",
+        routes_file: Path | None = None,
     ) -> None:
         self._database = database
-        self._routing = routing
+        self.routing = routing
         self.page = page
-        self._courier = Courier(database, routing.channels, self._readdress, together)
-        self._watcher = Watcher(database, routing, page, self._courier.wake, pause_seconds)
+        self.links = Links(database.seal, api or page.removesuffix("/ops"))
+        self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds)
+        self.courier: Courier = Courier(database, routing, page, self.links, self.watcher.wake, together)
+        self._reloader = Reloader(database, routing, routes_file) if routes_file else None
+        self._running_since: float | None = None
+
+    @property
+    def routes_problem(self) -> str:
+        """Why the routes file's current content is not in use; empty if it is."""
+        return self._reloader.problem if self._reloader else ""
 
     async def run(self) -> None:
         """Watch and send until cancelled. Restarts after an error; messages are in the database, so none is lost."""
-        while True:
-            try:
-                await self._run()
-            except Exception:
-                log.exception("notifications stopped, starting them again")
-                await asyncio.sleep(RESTART_SECONDS)
+        self._running_since = time.monotonic()
+        try:
+            while True:
+                try:
+                    await self._run()
+                except Exception:
+                    log.exception("notifications stopped, starting them again")
+                    await asyncio.sleep(RESTART_SECONDS)
+        finally:
+            self._running_since = None
 
     async def _run(self) -> None:
         async with asyncio.TaskGroup() as tasks:
-            if self._routing.on_call is not None:
-                await self._routing.on_call.refresh()
-                tasks.create_task(self._routing.on_call.run())
-            tasks.create_task(self._courier.run())
-            tasks.create_task(self._watcher.run())
+            tasks.create_task(self.courier.run())
+            if (on_call := self.routing.on_call) is not None:
+                await asyncio.wait([tasks.create_task(on_call.refresh())], timeout=SCHEDULES_WAIT_SECONDS)
+                tasks.create_task(on_call.run())
+            tasks.create_task(self.watcher.run())
 
     async def stand_by(self, leads: Callable[[], bool]) -> None:
         """Keep the on-call schedules current while another worker leads: `notice` and `state` need them."""
-        while self._routing.on_call is not None:
+        while self.routing.on_call is not None:
             if not leads():
-                await self._routing.on_call.refresh()
+                await self.routing.on_call.refresh()
             await asyncio.sleep(REFRESH_SECONDS)
 
+    async def reload(self, leads: Callable[[], bool]) -> None:
+        """Reload the routes file whenever it changes, until cancelled. Every worker runs this."""
+        if self._reloader is not None:
+            await self._reloader.run(leads)
+
     async def state(self) -> tuple[HealthRow, ...]:
-        """Whether channels accept messages, and who would be notified now."""
-        async with self._database.read() as unit:
+        """Whether pages get through, who would be notified now, and whether the routes file is in use."""
+        async with self._database.read(urgent=True) as unit:
             waiting = await unit.outbox.waiting()
-        return notification_rows(self._routing, waiting)
+        rows = notification_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled())
+        if not self.routes_problem:
+            return rows
+        detail = f"the changed file is invalid, so the previous routes still apply: {self.routes_problem}"
+        return (*rows, HealthRow(name="routes", state="degraded", detail=detail))
+
+    async def oldest_page_seconds(self) -> float:
+        """The age of the oldest urgent message that has not been delivered; 0 if there is none."""
+        async with self._database.read(urgent=True) as unit:
+            since = oldest_page_at((await unit.outbox.waiting()).values(), self.watcher.urgent_since)
+        return max(0.0, (self._database.now() - since).total_seconds()) if since else 0.0
+
+    async def problem(self) -> str:
+        """Why a page would not get through now; empty if it would."""
+        row = next(row for row in await self.state() if row.name == NAME)
+        return "" if row.state == "ok" else row.detail
+
+    async def send_test(self, name: str, by: str) -> tuple[Tested, ...]:
+        """Send a test page to a person, a channel or a schedule, and record the result. Raises UnknownRecipient."""
+        now = self._database.now()
+        results = await send_test(self.routing, name, by, now)
+        sent = _of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
+        taken = tuple(each.channel for each in results if not each.failure)
+        async with self._database.write(urgent=True) as unit:
+            failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
+            publish(unit, sent.updated({"taken": taken}), now, failures)
+        return results
 
     async def notice(self, subject: str, body: str, severity: Severity) -> None:
         """Queue a message that belongs to no incident, for example that alerts were lost. Stored when this returns."""
-        now = datetime.now(UTC)
-        channels = self._routing.recipients(RouteCriteria(severity), now).first
+        now = self._database.now()
+        channels = self.routing.recipients(RouteCriteria(severity), now).first
         notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
-        async with self._database.write() as unit:
+        async with self._database.write(urgent=notification.urgent) as unit:
             if channels:
                 await unit.outbox.add(notification)
             else:
-                await publish(unit, notification)
-        self._courier.wake()
+                publish(unit, notification, now)
+        self.courier.wake()
 
     async def report(self, unit: Unit, subject: str, body: str) -> bool:
-        """Queue a report in the caller's transaction, for the channels of the lowest severity. False: there is none.
+        """Queue a report in the caller's transaction, for the channels of the lowest severity. False: there is none."""
+        names = self.routing.recipients(RouteCriteria("low"), self._database.now()).first
+        return await self._inform(unit, names, subject, body, "low")
 
-        A pager gets no report: it would open an incident.
-        """
-        now = datetime.now(UTC)
-        names = self._routing.recipients(RouteCriteria("low"), now).first
-        channels = [name for name in names if not self._routing.channels[name].keeps_incidents]
+    async def tell(self, unit: Unit, names: Iterable[str], subject: str, body: str) -> bool:
+        """Queue a message that wakes nobody in the caller's transaction, for people or channels of the routes file."""
+        recipients = (self.routing.named[name] for name in names if name in self.routing.named)
+        return await self._inform(unit, first_channels(recipients), subject, body, "medium")
+
+    async def _inform(self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity) -> bool:
+        """Queue a message for those of the channels that are no pagers, where it would open an incident."""
+        channels = [name for name in dict.fromkeys(names) if not self.routing.channels[name].keeps_incidents]
         if channels:
-            await unit.outbox.add(_of_installation(subject, body, "low", channels, now))
+            await unit.outbox.add(_of_installation(subject, body, severity, channels, self._database.now()))
         return bool(channels)
 
-    def _readdress(self, notification: Notification) -> tuple[str, ...]:
-        return self._routing.recipients(RouteCriteria(notification.severity), datetime.now(UTC)).first
+    def _stalled(self) -> str:
+        """What is wrong with this process's part in paging; empty if nothing is, or if another worker leads."""
+        if self._running_since is None:
+            return ""
+        if failing := sorted(self.watcher.failing):
+            return f"whom to notify about {failing[0]} could not be decided; see the server's log"
+        looked_at = min(max(each.looked_at or 0, self._running_since) for each in (self.watcher, self.courier))
+        if (seconds := time.monotonic() - looked_at) > STALLED_SECONDS:
+            return f"paging has made no progress for {seconds:.0f} s; see the server's log"
+        return ""
 
 
 def _of_installation(
@@ -110,7 +180,7 @@ def _of_installation(
         incident_id=INSTALLATION,
         audience="on_call",
         severity=severity,
-        urgent=severity in ("critical", "high"),
+        urgent=severity in URGENT,
         subject=subject,
         body=body,
         line=body,

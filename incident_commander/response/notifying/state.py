@@ -1,7 +1,7 @@
 """The health of notifications: whether channels accept messages, and who would be notified now."""
 
-from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
 
 from ...domain.health import HealthRow
 from ...domain.notification import Notification
@@ -9,23 +9,37 @@ from ...domain.texts import wording as text
 from ...notify.routing import RouteCriteria, Routing
 
 NAME = "notifications"
+LATE = timedelta(seconds=30)
+"""A page that has waited this long makes the row degraded, even if no channel has failed."""
 
 
-def notification_rows(routing: Routing, waiting: Mapping[int, Notification]) -> tuple[HealthRow, ...]:
-    """One row for the channels and, if an on-call file is configured, one for who is notified.
+def notification_rows(
+    routing: Routing, waiting: Mapping[int, Notification], undecided_since: datetime | None = None, stalled: str = ""
+) -> tuple[HealthRow, ...]:
+    """One row for the delivery of pages and, if there is a routes file, one for who is notified.
 
     Args:
         waiting: The messages in the outbox.
+        undecided_since: Since when a critical or high incident has waited for the decision whom to page.
+        stalled: What is wrong with the watcher or the courier; empty if nothing is.
     """
     if not routing.channels:
         detail = "messages stay on the timeline; set IC_NOTIFY_URLS or IC_NOTIFY_FILE"
         return (HealthRow(name=NAME, state="off", detail=detail),)
-    failing = _failing(tuple(waiting.values()))
-    if failing:
-        channels = HealthRow(name=NAME, state="degraded", detail="; ".join(failing))
-    else:
-        channels = HealthRow(name=NAME, state="ok", detail=f"{len(routing.channels)} channel(s)")
-    return (channels,) if routing.on_call is None else (channels, _on_call(routing))
+    since = oldest_page_at(waiting.values(), undecided_since)
+    age = datetime.now(UTC) - since if since else timedelta()
+    problems = [each for each in (stalled, *_failing(tuple(waiting.values()))) if each]
+    details = problems or [f"{len(routing.channels)} channel(s)"]
+    if since is not None:
+        details = [*details, f"the oldest undelivered page is {text.duration(max(0, age.total_seconds()))} old"]
+    row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail="; ".join(details))
+    return (row,) if routing.on_call is None else (row, _on_call(routing))
+
+
+def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | None) -> datetime | None:
+    """Since when the oldest urgent message has been waiting, in the outbox or before it; None if none is."""
+    times = [each.created_at for each in waiting if each.urgent and not each.acknowledging]
+    return min((at for at in (*times, undecided_since) if at), default=None)
 
 
 def _failing(waiting: Sequence[Notification]) -> list[str]:
@@ -36,7 +50,7 @@ def _failing(waiting: Sequence[Notification]) -> list[str]:
             if delivery.failure:
                 failures.setdefault(delivery.channel, []).append(delivery.failure)
     return [
-        f"{channel} has not taken {text.counted(len(reasons), 'message')}, it is tried again: {reasons[-1]}"
+        f"{channel} has not accepted {text.counted(len(reasons), 'message')} and is being retried: {reasons[-1]}"
         for channel, reasons in failures.items()
     ]
 

@@ -1,58 +1,48 @@
-"""Watches real incidents and queues a message when people should know about a change."""
+"""Looks at each real incident when an event, a deadline, a shift or a quiet period may change who is notified."""
 
 import asyncio
 import contextlib
+import heapq
 import time
-from collections.abc import Callable, Iterable, Sequence
-from datetime import UTC, datetime, timedelta
+from collections.abc import Callable, Hashable, Iterable
+from datetime import datetime, timedelta
 
 import structlog
 
-from ...domain.alert import Alert
+from ...domain.alert import SEVERITIES, URGENT, Severity
 from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION, Event, EventKind
-from ...domain.incident import Incident
-from ...domain.notification import Delivery, Known, Notification
-from ...domain.record import IncidentRecord
-from ...notify.routing import Recipients, RouteCriteria, Routing
-from ...store import Database, Unit, UnknownIncident
-from ...store.incident_list import Filters, Moment
-from ..people.silences import moment
+from ...notify.routing import Routing
+from ...store import Database, Unit, is_unavailable
 from .acknowledging import queue_acknowledgement
-from .decision import ASKS, ENDED, Decision, Reminders, decide, ends_quietly, is_urgent
-from .message import body_of, line_of, page_of, subject_of
-from .publishing import publish
+from .dispatch import Dispatch, apply, prepare
+from .histories import Histories
 
-PAUSE_SECONDS = 1.0
-"""Pause after each look, so that a burst of commits is handled at once."""
-SHARE_OF_TIME = 0.2
-"""The largest share of time spent looking; in a storm of alerts it looks less often."""
-LONGEST_PAUSE_SECONDS = 3.0
-"""The longest pause nevertheless: people are to hear of a critical incident within ten seconds."""
-RETRY_AFTER = timedelta(seconds=10)
-"""Pause after an error while deciding about an incident, and while it is snoozed or silenced."""
+PAUSE_SECONDS = 0.1
+"""The pause after a look, so that a burst of commits is handled at once."""
+LONGEST_PAUSE_SECONDS = 0.4
+"""While only milder incidents wait, the pause is several times as long as the look took, up to this."""
+TICK_SECONDS = 1.0
+"""How often routes' hours, shifts and silences are checked."""
+INCIDENTS_AT_ONCE = 20
+"""How many incidents share a transaction. A critical incident waits for at most one such batch."""
+RETRY_AFTER = timedelta(seconds=5)
+"""The pause after an error in one incident."""
 RECENT_INCIDENTS = 200
 """How many of the incidents that ended last are checked after a start, since their end may not be announced yet."""
-_ALERTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
-_OTHER_EVENTS: tuple[EventKind, ...] = (
-    "incident.status_changed", "incident.taken", "incident.released", "alert.acknowledged", "diagnosis.made",
-    "predictions.made", "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "approval.requested",
-    "approval.answered", "action.requested", "action.received", "action.unknown", "rollback.received",
-    "update.published", "order.accepted",
-)  # fmt: skip
-"""The events that decisions and messages depend on."""
-NEWEST_ALERTS = 100
-NEWEST_EVENTS = 500
 
 log = structlog.get_logger(__name__)
 
 
 class Watcher:
-    """Checks each real incident that a commit changed.
+    """Queues the pages and updates that are due, for the most severe incidents first.
 
     Args:
         page: The URL of /ops.
         queued: Called after a message was queued.
+
+    Attributes:
+        looked_at: When the last look ended, on the monotonic clock; None before the first.
+        failing: The incidents whose last look raised an error.
     """
 
     def __init__(
@@ -65,166 +55,164 @@ class Watcher:
     ) -> None:
         self._database = database
         self._routing = routing
-        self._pagers = {name for name, channel in routing.channels.items() if channel.keeps_incidents}
-        self._acknowledging = {name for name, channel in routing.channels.items() if channel.acknowledges}
         self._page = page
         self._queued = queued
         self._pause_seconds = pause_seconds
-        self._practice: set[IncidentId] = {INSTALLATION}
-        self._due: dict[IncidentId, datetime] = {}
+        self._changed = asyncio.Event()
+        self._reset()
+
+    def _reset(self) -> None:
+        self.looked_at: float | None = None
+        self.failing: set[IncidentId] = set()
+        self._histories = Histories()
+        self._severities: dict[IncidentId, Severity] = {}
+        self._waiting: dict[IncidentId, datetime] = {}
+        self._deadlines: dict[IncidentId, datetime] = {}
+        self._conditions: Hashable = None
+        self._now: datetime | None = None
+
+    @property
+    def urgent_since(self) -> datetime | None:
+        """Since when a critical or high incident has been waiting to be looked at; None if none is."""
+        return min((at for each, at in self._waiting.items() if self._is_urgent(each)), default=None)
+
+    def wake(self, incidents: Iterable[IncidentId]) -> None:
+        """Look at incidents again, because a page of theirs was delivered or has failed."""
+        self._mark(incidents, self._database.now())
+        self._changed.set()
 
     async def run(self) -> None:
         """Watch until cancelled."""
-        changed = asyncio.Event()
         loop = asyncio.get_running_loop()
-        touched: set[IncidentId] = set()
 
-        def note_changes(incidents: frozenset[IncidentId]) -> None:
-            touched.update(incidents)
-            loop.call_soon_threadsafe(changed.set)
+        def note_commit(_: frozenset[IncidentId]) -> None:
+            loop.call_soon_threadsafe(self._changed.set)
 
-        unsubscribe = self._database.subscribe(note_changes)
+        unsubscribe = self._database.subscribe(note_commit)
         try:
-            touched |= await self._unsettled()
-            now = datetime.now(UTC)
             while True:
-                changed.clear()
-                before, now = now, datetime.now(UTC)
-                if now < before:  # the clock was set back
-                    touched.update(self._due)
-                due = sorted((at, incident_id) for incident_id, at in self._due.items() if at <= now)
-                looking, touched_now = time.monotonic(), touched - self._practice
-                touched.clear()
-                await self._look_at(dict.fromkeys((*(incident_id for _, incident_id in due), *touched_now)))
-                took = time.monotonic() - looking
-                await asyncio.sleep(max(self._pause_seconds, min(took / SHARE_OF_TIME, LONGEST_PAUSE_SECONDS)))
-                next_due = min(self._due.values(), default=None)
-                wait = None if next_due is None else max(0.0, (next_due - datetime.now(UTC)).total_seconds())
-                # Not `wait_for`, which may swallow a cancellation in Python 3.11.
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait and min(wait, RETRY_AFTER.total_seconds())):
-                        await changed.wait()
+                self._changed.clear()
+                began = time.monotonic()
+                await self._look_once()
+                if self._histories.is_behind or self.urgent_since is not None:
+                    await asyncio.sleep(0)
+                    continue
+                took = time.monotonic() - began
+                await asyncio.sleep(max(self._pause_seconds, min(2 * took, LONGEST_PAUSE_SECONDS)))
+                if not self._waiting:
+                    await self._until_needed()
         finally:
             unsubscribe()
+            self._reset()
 
-    async def look(self, incident_id: IncidentId, now: datetime) -> Decision | None:
-        """Decide about one incident and queue a message if needed; returns None for a practice incident."""
-        decision = await self._notify(incident_id, now)
-        if self._acknowledging and await queue_acknowledgement(self._database, incident_id, self._acknowledging):
-            self._queued()
-        return decision
+    async def look(self) -> None:
+        """Queue everything that is due now."""
+        await self._look_once()
+        while self._histories.is_behind or self._waiting:
+            await self._look_once()
 
-    async def _notify(self, incident_id: IncidentId, now: datetime) -> Decision | None:
-        async with self._database.read() as unit:
-            incident = await unit.incidents.get(incident_id)
-            if incident.practice_run is not None:
-                self._practice.add(incident_id)
-                return None
-            known = await unit.outbox.known(incident_id)
-            if await _is_quiet(unit, incident, now):
-                return Decision(None, known, now + RETRY_AFTER)
-            record = IncidentRecord(incident, await _events(unit, incident_id))
-        recipients = self._routing.recipients(_route_criteria(incident), now)
-        pagers = tuple(name for name in known.channels if name in self._pagers) if known else ()
-        decision = decide(known, record, now, Reminders(len(recipients.then), recipients.every), paged=bool(pagers))
-        if decision.known is None or (decision.change is None and decision.known == known):
-            return decision
-        channels = pagers if ends_quietly(known, decision.known) else _channels(decision, recipients)
-        learned = decision.known.model_copy(
-            update={"channels": tuple(dict.fromkeys((*decision.known.channels, *channels)))}
+    async def _until_needed(self) -> None:
+        now = self._database.now()
+        seconds = (min(self._deadlines.values(), default=now + timedelta(hours=1)) - now).total_seconds()
+        # Not `wait_for`, which may swallow a cancellation in Python 3.11.
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(max(0.0, min(seconds, TICK_SECONDS))):
+                await self._changed.wait()
+
+    async def _look_once(self) -> None:
+        """Follow the ledger, and deal with the most severe of the incidents that wait."""
+        now = self._database.now()
+        async with self._database.read(urgent=True) as unit:
+            await self._note_changes(unit, now)
+            batch = [] if self._histories.is_behind else self._next_batch()
+            dispatches = await self._prepare(unit, batch, now) if batch else []
+        await self._apply([each for each in dispatches if each.changes_something], now)
+        pagers = {name for name, channel in self._routing.channels.items() if channel.acknowledges}
+        for each in dispatches:
+            if pagers and each.paging.holder and await queue_acknowledgement(self._database, each.incident.id, pagers):
+                self._queued()
+        self.looked_at = time.monotonic()
+
+    async def _note_changes(self, unit: Unit, now: datetime) -> None:
+        for fact in await self._histories.follow(unit, now):
+            stated = (fact.payload.get("severity"), fact.payload.get("to"), self._severities.get(fact.incident_id))
+            self._severities[fact.incident_id] = next((each for each in SEVERITIES if each in stated), "high")
+            self._mark([fact.incident_id], now)
+        if self._now is None:
+            self._severities |= await unit.paging.unsettled(RECENT_INCIDENTS)
+            self._mark(self._severities, now)
+        conditions = self._routing.state_at(now), self._histories.silences(now)
+        if conditions != self._conditions or (self._now is not None and now < self._now):
+            self._mark(self._histories.followed(), now)
+        self._conditions, self._now = conditions, now
+        self._mark([each for each, at in self._deadlines.items() if at <= now], now)
+
+    def _mark(self, incidents: Iterable[IncidentId], now: datetime) -> None:
+        for each in incidents:
+            self._deadlines.pop(each, None)
+            self._waiting.setdefault(each, now)
+
+    def _is_urgent(self, incident_id: IncidentId) -> bool:
+        return self._severities.get(incident_id, "high") in URGENT
+
+    def _next_batch(self) -> list[IncidentId]:
+        """Remove the most severe incidents from those that wait. Urgent ones share no batch with milder ones."""
+        first = heapq.nsmallest(
+            INCIDENTS_AT_ONCE, self._waiting, key=lambda each: SEVERITIES.index(self._severities.get(each, "high"))
         )
-        async with self._database.read() as unit:
-            alerts = await unit.alerts.of_incident(incident_id)
-        async with self._database.write() as unit:
-            if await unit.outbox.known(incident_id) != known:
-                return Decision(None, known, now)  # another process was faster: look again
-            await unit.outbox.remember(incident_id, learned)
-            if decision.change is not None:
-                notification = self._notification(decision, learned, channels, record, alerts, now)
-                if channels:
-                    await unit.outbox.add(notification)
-                else:
-                    await publish(unit, notification)
-        if decision.change is not None:
-            self._queued()
-        return decision
+        batch = [each for each in first if self._is_urgent(each)] or first
+        for each in batch:
+            del self._waiting[each]
+        return batch
 
-    async def _look_at(self, incidents: Iterable[IncidentId]) -> None:
-        for incident_id in incidents:
+    async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
+        dispatches: list[Dispatch] = []
+        settled = set(batch)
+        for incident, known in await unit.paging.states(batch):
             await asyncio.sleep(0)  # SQLite is read in the event loop
-            self._due.pop(incident_id, None)
+            settled.remove(incident.id)
             try:
-                decision = await self.look(incident_id, datetime.now(UTC))
-            except UnknownIncident:
+                history, silences = await self._histories.of(unit, incident.id), self._histories.silences(now)
+                found = await prepare(unit, incident, history, known, self._routing, silences, self._page, now)
+            except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
+                self._failed(incident.id, error, now)
                 continue
-            except Exception:
-                log.exception("incident=<%s> | deciding whether to notify people failed, trying again", incident_id)
-                self._due[incident_id] = datetime.now(UTC) + RETRY_AFTER
-                continue
-            if decision is not None and decision.look_again_at is not None:
-                self._due[incident_id] = decision.look_again_at
+            self.failing.discard(incident.id)
+            dispatches.append(found)
+            self._severities[incident.id] = (
+                found.paging.active[0].condition.severity if found.paging.active else "medium"
+            )
+            if found.look_again_at is not None:
+                self._deadlines[incident.id] = found.look_again_at
+            elif incident.ended_at is not None:
+                settled.add(incident.id)
+        for incident_id in settled:
+            self._histories.forget(incident_id)
+            self._severities.pop(incident_id, None)
+        return dispatches
 
-    async def _unsettled(self) -> set[IncidentId]:
-        """The incidents that may have changed while no watcher ran."""
-        async with self._database.read() as unit:
-            now = Moment(datetime.now(UTC))
-            ended = await unit.incident_list.page(Filters(), now, "over", "urgent", RECENT_INCIDENTS)
-            found = (*await unit.incidents.unfinished(), *ended)
-        return {incident.id for incident in found if incident.practice_run is None}
+    async def _apply(self, dispatches: list[Dispatch], now: datetime) -> None:
+        """Store the dispatches in one transaction or, if one of them makes that fail, each in its own."""
+        if not dispatches:
+            return
+        try:
+            async with self._database.write(
+                urgent=any(self._is_urgent(each.incident.id) for each in dispatches)
+            ) as unit:
+                outdated = await apply(unit, dispatches, now)
+        except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
+            if len(dispatches) == 1 or is_unavailable(error):
+                for each in dispatches:
+                    self._failed(each.incident.id, error, now)
+            else:
+                for each in dispatches:
+                    await self._apply([each], now)
+            return
+        self._mark(outdated, now)
+        if any(each.notifications for each in dispatches):
+            self._queued()
 
-    def _notification(
-        self,
-        decision: Decision,
-        known: Known,
-        channels: Sequence[str],
-        record: IncidentRecord,
-        alerts: Sequence[Alert],
-        now: datetime,
-    ) -> Notification:
-        if decision.change is None:
-            raise ValueError(f"there is no change to notify about in {record.incident.id!r}")
-        page = page_of(self._page, record.incident.id)
-        return Notification(
-            incident_id=record.incident.id,
-            audience="on_call" if known.phase in ASKS else "stakeholders",
-            severity=record.incident.severity,
-            urgent=is_urgent(decision.change, known),
-            ending=known.phase in ENDED,
-            subject=subject_of(decision.change, record, is_merged=known.phase == "over" and not alerts),
-            body=body_of(record, alerts, page, now),
-            line=line_of(record, alerts),
-            link=page,
-            created_at=now,
-            deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
-        )
-
-
-def _channels(decision: Decision, recipients: Recipients) -> tuple[str, ...]:
-    """The channels for a message: whoever is to be notified now and, at the end, whoever was notified before."""
-    if decision.change is None or decision.known is None:
-        return ()
-    if decision.change == "untaken":
-        return recipients.then[decision.known.reminders - 1]
-    told = decision.known.channels if decision.known.phase in ENDED else ()
-    return tuple(dict.fromkeys((*recipients.first, *told)))
-
-
-async def _is_quiet(unit: Unit, incident: Incident, now: datetime) -> bool:
-    """Whether it is snoozed or silenced. Its end is never held back from people who know of it."""
-    if incident.ended_at is not None:
-        return False
-    return (incident.snoozed_until or now) > now or await unit.incident_list.is_silenced(
-        incident.id, await moment(unit, now)
-    )
-
-
-async def _events(unit: Unit, incident_id: IncidentId) -> tuple[Event, ...]:
-    """The events that a message depends on, oldest first; only the newest of many alerts."""
-    alerts = await unit.ledger.newest_of(incident_id, _ALERTS, NEWEST_ALERTS)
-    others = await unit.ledger.newest_of(incident_id, _OTHER_EVENTS, NEWEST_EVENTS)
-    return tuple(sorted((*alerts, *others), key=lambda event: event.sequence))
-
-
-def _route_criteria(incident: Incident) -> RouteCriteria:
-    places = (incident.environment, incident.namespace, *incident.scope.values())
-    return RouteCriteria(incident.severity, incident.services, tuple(dict.fromkeys(place for place in places if place)))
+    def _failed(self, incident_id: IncidentId, error: Exception, now: datetime) -> None:
+        log.error("incident=<%s> | deciding whom to notify failed, trying again", incident_id, exc_info=error)
+        self.failing.add(incident_id)
+        self._deadlines[incident_id] = now + RETRY_AFTER

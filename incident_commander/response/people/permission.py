@@ -53,7 +53,7 @@ class Permission:
             Forbidden, TooManyRuns: It does not.
         """
         match rule.needs:
-            case "nothing" | "sender" | "signature":
+            case "nothing" | "sender" | "signature" | "link":
                 return
             case "account":
                 allowed, needed = who.has_account, "a sign-in with your own account, not a token"

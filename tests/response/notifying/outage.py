@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.domain.alert import Alert, AlertStatus, Severity
+from incident_commander.domain.alert import SEVERITIES, Alert, AlertStatus, Severity
 from incident_commander.domain.base import Digest, Fingerprint, IncidentId, JsonObject, ServiceName
 from incident_commander.domain.event import Event, EventKind
 from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis
@@ -11,8 +11,10 @@ from incident_commander.domain.incident import Incident, IncidentStatus
 from incident_commander.domain.notification import Known
 from incident_commander.domain.plan import Action, ApprovalRequest, Plan
 from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.notifying.decision import Reminders, decide
+from incident_commander.response.notifying.decision import decide
+from incident_commander.response.notifying.history import History
 from incident_commander.response.notifying.message import body_of, subject_of
+from incident_commander.store.paging import Fact
 
 BEGAN = datetime(2026, 12, 18, 3, 11, tzinfo=UTC)
 CHECKOUT, ORDERS = ServiceName("checkout"), ServiceName("orders")
@@ -24,7 +26,6 @@ OPENED = Incident(
     id=IncidentId("inc-1"), title="HighErrorRatio on checkout", status="open", severity="critical",
     services=(CHECKOUT,), sources=("alertmanager",), clock="wall", began_at=BEGAN, opened_at=BEGAN,
 )  # fmt: skip
-NOBODY_ELSE = Reminders()
 PAGE = "https://commander.example/ops?incident=inc-1"
 
 
@@ -60,7 +61,7 @@ class Outage:
     incident: Incident = OPENED
     events: list[Event] = field(default_factory=list)
     known: Known | None = None
-    reminders: Reminders = NOBODY_ELSE
+    history: History = field(default_factory=History)
     heard: list[str] = field(default_factory=list)
 
     @property
@@ -78,10 +79,15 @@ class Outage:
                 previous_hash=Digest("0" * 64), hash=Digest("0" * 64),
             )
         )  # fmt: skip
+        self.history.add(Fact(self.incident.id, number, kind, "test", at(seconds), payload or {}))
 
     def alerts(self, seconds: float, severity: Severity = "critical", service: ServiceName = CHECKOUT) -> None:
         """An alert joins."""
-        self.write(seconds, "alert.grouped", {"severity": severity, "service": service})
+        self.write(
+            seconds,
+            "alert.grouped",
+            {"name": "HighErrorRatio", "fingerprint": str(seconds), "severity": severity, "service": service},
+        )
         services = tuple(dict.fromkeys((*self.incident.services, service)))
         worst = min(severity, self.incident.severity, key=("critical", "high", "medium", "low").index)
         self.incident = self.incident.model_copy(update={"services": services, "severity": worst})
@@ -104,12 +110,13 @@ class Outage:
         self.becomes(seconds, "awaiting_approval")
 
     def hear(self, seconds: float) -> list[str]:
-        """The subjects that people get at a time."""
-        decision = decide(self.known, self.record, at(seconds), self.reminders)
+        """The subjects of the updates that people get at a time."""
+        active = sorted(self.history.firing.values(), key=lambda each: SEVERITIES.index(each.condition.severity))
+        decision = decide(self.known, self.incident, self.history, active, at(seconds))
         self.known = decision.known
         if decision.change is None:
             return []
-        self.heard.append(subject_of(decision.change, self.record))
+        self.heard.append(subject_of(decision.change, self.record, decision.known.severity))
         return self.heard[-1:]
 
     def says(self, seconds: float, *alerts: Alert) -> str:

@@ -1,11 +1,8 @@
 """People hear of an incident when it matters to them, once, and of nothing else."""
 
-from datetime import timedelta
-
 import pytest
 
 from incident_commander.domain.alert import Severity
-from incident_commander.response.notifying.decision import Reminders
 
 from .outage import CHECKOUT, ORDERS, SCALE, Outage, diagnosis
 
@@ -32,7 +29,7 @@ def test_the_first_message_waits_for_the_investigation_and_says_what_is_needed()
     assert outage.hear(5) == outage.hear(3600) == []
 
 
-@pytest.mark.parametrize(("severity", "patience"), [("critical", 10), ("high", 10), ("medium", 30)])
+@pytest.mark.parametrize(("severity", "patience"), [("critical", 2), ("high", 10), ("medium", 30)])
 def test_the_first_message_waits_no_longer_than_its_severity_allows(severity: Severity, patience: int) -> None:
     outage = Outage()
     outage.incident = outage.incident.model_copy(update={"severity": severity})
@@ -72,9 +69,9 @@ def test_more_alerts_of_the_same_are_silent_and_worse_ones_are_told_once() -> No
     outage.alerts(100, "medium")
     assert outage.hear(200) == []
     outage.alerts(300, "critical")
-    assert outage.hear(305) == []
-    outage.is_diagnosed(306, diagnosis())
-    assert outage.hear(306) == [f"CRITICAL, now worse, needs you: {TITLE}"]
+    assert outage.hear(300.5) == []
+    outage.is_diagnosed(301, diagnosis())
+    assert outage.hear(301) == [f"CRITICAL, now worse, needs you: {TITLE}"]
     assert outage.hear(900) == []
 
 
@@ -137,20 +134,6 @@ def test_an_incident_that_comes_and_goes_is_over_only_when_it_stays_away() -> No
         "CRITICAL, needs you", "CRITICAL, over", "CRITICAL, back, needs you",
     ]  # fmt: skip
     assert outage.hear(2500) == [f"CRITICAL, over: {TITLE}"]
-
-
-def test_the_next_people_are_notified_until_somebody_takes_it() -> None:
-    outage = escalated()
-    outage.reminders = Reminders(count=2, every=timedelta(minutes=5))
-    outage.hear(4)
-    assert outage.hear(300) == []
-    assert outage.hear(304) == [f"CRITICAL, nobody has taken it: {TITLE}"]
-    assert outage.hear(305) == []
-    outage.write(306, "incident.taken", {"by": "Ana"})
-    assert outage.hear(3000) == []
-    outage.write(3001, "incident.released")
-    assert len(outage.hear(3001)) == 1
-    assert outage.hear(9000) == []
 
 
 def test_what_an_earlier_version_told_is_not_told_again() -> None:

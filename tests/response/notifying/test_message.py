@@ -85,7 +85,7 @@ def test_an_incident_that_came_back_is_told_from_then_on() -> None:
 
 def test_who_has_it_is_named() -> None:
     outage = told_to_a_person()
-    outage.write(60, "incident.taken", {"by": "Ana"})
+    outage.incident = outage.incident.updated({"taken_by": "Ana"})
     assert "Ana has it. Approve or deny" in outage.says(240)
 
 

@@ -24,7 +24,7 @@ from incident_commander.notify.pagerduty import alert_keys
 from incident_commander.notify.routing import Routing
 from incident_commander.response.assignment import take
 from incident_commander.response.manual import ManualControl
-from incident_commander.response.notifying import batch
+from incident_commander.response.notifying import attempts
 from incident_commander.response.notifying.watcher import Watcher
 from incident_commander.response.people.pagerduty import PagerDutyWebhooks
 from incident_commander.store import Database
@@ -52,7 +52,7 @@ class Linked:
 
     async def look(self) -> None:
         watcher = Watcher(self.database, Routing(channels_of([CHANNEL], "")), "", lambda: None)
-        await watcher.look(ONE, datetime.now(UTC))
+        await watcher.look()
 
     async def sent(self) -> list[str]:
         """All actions that PagerDuty received, once the outbox is empty."""
@@ -136,7 +136,7 @@ async def test_a_medium_incident_that_needed_nobody_is_resolved(linked: Linked) 
 async def test_a_failed_trigger_is_repeated_before_an_acknowledgement_and_never_after_a_resolve(
     linked: Linked, monkeypatch: pytest.MonkeyPatch, closed: bool, then: list[str]
 ) -> None:
-    monkeypatch.setattr(batch, "FIRST_RETRY", timedelta(seconds=300 if closed else 0.1))
+    monkeypatch.setattr(attempts, "FIRST_RETRY", timedelta(seconds=300 if closed else 0.1))
     linked.server.answer = lambda _: Reply(status=500 if len(linked.server.requests) == 1 else 202)
     await breaks(linked.database, ONE)
     await take(linked.database, ONE, "Ben", "Ben")

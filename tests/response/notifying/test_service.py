@@ -13,10 +13,9 @@ from sqlalchemy.exc import OperationalError
 from incident_commander.domain.alert import Severity
 from incident_commander.domain.base import IncidentId, JsonObject, RunId
 from incident_commander.domain.event import EventKind, NewEvent, Update
-from incident_commander.domain.notification import Delivery, Notification
+from incident_commander.domain.notification import Notification
 from incident_commander.notify import channels_of
 from incident_commander.notify.routing import Routing
-from incident_commander.response.notifying.batch import next_batch
 from incident_commander.response.notifying.service import Notifications
 from incident_commander.response.notifying.watcher import Watcher
 from incident_commander.store import Database, Outbox
@@ -35,7 +34,15 @@ async def breaks(database: Database, incident_id: str, severity: Severity = "hig
     async with database.write() as unit:
         await unit.incidents.add(broken)
         await unit.alerts.save(alert(incident_id), IncidentId(incident_id))
+        await unit.ledger.append(fired(incident_id, severity))
         await unit.ledger.append(happened(incident_id, "diagnosis.made", diagnosis().model_dump(mode="json")))
+
+
+def fired(incident_id: str, severity: Severity, kind: EventKind = "alert.grouped") -> NewEvent:
+    """The event of an incident's only alert."""
+    return happened(
+        incident_id, kind, {"name": "Errors", "service": "", "severity": severity, "fingerprint": incident_id}
+    )
 
 
 def happened(incident_id: str, kind: EventKind, payload: JsonObject | None = None) -> NewEvent:
@@ -51,6 +58,7 @@ async def ends(database: Database, incident_id: str) -> None:
     async with database.write() as unit:
         found = await unit.incidents.get(IncidentId(incident_id))
         await unit.incidents.update(found.model_copy(update={"status": "closed", "ended_at": datetime.now(UTC)}))
+        await unit.ledger.append(happened(incident_id, "incident.status_changed", {"to": "closed", "reason": "so"}))
 
 
 @contextlib.asynccontextmanager
@@ -101,7 +109,7 @@ async def test_an_incident_is_told_once_and_its_timeline_says_to_whom(home: Home
         await breaks(database, "inc-1")
         (update,) = await told(database, "inc-1")
         async with database.write() as unit:
-            await unit.ledger.append(happened("inc-1", "alert.resent"))
+            await unit.ledger.append(fired("inc-1", "high", "alert.resent"))
         await ends(database, "inc-1")
         await told(database, "inc-1", 2)
     assert titles(receiver) == ["HIGH, needs you: Errors of inc-1", "HIGH, over: Errors of inc-1"]
@@ -110,35 +118,22 @@ async def test_an_incident_is_told_once_and_its_timeline_says_to_whom(home: Home
     assert "https://ic.example/ops/incidents/inc-1" in update.body
 
 
-async def test_what_has_gathered_comes_as_one_message_after_what_is_urgent(tmp_path: Path, receiver: Receiver) -> None:
+async def test_what_has_gathered_comes_as_one_message_apart_from_what_is_urgent(
+    tmp_path: Path, receiver: Receiver
+) -> None:
     names = [f"inc-{number}" for number in range(7)]
     async with opened(tmp_path) as database:
         url = f"{receiver.url}/".replace("http://", "json://")
         watcher = Watcher(database, Routing(channels_of([url], "")), "https://ic.example/ops", lambda: None)
         for name in (*names, "urgent"):
             await breaks(database, name, "critical" if name == "urgent" else "medium")
-            await watcher.look(IncidentId(name), datetime.now(UTC))
+        await watcher.look()
         async with notifying(database, f"{receiver.url}/"):
             for name in names:
                 await told(database, name)
-    assert titles(receiver) == ["CRITICAL, needs you: Errors of urgent", "MEDIUM: 7 incidents (7 need you)"]
-    assert all(f"Errors of {name}" in str(receiver.posted("/")[1]) for name in names)
-
-
-def test_after_a_list_the_next_one_waits_and_what_is_urgent_does_not() -> None:
-    def due(*, urgent: bool) -> tuple[Notification, Delivery]:
-        delivery = Delivery(channel="a", next_at=datetime.now(UTC))
-        waiting = Notification(
-            incident_id=IncidentId("inc-1"), audience="on_call", severity="high", urgent=urgent, subject="", body="",
-            line="", created_at=datetime.now(UTC), deliveries=(delivery,),
-        )  # fmt: skip
-        return waiting, delivery
-
-    calm, urgent = due(urgent=False), due(urgent=True)
-    assert next_batch({1: calm, 2: calm}, apart=False, may_list=False) == {}
-    assert next_batch({1: calm, 2: urgent}, apart=False, may_list=False).keys() == {2}
-    assert next_batch({1: calm, 2: calm}, apart=False, may_list=True).keys() == {1, 2}
-    assert next_batch({1: calm, 2: calm}, apart=True, may_list=False).keys() == {1}
+            await told(database, "urgent")
+    assert sorted(titles(receiver)) == ["CRITICAL, needs you: Errors of urgent", "MEDIUM: 7 incidents (7 need you)"]
+    assert all(f"Errors of {name}" in str(receiver.posted("/")) for name in names)
 
 
 async def test_what_waits_when_a_process_dies_is_sent_by_the_next(tmp_path: Path, receiver: Receiver) -> None:
@@ -160,7 +155,7 @@ async def test_a_channel_that_fails_holds_up_no_other_and_health_names_it(tmp_pa
         (update,) = await told(database, "inc-1")
         (row,) = await service.state()
     assert row.state == "degraded"
-    assert row.detail.startswith("json://127.0.0.1:1 has not taken 1 message, it is tried again: ")
+    assert row.detail.startswith("json://127.0.0.1:1 has not accepted 1 message and is being retried: ")
     assert len(titles(receiver)) == len(update.delivered_to) == len(update.failures) == 1
 
 

@@ -1,0 +1,115 @@
+"""The page behind the link in a message to a person, on which they acknowledge an incident without signing in."""
+
+from contextlib import suppress
+from html import escape
+from typing import Annotated
+
+from fastapi import APIRouter, Query
+from fastapi.responses import HTMLResponse
+
+from ..domain.base import IncidentId
+from ..domain.incident import Incident
+from ..domain.texts.messages import some_of
+from ..response.assignment import take
+from ..response.manual import NotPossible
+from ..response.notifying.histories import standing
+from ..response.notifying.links import PATH, BadLink
+from ..response.notifying.message import page_of
+from ..response.notifying.paging import Paging
+from ..response.notifying.service import Notifications
+from ..store import Database, UnknownIncident
+from .incidents import IncidentKey
+
+ROUTE = f"{PATH}/{{incident_id}}/{{token}}"
+MOST_ALERTS = 8
+_PAGE = """<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="robots" content="noindex">
+<title>{heading} | Incident Commander</title>
+<style>
+:root {{ color-scheme: light dark; }}
+body {{ max-width: 34rem; margin: 0 auto; padding: 1.5rem 1rem; font: 1.0625rem/1.5 system-ui, sans-serif; }}
+main {{ overflow-wrap: anywhere; }}
+h1 {{ font-size: 1.5rem; line-height: 1.25; }}
+h2 {{ font-size: 1.125rem; }}
+button {{ width: 100%; padding: 1rem; border: 0; border-radius: .5rem; font: inherit; }}
+button {{ background: #1d4ed8; color: #fff; font-weight: 600; }}
+a {{ display: inline-block; padding: .75rem 0; }}
+</style>
+<main><p>Incident Commander</p><h1>{heading}</h1>{content}</main>
+</html>"""
+
+
+def acknowledge_router(database: Database, notifications: Notifications) -> APIRouter:
+    """`GET` only shows the incident, since mail scanners and chat previews open links. `POST` acknowledges it."""
+    router = APIRouter(tags=["on call"], default_response_class=HTMLResponse)
+
+    async def answer(incident_id: IncidentId, token: str, *, confirms: bool, seen: int | None = None) -> HTMLResponse:
+        routing, link = notifications.routing, _link(page_of(notifications.page, incident_id))
+        try:
+            person = notifications.links.person(
+                incident_id, token, routing.file.people if routing.file else (), database.now()
+            )
+            incident, paging, newest = await standing(database, routing, incident_id)
+        except BadLink as error:
+            return _page("This link cannot be used", f"<p>{escape(str(error))}</p>{link}", 403)
+        except UnknownIncident:
+            return _page("This incident no longer exists", "", 404)
+        if confirms:
+            with suppress(NotPossible):  # it has ended, which the page says
+                reason = "acknowledged with the link in a message"
+                await take(
+                    database, incident_id, person, person, reason, seen=newest if seen is None else min(seen, newest)
+                )
+            incident, paging, newest = await standing(database, routing, incident_id)
+        heading, state = _state(incident, paging, person, newest, confirmed=confirms)
+        return _page(heading, f"{_about(incident, paging)}{state}{link}")
+
+    @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
+    async def show(incident_id: IncidentKey, token: str) -> HTMLResponse:
+        return await answer(IncidentId(incident_id), token, confirms=False)
+
+    @router.post(ROUTE, summary="Acknowledge an incident as the person for whom the link was made")
+    async def confirm(
+        incident_id: IncidentKey,
+        token: str,
+        seen: Annotated[int | None, Query(ge=0, description="The ledger's last event when the page was shown.")] = None,
+    ) -> HTMLResponse:
+        return await answer(IncidentId(incident_id), token, confirms=True, seen=seen)
+
+    return router
+
+
+def _state(incident: Incident, paging: Paging, person: str, newest: int, *, confirmed: bool) -> tuple[str, str]:
+    """The heading, and what the person can do."""
+    if incident.ended_at is not None:
+        return f"This incident is {incident.status}", "<p>There is nothing to acknowledge.</p>"
+    if paging.holder == person:
+        return (
+            "You have acknowledged this incident",
+            "<p>It is not escalated further unless it gets worse or comes back.</p>",
+        )
+    button = f"{'Take over' if paging.holder else 'Acknowledge'} as {escape(person)}"
+    form = f'<form method="post" action="?seen={newest}"><button>{button}</button></form>'
+    if paging.holder:
+        return f"{escape(paging.holder)} has acknowledged this incident", form
+    if confirmed:
+        return "The incident has changed", f"<p>A new alert arrived while this page was open. Confirm again.</p>{form}"
+    return "Acknowledge this incident?", f"<p>Acknowledging stops the escalation to the next people.</p>{form}"
+
+
+def _about(incident: Incident, paging: Paging) -> str:
+    conditions = (each.condition for each in paging.active)
+    alerts = [f"{each.name}{f' on {each.service}' if each.service else ''} ({each.severity})" for each in conditions]
+    firing = f"<p>Firing now: {escape(some_of(list(dict.fromkeys(alerts)), MOST_ALERTS))}.</p>" if alerts else ""
+    return f"<h2>{escape(incident.title)}</h2><p>It began on {incident.began_at:%d %b at %H:%M} UTC.</p>{firing}"
+
+
+def _link(url: str) -> str:
+    return f'<a href="{escape(url)}">Open the incident</a>'
+
+
+def _page(heading: str, content: str, status: int = 200) -> HTMLResponse:
+    return HTMLResponse(_PAGE.format(heading=heading, content=content), status)

@@ -1,0 +1,46 @@
+"""The route that sends a test page."""
+
+from fastapi import APIRouter, Request
+from pydantic import BaseModel, ConfigDict, Field
+
+from ..notify.trial import Tested, UnknownRecipient
+from ..response.notifying.service import Notifications
+from .body import body_of, read_as
+from .operators import GUARDED, Acting
+from .problems import Refused
+
+
+class TrialAsked(BaseModel):
+    """Who gets the test page."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    name: str = Field(max_length=200, description="A person, a channel or a schedule of the routes file.")
+
+
+class Trial(BaseModel):
+    """The result on each channel. `delivered` is true if all of them accepted the page."""
+
+    delivered: bool
+    channels: tuple[Tested, ...]
+
+
+def notify_router(notifications: Notifications) -> APIRouter:
+    """`POST /api/notify/test`."""
+    router = APIRouter(tags=["on call"])
+
+    @router.post(
+        "/api/notify/test",
+        responses=GUARDED,
+        summary="Send a real test page, and report which channels accepted it",
+        openapi_extra=body_of(TrialAsked),
+    )
+    async def test_page(request: Request, operator: Acting) -> Trial:
+        name = (await read_as(TrialAsked, request)).name
+        try:
+            results = await notifications.send_test(name, operator.name)
+        except UnknownRecipient as error:
+            raise Refused(422, "name", name, str(error), "send a name from the routes file") from error
+        return Trial(delivered=not any(each.failure for each in results), channels=results)
+
+    return router

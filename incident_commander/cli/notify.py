@@ -1,0 +1,128 @@
+"""`incident-commander notify`: sends a test page, and explains who would be paged for an alert."""
+
+import asyncio
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from itertools import groupby
+from typing import Annotated
+
+import typer
+
+from ..connections import routing_of, service_names
+from ..domain.alert import Alert
+from ..domain.settings import Settings, read_settings
+from ..domain.texts import wording as text
+from ..ingest import parse_alertmanager
+from ..notify.routing import Routing
+from ..notify.trial import UnknownRecipient, send_test
+from ..response.notifying.explaining import Period, explain
+from ..response.notifying.history import Condition
+from .checks.notifications import stored_state
+from .installed import person
+
+app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
+
+
+@app.command("test")
+def trial(
+    name: Annotated[
+        str, typer.Argument(metavar="PERSON|CHANNEL", help="A name in the routes file; also a schedule's.")
+    ],
+    by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
+) -> None:
+    """Send a real page with critical priority, and report whether each channel accepted it. Exits with 1 if not."""
+    settings = read_settings()
+    routing = routing_of(settings)
+    if routing.file is not None and name.lower() in map(str.lower, routing.file.schedules):
+        asyncio.run(stored_state(settings, routing))
+    try:
+        results = asyncio.run(send_test(routing, name, person(by), datetime.now(UTC)))
+    except UnknownRecipient as error:
+        raise typer.BadParameter(str(error), param_hint="PERSON|CHANNEL") from error
+    for each in results:
+        typer.echo(f"failed     {each.channel}: {each.failure}" if each.failure else f"delivered  {each.channel}")
+    if any(each.failure for each in results):
+        raise typer.Exit(1)
+
+
+@app.command("explain")
+def explain_command(
+    labels: Annotated[list[str], typer.Argument(metavar="LABEL=VALUE...", help="The labels of an alert.")],
+    at: Annotated[str, typer.Option("--at", help="When it fires, such as 2027-01-09T03:00+01:00. [default: now]")] = "",
+) -> None:
+    """Print who would be paged for an alert, when, and by which route, if nobody acknowledged. Sends nothing."""
+    settings, began_at = read_settings(), _time(at)
+    routing = routing_of(settings)
+    alert = _alert(labels, settings, began_at)
+    condition, periods = explain(alert, routing, asyncio.run(stored_state(settings, routing)).silences, began_at)
+    typer.echo(_read_as(condition, began_at))
+    if condition.severity == "low":
+        typer.echo("Nobody is notified, because its severity is low.")
+        return
+    for period in periods:
+        typer.echo("\n".join(("", *_lines(period, routing, began_at))))
+    named = {name for period in periods for name in (*period.route.notify, *period.route.then)}
+    for name in sorted(named.intersection(routing.on_call.schedules) if routing.on_call else ()):
+        for problem in routing.on_call.problems(name, began_at) if routing.on_call else ():
+            typer.echo(f"\nWarning about the schedule {name}: {problem}")
+
+
+def _time(written: str) -> datetime:
+    """A time in ISO 8601, in UTC unless it has an offset."""
+    try:
+        moment = (
+            datetime.fromisoformat(written.strip().upper().removesuffix("UTC").strip())
+            if written
+            else datetime.now(UTC)
+        )
+        if not 2000 <= moment.year < 2200:
+            raise ValueError(written)
+    except ValueError:
+        problem = f"{written!r} is not a time; write it as 2027-01-09T03:00+01:00, or without the offset for UTC"
+        raise typer.BadParameter(problem, param_hint="--at") from None
+    return moment.replace(microsecond=0, tzinfo=moment.tzinfo or UTC)
+
+
+def _alert(written: list[str], settings: Settings, now: datetime) -> Alert:
+    """The alert as the Alertmanager endpoint would read it."""
+    if wrong := next((each for each in written if not each.partition("=")[0] or "=" not in each), None):
+        raise typer.BadParameter(f"{wrong!r} is not a label; write it as service=checkout", param_hint="LABEL=VALUE")
+    labels = {name.strip(): value.strip().strip('"') for name, _, value in (each.partition("=") for each in written)}
+    parsed = parse_alertmanager({"alerts": [{"status": "firing", "labels": {"alertname": "Example", **labels}}]}, now)
+    if not parsed.alerts:
+        raise typer.BadParameter("; ".join(map(str, parsed.bad)), param_hint="LABEL=VALUE")
+    for note in parsed.notes:
+        typer.echo(f"Note: {note}")
+    (alert,) = parsed.alerts
+    return alert.updated({"service": service_names(settings).get(alert.service or "", alert.service)})
+
+
+def _read_as(condition: Condition, began_at: datetime) -> str:
+    service = f"the service {condition.service}" if condition.service else "no service"
+    places = f"the environments {', '.join(condition.places)}" if condition.places else "no environment"
+    when = f"{began_at:%a %d %b %Y at %H:%M %Z}"
+    return f"The alert fires on {when}. It has severity {condition.severity}, {service} and {places}."
+
+
+def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str]:
+    def clock(at: datetime) -> str:
+        return f"{at.astimezone(began_at.tzinfo):%a %H:%M}"
+
+    start = "" if period.began_at == began_at else f"From {clock(period.began_at)}: "
+    if period.silence is not None:
+        yield f"{start}{period.silence.by} has silenced it until {period.silence.ends_at:%d %b %H:%M} UTC."
+        return
+    if routing.file is None:
+        yield "There is no routes file, so only IC_NOTIFY_URLS applies."
+    else:
+        number = next(number for number, each in enumerate(routing.file.routes, 1) if each is period.route)
+        yield f"{start}Route {number} matches ({period.route.conditions or 'it has no conditions'})."
+    for at, pages in groupby(period.pages, key=lambda each: each[0]):
+        after = f"after {text.duration((at - began_at).total_seconds())}" if at > began_at else "at once"
+        yield from (f"  {clock(at)}  {after:<16}  {due.channel}" for _, due in pages)
+    if not period.pages:
+        yield "  Nobody is notified."
+    if period.repeats_at is not None:
+        rounds = routing.chain(period.route, period.repeats_at).rounds
+        until = "until somebody acknowledges" if rounds is None else text.counted(rounds - 1, "time")
+        yield f"  {clock(period.repeats_at)}  The chain starts again. It is repeated {until}."

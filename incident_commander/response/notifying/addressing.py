@@ -1,0 +1,127 @@
+"""Combines an incident's due pages and its update into messages, so that each channel gets one at a time."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from ...domain.alert import URGENT, Severity
+from ...domain.event import EventKind
+from ...domain.incident import Incident
+from ...domain.notification import Delivery, Known, Notification, PageOf
+from ...domain.record import IncidentRecord
+from ...notify.routing import Routing
+from ...store import Unit
+from .decision import ASKS, ENDED, Change, Decision, ends_quietly, is_urgent
+from .history import Condition, History
+from .message import body_of, line_of, page_of, phase_of, subject_of
+from .paging import Paging
+
+JUST_PAGED = timedelta(minutes=1)
+"""Within this time after a page, the result of the investigation follows as an update that wakes nobody again."""
+NEWEST_EVENTS = 100
+_KINDS: tuple[EventKind, ...] = (
+    "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
+    "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
+    "action.unknown", "rollback.received", "order.accepted",
+)  # fmt: skip
+"""The events that the text of a message depends on."""
+
+
+@dataclass(slots=True)
+class Envelope:
+    """A message that has recipients but no text yet.
+
+    Attributes:
+        channels: With the steps of escalations that each delivers.
+        condition: The alert that it pages for; None for an update.
+        resets_pager: Whether it only resolves a pager's own incident, which would not page again while acknowledged.
+    """
+
+    change: Change
+    severity: Severity
+    urgent: bool
+    channels: dict[str, list[PageOf]] = field(default_factory=dict)
+    condition: Condition | None = None
+    repeated: bool = False
+    resets_pager: bool = False
+
+
+def envelopes(
+    paging: Paging, update: Decision, before: Known | None, history: History, routing: Routing, now: datetime
+) -> list[Envelope]:
+    """The messages for the pages that are due, the most severe first, and for the update if there is one."""
+    pages: dict[tuple[str, Change], Envelope] = {}
+    of_channel: dict[str, Envelope] = {}
+    for due in paging.due:
+        if due.channel not in of_channel:
+            severity = due.condition.severity
+            change = update.change if due.change == "new" and update.change in ("back", "worse") else due.change
+            new = Envelope(
+                change or due.change,
+                severity,
+                severity in URGENT or change == "untaken",
+                {},
+                due.condition,
+                due.is_repeat,
+            )
+            of_channel[due.channel] = pages.setdefault((due.page.route, due.change), new)
+        of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
+    found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
+    if update.change is None or update.known is None:
+        return found
+    others = [name for name in _updated(paging, update.known, before, routing) if name not in of_channel]
+    if others or not pages:
+        just_paged = any(now - each.started_at < JUST_PAGED for each in paging.paged.escalations.values())
+        urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
+        found.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
+    return found
+
+
+async def written(
+    unit: Unit, incident: Incident, addressed: Sequence[Envelope], ops: str, now: datetime
+) -> list[Notification]:
+    """The messages with their texts."""
+    record = IncidentRecord(incident, (await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS))[::-1])
+    alerts, link, phase = await unit.alerts.of_incident(incident.id), page_of(ops, incident.id), phase_of(record)
+    notifications: list[Notification] = []
+    for each in addressed:
+        notification = Notification(
+            incident_id=incident.id,
+            audience="on_call" if phase in ASKS or (each.condition is not None and each.urgent) else "stakeholders",
+            severity=each.severity,
+            urgent=each.urgent,
+            ending=phase in ENDED,
+            subject=subject_of(each.change, record, each.severity, is_merged=phase == "over" and not alerts),
+            body=body_of(record, alerts, link, now, each.condition),
+            line=line_of(record, alerts, each.condition),
+            link=link,
+            created_at=now,
+            repeated=each.repeated,
+            deliveries=tuple(
+                Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
+            ),
+        )
+        if each.resets_pager:
+            text = "The pager's incident is resolved and triggered again, so that it pages again."
+            notification = notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})
+        notifications.append(notification)
+    return notifications
+
+
+def _updated(paging: Paging, known: Known, before: Known | None, routing: Routing) -> list[str]:
+    """The channels that get an update: those of the routes or, at the end, those that were notified before."""
+    names = (*paging.audience, *routing.always)
+    if before is not None and known.phase in ENDED:
+        names = (*before.channels, *routing.always)
+    found = [name for name in dict.fromkeys(names) if name in routing.channels]
+    return [name for name in found if routing.channels[name].keeps_incidents] if ends_quietly(before, known) else found
+
+
+def _pager_resets(
+    paging: Paging, before: Known | None, history: History, routing: Routing, now: datetime
+) -> list[Envelope]:
+    if before is None or before.phase in ENDED or not history.attended or paging.holder:
+        return []
+    again = [due.channel for due in paging.due if due.page.started_at == now and due.channel in before.channels]
+    pagers: dict[str, list[PageOf]] = {name: [] for name in again if routing.channels[name].keeps_incidents}
+    return [Envelope("back", before.severity, True, pagers, resets_pager=True)] if pagers else []

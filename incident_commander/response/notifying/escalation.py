@@ -1,0 +1,124 @@
+"""Walks one escalation chain: which pages are due by now, given when the earlier ones were delivered or failed."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from itertools import count
+
+from ...domain.notification import Page
+from ...notify.routing import Chain, Recipient, Step
+
+CLOCK_TOLERANCE = timedelta(seconds=30)
+"""A deadline that is this much further away than its wait was set before the clock was set back, and counts as due."""
+
+
+@dataclass(frozen=True, slots=True)
+class Owed:
+    """A page that must have been sent by now. `step` goes on counting through repeats; `contact` is 0 for the first."""
+
+    step: int
+    contact: int
+    channel: str
+
+
+@dataclass(slots=True)
+class Walk:
+    """The pages that are owed, and when the next one will be if no delivery ends before then."""
+
+    now: datetime
+    owed: list[Owed] = field(default_factory=list)
+    next_at: datetime | None = None
+
+    def has_come(self, due: datetime, wait: timedelta) -> bool:
+        """Whether a deadline has come. If it has not, it counts for `next_at`."""
+        if not self.now < due <= self.now + wait + CLOCK_TOLERANCE:
+            return True
+        self.next_at = min(due, self.next_at or due)
+        return False
+
+
+def walk(chain: Chain, pages: Sequence[Page], now: datetime, *, urgent: bool, asked_at: datetime | None = None) -> Walk:
+    """The pages of the current round that are owed by now, for a chain whose first step is due.
+
+    Args:
+        pages: The pages that were queued so far.
+        urgent: Whether the alert is critical or high. Only then are later contacts used and the chain repeated.
+        asked_at: Since when a person is needed. An alert that is not urgent escalates only from then on.
+    """
+    found, size = Walk(now), len(chain.steps)
+    if not any(chain.steps):
+        return found
+    reached = max((page.step for page in pages), default=0)
+    rounds = chain.rounds if urgent else 1
+    first = reached - reached % size
+    due: datetime | None = now
+    for number in count(first):
+        if number > first and number % size == 0:
+            is_complete = found.next_at is None and (rounds is None or number < rounds * size)
+            due = _next_round_at(found, pages, chain.wait) if is_complete else None
+        step = _repeated(chain.steps[number % size]) if number >= size else chain.steps[number % size]
+        if number > reached and (due is None or (step and not found.has_come(due, chain.wait))):
+            break
+        if not step:
+            continue
+        sent = {page.channel: page for page in pages if page.step == number}
+        for recipient in step:
+            _contact(found, number, recipient, sent, urgent=urgent)
+        groups = _decisive(step)
+        delivered = _delivered_at((channel for group in groups for channel in group), sent)
+        if any(_failed(group, sent) for group in groups):
+            due = now
+        elif urgent:
+            due = delivered and delivered + chain.wait
+        else:
+            due = delivered and asked_at and max(delivered, asked_at) + chain.wait
+    return found
+
+
+def _contact(found: Walk, step: int, recipient: Recipient, sent: Mapping[str, Page], *, urgent: bool) -> None:
+    """Add a recipient's contacts that are due: each after the delivery of the one before, or once that has failed."""
+    before: tuple[str, ...] = ()
+    for number, contact in enumerate(recipient.contacts):
+        if before and not any(channel in sent for channel in contact.channels):
+            delivered = _delivered_at(before, sent)
+            has_waited = urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
+            if not has_waited and not _failed(before, sent):
+                return
+        found.owed += (Owed(step, number, channel) for channel in contact.channels)
+        before = contact.channels
+
+
+def _decisive(step: Step) -> list[list[str]]:
+    """The groups of channels of which each must accept a page for a step to count as delivered.
+
+    If the step has people, one of them is enough, and a message in a chat does not make up for their failure.
+    """
+    people = [channel for each in step if each.is_person for channel in _channels(each)]
+    return [people] if people else [_channels(each) for each in step]
+
+
+def _next_round_at(found: Walk, pages: Sequence[Page], wait: timedelta) -> datetime | None:
+    """When the next round is due; None while a page of this round has neither been delivered nor failed."""
+    sent = {(page.step, page.channel): page.delivered_at or page.failed_at for page in pages}
+    ends = [sent.get((each.step, each.channel)) for each in found.owed]
+    if None in ends:
+        return None
+    return max((end + wait for end in ends if end and end <= found.now + CLOCK_TOLERANCE), default=found.now)
+
+
+def _repeated(step: Step) -> Step:
+    """A step in a later round: its people, or its shared channels if it has no people."""
+    return tuple(each for each in step if each.is_person) or step
+
+
+def _channels(recipient: Recipient) -> list[str]:
+    return [channel for contact in recipient.contacts for channel in contact.channels]
+
+
+def _delivered_at(channels: Iterable[str], sent: Mapping[str, Page]) -> datetime | None:
+    return min((at for name in channels if name in sent and (at := sent[name].delivered_at)), default=None)
+
+
+def _failed(channels: Iterable[str], sent: Mapping[str, Page]) -> bool:
+    """Whether each of the channels was tried and none has accepted the page."""
+    return all(name in sent and sent[name].failed_at and not sent[name].delivered_at for name in channels)

@@ -1,0 +1,81 @@
+"""Calls an outside service regularly while alerts are accepted and pages are delivered, so that it notices silence."""
+
+from collections.abc import Awaitable, Callable
+from urllib.parse import urlsplit
+
+import httpx
+import structlog
+from pydantic import SecretStr
+
+from ...domain.alert import Alert
+from ...domain.base import Fingerprint, utc_now
+from ...domain.health import HealthRow
+from ...ingest import Intake
+from ...store.upkeep.outage import brief
+
+TIMEOUT_SECONDS = 10.0
+
+log = structlog.get_logger(__name__)
+
+
+class Heartbeat:
+    """The heartbeat of the leader.
+
+    Args:
+        paging_problem: Returns why pages are not getting through; empty if they are.
+        rows: Where the result of the last beat is kept for /health.
+    """
+
+    def __init__(
+        self, url: SecretStr, intake: Intake, paging_problem: Callable[[], Awaitable[str]], rows: dict[str, HealthRow]
+    ) -> None:
+        self._url = url.get_secret_value()
+        self._host = urlsplit(self._url).hostname
+        self._intake = intake
+        self._paging_problem = paging_problem
+        self._rows = rows
+
+    async def beat(self) -> None:
+        """Check the path from the intake to delivery, and call the URL if all of it works."""
+        if problem := await self._path_problem():
+            problem = f"it is withheld: {problem}"
+        elif not (problem := await self._call()):
+            detail = f"{self._host} was last called at {utc_now():%H:%M:%S} UTC"
+            self._rows["heartbeat"] = HealthRow(name="heartbeat", state="ok", detail=detail)
+            return
+        log.warning("reason=<%s> | no heartbeat was delivered", problem)
+        self._rows["heartbeat"] = HealthRow(name="heartbeat", state="degraded", detail=problem)
+
+    async def _path_problem(self) -> str:
+        try:
+            if (await self._intake.accept([_probe()])).failed:
+                return "a test alert could not be stored"
+            return await self._paging_problem()
+        except Exception as error:  # noqa: BLE001 - whatever fails here would fail for a real alert too
+            return f"a test alert could not be stored: {brief(error)}"
+
+    async def _call(self) -> str:
+        try:
+            async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS, follow_redirects=True) as client:
+                answer = await client.get(self._url)
+        except (httpx.HTTPError, httpx.InvalidURL) as error:
+            return f"{self._host} was not reached ({type(error).__name__}); check IC_HEARTBEAT_URL"
+        return "" if answer.is_success else f"{self._host} answered {answer.status_code}; check IC_HEARTBEAT_URL"
+
+
+def _probe() -> Alert:
+    """An alert that takes the path of real ones into the database. It is resolved already, so it opens no incident."""
+    now = utc_now()
+    return Alert(
+        fingerprint=Fingerprint("heartbeat-probe"),
+        name="HeartbeatProbe",
+        service=None,
+        severity="low",
+        status="resolved",
+        labels={"alertname": "HeartbeatProbe"},
+        annotations={},
+        starts_at=now,
+        ends_at=now,
+        source="heartbeat",
+        received_at=now,
+    )

@@ -1,0 +1,103 @@
+"""Keeps the histories of incidents current by following the ledger, so that no event is read twice."""
+
+from collections.abc import Iterable
+from datetime import datetime
+
+import structlog
+
+from ...domain.base import IncidentId
+from ...domain.event import INSTALLATION
+from ...domain.incident import Incident
+from ...domain.manual import Silence
+from ...notify.routing import Routing
+from ...store import Database, Unit
+from ...store.paging import Fact
+from ..people.silences import moment, silences
+from .history import KINDS, History
+from .paging import Paging, page
+
+EVENTS_AT_ONCE = 1000
+"""How many events are read before other tasks may use the event loop."""
+
+log = structlog.get_logger(__name__)
+
+
+class Histories:
+    """The histories of the incidents that paging follows, and the silences, as of one event of the ledger.
+
+    This is only a cache: after a restart the same histories are folded from the ledger again.
+    """
+
+    def __init__(self) -> None:
+        self._sequence: int | None = None
+        self._histories: dict[IncidentId, History] = {}
+        self._silences: list[Silence] = []
+        self.is_behind = False
+        """Whether the last `follow` left events unread."""
+
+    async def follow(self, unit: Unit, now: datetime) -> list[Fact]:
+        """Read the next events, and return those that may change who is notified."""
+        newest = await unit.paging.newest_sequence()
+        if self._sequence is None:
+            self._silences, self._sequence = await silences(unit, now), newest
+        last = min(newest, self._sequence + EVENTS_AT_ONCE)
+        if last <= self._sequence:
+            return []
+        facts = await unit.paging.between(self._sequence, last, (*KINDS, "silence.set", "silence.ended"))
+        if any(fact.kind.startswith("silence.") for fact in facts):
+            self._silences = await silences(unit, now)
+        self._sequence, self.is_behind = last, last < newest
+        return [fact for fact in facts if fact.incident_id != INSTALLATION and self._add(fact)]
+
+    async def of(self, unit: Unit, incident_id: IncidentId) -> History:
+        """An incident's history, which is followed from now on."""
+        if incident_id not in self._histories:
+            self._histories[incident_id] = await _read(unit, incident_id, self._sequence or 0)
+        return self._histories[incident_id]
+
+    def silences(self, now: datetime) -> tuple[Silence, ...]:
+        """The silences in force."""
+        return tuple(each for each in self._silences if each.holds(now))
+
+    def followed(self) -> Iterable[IncidentId]:
+        """The incidents whose histories are kept."""
+        return self._histories.keys()
+
+    def forget(self, incident_id: IncidentId) -> None:
+        """Stop following an incident until it has another event."""
+        self._histories.pop(incident_id, None)
+
+    def _add(self, fact: Fact) -> bool:
+        if fact.kind == "incident.opened":
+            self._histories[fact.incident_id] = History()
+        if fact.incident_id not in self._histories:
+            return fact.kind != "update.published"
+        return _fold(self._histories[fact.incident_id], fact)
+
+
+async def standing(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[Incident, Paging, int]:
+    """An incident, what paging makes of it now, and the ledger's last event. Raises UnknownIncident."""
+    async with database.read(urgent=True) as unit:
+        incident, newest, now = (
+            await unit.incidents.get(incident_id),
+            await unit.paging.newest_sequence(),
+            database.now(),
+        )
+        history, known = await _read(unit, incident_id, newest), await unit.outbox.known(incident_id)
+        return incident, page(incident, history, known, routing, (await moment(unit, now)).silences, now), newest
+
+
+async def _read(unit: Unit, incident_id: IncidentId, last: int) -> History:
+    history = History()
+    for fact in await unit.paging.of_incident(incident_id, last, KINDS):
+        _fold(history, fact)
+    return history
+
+
+def _fold(history: History, fact: Fact) -> bool:
+    try:
+        return history.add(fact)
+    except (KeyError, TypeError, ValueError):
+        # One event that cannot be understood must not end the paging of its incident.
+        log.exception("incident=<%s>, sequence=<%s> | paging skips an event", fact.incident_id, fact.sequence)
+        return True

@@ -1,0 +1,246 @@
+"""Folds an incident's events into what paging depends on: which alerts fire since when, and who acknowledged what."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import NamedTuple, cast
+
+from ...agents.event_text import cause_words
+from ...domain.alert import Severity, is_worse
+from ...domain.base import Digest, Fingerprint, JsonObject
+from ...domain.event import EventKind
+from ...domain.findings import Diagnosis, Location
+from ...domain.incident import ACKNOWLEDGER
+from ...ingest.identity import identify, stage_in
+from ...ingest.regrouping import MERGED
+from ...notify.routing import RouteCriteria
+from ...store.paging import Fact
+from ..manual import CLOSED_BY
+
+KINDS: tuple[EventKind, ...] = (
+    "incident.opened", "incident.status_changed", "incident.taken", "incident.released", "incident.edited",
+    "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
+    "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
+)  # fmt: skip
+"""The events that a history is made of."""
+PAGER = "paging"
+"""The actor of the events that follow from a history. They add nothing to it."""
+
+
+class Condition(NamedTuple):
+    """What the alerts that are paged alike have in common.
+
+    Attributes:
+        places: Every name for their environment, to match routes with.
+        silenced_until: Set if a person closed their incident while they were firing.
+    """
+
+    name: str
+    service: str
+    severity: Severity
+    environment: str = ""
+    places: tuple[str, ...] = ()
+    silenced_until: datetime | None = None
+
+    @property
+    def criteria(self) -> RouteCriteria:
+        """What routes are matched with."""
+        return RouteCriteria(self.severity, (self.service,) if self.service else (), self.places)
+
+
+@dataclass(slots=True, eq=False)
+class Episode:
+    """A time in which at least one alert of a condition was firing. `began` and `ended` are ledger sequence numbers."""
+
+    condition: Condition
+    began: int
+    began_at: datetime
+    ended: int | None = None
+    alerts: set[Fingerprint] = field(default_factory=set)
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledgement:
+    """A person's acknowledgement. `seen` is the sequence number of the last event that the person could see."""
+
+    by: str
+    seen: int
+
+
+@dataclass(slots=True)
+class History:
+    """The state after the events that were added so far.
+
+    Attributes:
+        firing: The episodes that have not ended, the oldest first.
+        attended: The last event that somebody dealt with, by an acknowledgement or by closing the incident.
+        ended: The episodes that ended after the acknowledgement.
+        last_firing: What was firing before the last alert ended.
+        snoozed: What was firing when the incident was last snoozed.
+        asked_at: Since when a person is needed.
+        returned_at: When the incident was last reopened.
+        plan: The plan of the newest approval request.
+        was_announced: Whether any message about it is on the timeline.
+    """
+
+    sequence: int = 0
+    firing: dict[Condition, Episode] = field(default_factory=dict)
+    ended: list[Episode] = field(default_factory=list)
+    last_firing: set[Condition] = field(default_factory=set)
+    acknowledgement: Acknowledgement | None = None
+    attended: int = 0
+    snoozed: frozenset[Condition] = frozenset()
+    asked_at: datetime | None = None
+    returned_at: datetime | None = None
+    closed_by_person: bool = False
+    is_acting: bool = False
+    diagnosed_at: datetime | None = None
+    cause: str = ""
+    place: str = ""
+    plan: Digest | None = None
+    was_announced: bool = False
+    _alerts: dict[Fingerprint, tuple[Severity, Condition]] = field(default_factory=dict)
+    """Each alert's own severity, and its condition, whose severity a person may have changed."""
+    _episodes: int = 0
+    """How often an episode has begun or ended."""
+
+    def add(self, fact: Fact) -> bool:
+        """Add the next event. Returns whether it may change who is notified, which most alerts of a storm do not."""
+        self.sequence, payload, episodes = fact.sequence, fact.payload, self._episodes
+        match fact.kind:
+            case "alert.grouped" | "alert.resent":
+                self._reported(fact)
+            case "alert.resolved" | "alert.expired" | "alert.moved":
+                self._stop(Fingerprint(str(payload["fingerprint"])), fact)
+            case "incident.status_changed":
+                self._status_changed(fact)
+            case "incident.taken" if fact.actor != PAGER:
+                self._acknowledge(str(payload["by"]), cast("int", payload.get("seen", fact.sequence)))
+            case "alert.acknowledged":
+                self._acknowledge(ACKNOWLEDGER, fact.sequence)
+            case "incident.released" if fact.actor != PAGER:
+                self.acknowledgement, self.attended = None, 0
+            case "incident.edited" if payload["field"] == "severity":
+                self._rated(cast("Severity", payload["to"]), fact)
+            case "incident.snoozed":
+                self.snoozed = frozenset(self.firing or self.last_firing)
+            case "diagnosis.made":
+                self._diagnosed(Diagnosis.model_validate(payload), fact)
+            case "approval.requested":
+                self.plan = Digest(str(payload["plan"]))
+            case "action.requested":
+                self.is_acting = True
+            case "update.published":
+                self.was_announced = True
+        is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
+        return episodes != self._episodes if is_of_alert else fact.kind != "update.published"
+
+    def _reported(self, fact: Fact) -> None:
+        payload = fact.payload
+        fingerprint, severity = Fingerprint(str(payload["fingerprint"])), cast("Severity", payload["severity"])
+        own, condition = self._alerts.get(fingerprint) or (severity, _condition(payload))
+        episode = self.firing.get(condition)
+        if episode is None or fingerprint not in episode.alerts or is_worse(severity, own):
+            condition = condition._replace(silenced_until=None)
+        if severity != own:
+            condition = condition._replace(severity=severity)
+        if _object(payload, "alert").get("status", "firing") == "firing":
+            self._fire(fingerprint, condition, fact)
+        self._alerts[fingerprint] = severity, condition
+
+    def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: Fact) -> None:
+        if fingerprint in self._alerts and self._alerts[fingerprint][1] != condition:
+            self._stop(fingerprint, fact)
+        if condition not in self.firing:
+            if not self.firing:
+                self.last_firing.clear()
+            self.firing[condition] = Episode(condition, fact.sequence, fact.at)
+            self._episodes += 1
+        self.firing[condition].alerts.add(fingerprint)
+
+    def _stop(self, fingerprint: Fingerprint, fact: Fact) -> None:
+        episode = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
+        if episode is None:
+            return
+        episode.alerts.discard(fingerprint)
+        if not episode.alerts:
+            del self.firing[episode.condition]
+            episode.ended = fact.sequence
+            self._episodes += 1
+            self.last_firing.add(episode.condition)
+            if self.acknowledgement is not None:
+                self.ended.append(episode)
+
+    def _change_firing(self, fact: Fact, **changes: Severity | datetime | None) -> None:
+        for episode in tuple(self.firing.values()):
+            changed = episode.condition._replace(**changes)  # type: ignore[arg-type]
+            for fingerprint in tuple(episode.alerts):
+                self._fire(fingerprint, changed, fact)
+                self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
+
+    def _acknowledge(self, by: str, seen: int) -> None:
+        self.attended = max(seen, self.acknowledgement.seen if self.acknowledgement else 0)
+        self.acknowledgement = Acknowledgement(by, self.attended)
+        self.ended = [each for each in self.ended if (each.ended or 0) > self.attended]
+
+    def _rated(self, severity: Severity, fact: Fact) -> None:
+        """A person's severity applies to all alerts so far. Whoever has the incident has seen their own change."""
+        self._change_firing(fact, severity=severity)
+        self._alerts = {key: (own, each._replace(severity=severity)) for key, (own, each) in self._alerts.items()}
+        if self.acknowledgement is not None and self.acknowledgement.by == fact.actor:
+            self._acknowledge(fact.actor, fact.sequence)
+
+    def _status_changed(self, fact: Fact) -> None:
+        before, status, reason = fact.payload.get("from"), fact.payload["to"], str(fact.payload.get("reason"))
+        self.is_acting, self.closed_by_person = False, reason.startswith(CLOSED_BY)
+        if status in ("escalated", "awaiting_approval") and status != before:
+            self.asked_at = fact.at
+        if status in ("resolved", "closed"):
+            self.acknowledgement, self.ended = None, []
+            self.attended = fact.sequence if self.closed_by_person else self.attended
+            if until := fact.payload.get("silenced_until"):
+                self._change_firing(fact, silenced_until=datetime.fromisoformat(str(until)))
+            elif MERGED in reason and not self.closed_by_person:
+                self.firing.clear()
+        elif before in ("resolved", "closed"):
+            self.returned_at = fact.at
+            if fact.actor not in ("ingest", PAGER):
+                self._change_firing(fact, silenced_until=None)
+
+    def _diagnosed(self, diagnosis: Diagnosis, fact: Fact) -> None:
+        self.diagnosed_at, self.is_acting, place = fact.at, False, diagnosis.location
+        self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
+        self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
+
+
+def place_words(place: Location) -> str:
+    """Describe where the cause is when its kind is unknown."""
+    return f"something in {place.service}"
+
+
+def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
+    """The names that a route's `environments` are compared with.
+
+    In production, a name that suggests another stage does not count, such as the namespace `staging-uploads`.
+    """
+    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
+    if stage_in(scope.get("environment", "")) == "production":
+        names = [name for name in names if stage_in(name) in (None, "production")]
+    return tuple(names)
+
+
+def _condition(payload: JsonObject) -> Condition:
+    alert = _object(payload, "alert")
+    environment, namespace = str(alert.get("environment") or ""), str(alert.get("namespace") or "")
+    if "scope" in payload:
+        scope = cast("Mapping[str, str]", payload["scope"])
+    else:  # written by an earlier version
+        about = identify(cast("Mapping[str, str]", _object(alert, "labels")))
+        environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
+    name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
+    return Condition(name, service, severity, environment, places_of(environment, namespace, scope))
+
+
+def _object(parent: JsonObject, name: str) -> JsonObject:
+    found = parent.get(name)
+    return found if isinstance(found, dict) else {}

@@ -1,0 +1,305 @@
+"""Decides who must have been paged by now: one pure function of an incident's events, the routes and the time."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from ...domain.alert import SEVERITIES, URGENT, is_worse
+from ...domain.incident import Incident
+from ...domain.manual import Silence
+from ...domain.notification import Escalation, Known, Page, Paged, PageOf
+from ...notify.routing import Chain, Routing, first_channels
+from ...notify.routing_file import Route
+from .decision import ASKS, ENDED, SETTLES, Change, due_at, phase_in
+from .escalation import Owed, Walk, walk
+from .history import Acknowledgement, Condition, Episode, History
+
+
+@dataclass(frozen=True, slots=True)
+class Due:
+    """A page that is owed and has not been queued yet.
+
+    Attributes:
+        condition: The most severe alert of its route.
+        is_repeat: Whether it belongs to a later round of the chain.
+    """
+
+    page: PageOf
+    channel: str
+    change: Change
+    condition: Condition
+    is_repeat: bool
+
+
+@dataclass(slots=True)
+class Paging:
+    """What must be true of an incident's pages now.
+
+    Attributes:
+        paged: The escalations once the pages in `due` are queued.
+        holder: Whose acknowledgement holds; empty if nobody's does.
+        active: The firing alerts that are neither silenced nor snoozed, the most severe first.
+        is_quiet: Whether all its alerts are silenced or snoozed, so that no update is sent either.
+        audience: The channels that get updates about the incident.
+        ends_snooze: Whether an alert that the snooze does not cover is paging somebody.
+        reopens: Whether the incident was closed while its alerts fired, and their silence is over.
+        look_again_at: The next deadline. Routes' hours, shifts and silences change for all incidents at once.
+    """
+
+    paged: Paged
+    holder: str
+    due: list[Due] = field(default_factory=list)
+    active: list[Episode] = field(default_factory=list)
+    is_quiet: bool = False
+    audience: list[str] = field(default_factory=list)
+    ends_snooze: bool = False
+    reopens: bool = False
+    look_again_at: datetime | None = None
+
+    def wait_until(self, deadline: datetime | None) -> None:
+        """Note a time at which the answer may change."""
+        if deadline is not None:
+            self.look_again_at = min(deadline, self.look_again_at or deadline)
+
+
+@dataclass(slots=True)
+class _Routed:
+    """The alerts of an incident that have the same route.
+
+    Attributes:
+        episodes: All that an acknowledgement may cover, including silenced and recently ended ones.
+        active: Those that fire and are not silenced.
+        unseen: The active ones that no acknowledgement covers.
+    """
+
+    route: Route
+    episodes: list[Episode] = field(default_factory=list)
+    active: list[Episode] = field(default_factory=list)
+    unseen: list[Episode] = field(default_factory=list)
+
+    @property
+    def lead(self) -> Episode:
+        """The most severe alert that needs attention, and among those the oldest."""
+        return min(self.unseen or self.active, key=_rank)
+
+
+def page(
+    incident: Incident,
+    history: History,
+    known: Known | None,
+    routing: Routing,
+    silences: Sequence[Silence],
+    now: datetime,
+) -> Paging:
+    """Work out who must have been paged about a real incident by now.
+
+    Each alert is routed on its own, and each route escalates on its own, so grouping never removes a page.
+
+    Args:
+        history: The incident's events.
+        known: What was sent so far, with the time at which each page was delivered or failed.
+        silences: Those in force now.
+    """
+    before = (known.paged if known else None) or Paged()
+    found = Paging(before, incident.taken_by)
+    routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
+    escalations = {
+        key: followed
+        for key, each in before.escalations.items()
+        if key not in quiet and (followed := _followed(each, routes.get(key), now))
+    }
+    for key, routed in sorted(routes.items(), key=lambda item: _rank(item[1].lead)):
+        chain = routing.chain(routed.route, now)
+        running = escalations.pop(key, None)
+        if known is not None and known.paged is None and known.phase not in ENDED:
+            running = _inherited(known, chain, routing.always, history, now)
+        if escalation := _escalate(found, incident, history, routed, chain, routing.always, running, now):
+            escalations[key] = escalation
+    if escalations != before.escalations or (known is not None and known.paged is None):
+        found.paged = Paged(sequence=history.sequence, escalations=escalations)
+    if routes:
+        found.holder = _holder(history.acknowledgement, routes.values())
+    elif not history.firing:
+        _without_alerts(found, incident, history, routing, silences, now)
+    if incident.silenced_until is not None and history.firing:
+        found.reopens = incident.silenced_until <= now
+        found.wait_until(incident.silenced_until)
+    return found
+
+
+def _routed(
+    incident: Incident, history: History, routing: Routing, silences: Sequence[Silence], now: datetime, found: Paging
+) -> tuple[dict[str, _Routed], set[str]]:
+    """The routes that have active alerts, by key, and the keys of those whose alerts are all silenced or snoozed."""
+    routes: dict[str, _Routed] = {}
+    for episode in sorted((*history.firing.values(), *history.ended), key=_rank):
+        route = routing.route_for(episode.condition.criteria, now)
+        routed = routes.setdefault(route.key, _Routed(route))
+        routed.episodes.append(episode)
+        if episode.ended is None and not _is_silenced(episode.condition, silences, now):
+            routed.active.append(episode)
+        elif (until := episode.condition.silenced_until) and until > now:
+            found.wait_until(until)
+    if incident.snoozed_until is not None and incident.snoozed_until > now:
+        found.wait_until(incident.snoozed_until)
+        for condition in history.snoozed:
+            snoozed = routes.get(routing.route_for(condition.criteria, now).key)
+            if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
+                snoozed.active = []
+        found.ends_snooze = any(each.active and _wakes_somebody(each) for each in routes.values())
+    for routed in routes.values():
+        covered = _covered(routed.episodes, history.acknowledgement)
+        routed.unseen = [each for each in routed.active if each not in covered]
+    found.active = sorted((each for routed in routes.values() for each in routed.active), key=_rank)
+    found.is_quiet = bool(history.firing) and not found.active
+    quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
+    return {key: each for key, each in routes.items() if each.active}, quiet
+
+
+def _covered(episodes: Iterable[Episode], acknowledgement: Acknowledgement | None) -> set[Episode]:
+    """The episodes of one route that an acknowledgement covers.
+
+    Those are the ones that the person saw, and each that began while a covered one of at least its severity fired.
+    """
+    if acknowledgement is None:
+        return set()
+    covered: set[Episode] = set()
+    until = dict.fromkeys(SEVERITIES, 0.0)
+    for episode in sorted(episodes, key=lambda each: each.began):
+        severity = episode.condition.severity
+        if episode.began <= max(acknowledgement.seen, until[severity]):
+            covered.add(episode)
+            for milder in SEVERITIES[SEVERITIES.index(severity) :]:
+                until[milder] = max(until[milder], episode.ended or float("inf"))
+    return covered
+
+
+def _followed(escalation: Escalation, routed: _Routed | None, now: datetime) -> Escalation | None:
+    """An escalation with what still fires of it; None once it is over.
+
+    It outlasts its alerts for a while, so that a flapping alert goes on up the chain and does not start it again.
+    """
+    if escalation.milder_since is not None and abs(now - escalation.milder_since) >= SETTLES:
+        if escalation.remaining is None:
+            return None
+        escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
+    severity = min(routed.active, key=_rank).condition.severity if routed else None
+    if severity is not None and not is_worse(escalation.severity, severity):
+        return escalation.updated({"milder_since": None, "remaining": None})
+    return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
+
+
+def _escalate(
+    found: Paging,
+    incident: Incident,
+    history: History,
+    routed: _Routed,
+    chain: Chain,
+    always: Sequence[str],
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add the pages of one route that are due to `found`, and return its escalation; None if it has not started."""
+    lead, phase = routed.lead, phase_in(incident, is_acting=history.is_acting)
+    severity = lead.condition.severity
+    if severity == "low":
+        return running
+    change: Change = "new"
+    if running is not None and routed.unseen and is_worse(severity, running.severity):
+        change = "worse"
+    elif running is not None and routed.unseen and running.sequence <= history.attended:
+        change = "back"
+    if running is not None and change == "new":
+        escalation = running
+    elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
+        # Somebody has these alerts, and only their route has changed.
+        found.audience += first_channels(chain.steps[0])
+        return None
+    else:
+        waiting = Walk(now)
+        delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
+        if not waiting.has_come(due_at(lead.began_at, severity, phase, history) + delay, delay + SETTLES):
+            found.wait_until(waiting.next_at)
+            return running
+        escalation = Escalation(started_at=now, sequence=history.sequence, severity=severity)
+    owed = [Owed(0, 0, name) for name in (*first_channels(chain.steps[0]), *always)]
+    if routed.unseen:
+        asked_at = (history.asked_at or incident.opened_at) if phase in ASKS else None
+        walked = walk(chain, escalation.pages, now, urgent=severity in URGENT, asked_at=asked_at)
+        is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
+        owed = [*walked.owed, *(Owed(0, 0, name) for name in always if is_first_round)]
+        found.wait_until(walked.next_at)
+    elif escalation.pages:
+        owed = []
+    escalation = _queue(found, escalation, owed, routed, len(chain.steps), change)
+    paged = {each.channel for each in escalation.pages}
+    found.audience += first_channels(chain.steps[0])
+    found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
+    return escalation if escalation.pages else None
+
+
+def _queue(
+    found: Paging, escalation: Escalation, owed: Sequence[Owed], routed: _Routed, steps: int, change: Change
+) -> Escalation:
+    """Add the owed pages that were not queued before to `found`, and return the escalation with them."""
+    queued = {(each.step, each.channel) for each in escalation.pages}
+    new = [each for each in owed if (each.step, each.channel) not in queued]
+    if not new:
+        return escalation
+    for each in new:
+        of = PageOf(route=routed.route.key, started_at=escalation.started_at, step=each.step)
+        why = "untaken" if each.step or each.contact else change
+        found.due.append(Due(of, each.channel, why, routed.lead.condition, is_repeat=each.step >= steps))
+    pages = (*escalation.pages, *(Page(step=each.step, channel=each.channel) for each in new))
+    current = max(each.step for each in pages) // steps
+    return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})
+
+
+def _holder(acknowledgement: Acknowledgement | None, routes: Iterable[_Routed]) -> str:
+    """Whose acknowledgement holds. A milder alert that only informs its route does not release it."""
+    routes = list(routes)
+    covered = [each.lead.condition.severity for each in routes if not each.unseen]
+    if acknowledgement is None or not covered:
+        return ""
+    for each in routes:
+        is_higher = all(is_worse(each.lead.condition.severity, severity) for severity in covered)
+        if each.unseen and (is_higher or _wakes_somebody(each)):
+            return ""
+    return acknowledgement.by
+
+
+def _wakes_somebody(routed: _Routed) -> bool:
+    severity = routed.lead.condition.severity
+    return bool(routed.route.then and severity != "low") or bool(routed.route.notify and severity in URGENT)
+
+
+def _without_alerts(
+    found: Paging, incident: Incident, history: History, routing: Routing, silences: Sequence[Silence], now: datetime
+) -> None:
+    """Address the updates about an incident without firing alerts by the alerts that fired last."""
+    heard = [each for each in history.last_firing if not _is_silenced(each, silences, now)]
+    is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
+    found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
+    found.wait_until(incident.snoozed_until if is_snoozed else None)
+    routes = {route.key: route for each in heard if (route := routing.route_for(each.criteria, now))}
+    found.audience += (name for route in routes.values() for name in first_channels(routing.chain(route, now).steps[0]))
+
+
+def _inherited(known: Known, chain: Chain, always: Sequence[str], history: History, now: datetime) -> Escalation | None:
+    """The escalation that an earlier version had reached, so that an upgrade pages only those who were left out."""
+    reached = [number for number, step in enumerate(chain.steps) if step][: known.reminders + 1]
+    channels = [(0, name) for name in always]
+    channels += ((number, name) for number in reached for name in first_channels(chain.steps[number]))
+    pages = tuple(Page(step=step, channel=name, delivered_at=now) for step, name in channels if name in known.channels)
+    return (
+        Escalation(started_at=now, sequence=history.sequence, severity=known.severity, pages=pages) if pages else None
+    )
+
+
+def _is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
+    closed = condition.silenced_until is not None and condition.silenced_until > now
+    return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
+
+
+def _rank(episode: Episode) -> tuple[int, int]:
+    return SEVERITIES.index(episode.condition.severity), episode.began

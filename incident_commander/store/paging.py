@@ -1,0 +1,86 @@
+"""The queries of paging, each for many incidents at once: their events, their state, and which need a look."""
+
+from collections.abc import Collection, Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+import structlog
+from pydantic_core import from_json
+from sqlalchemy import ColumnElement, case, func, or_, select, union
+
+from ..domain.alert import Severity
+from ..domain.base import IncidentId, JsonObject
+from ..domain.event import EventKind
+from ..domain.incident import Incident
+from ..domain.notification import Known
+from .repository import Repository
+from .tables import EventRow
+
+_EVENT, _INCIDENT, _ALERT, _KNOWN = (
+    EventRow.metadata.tables[name].c for name in ("ledger_events", "incidents", "alerts", "notified")
+)
+_PAYLOAD = case((_EVENT.kind == "update.published", "{}"), else_=_EVENT.payload)
+"""A message's text is not needed, and is the largest part of a long escalation's events."""
+_FACTS = select(_EVENT.incident_id, _EVENT.sequence, _EVENT.kind, _EVENT.actor, _EVENT.recorded_at, _PAYLOAD)
+_ONLY_NEWEST: tuple[EventKind, ...] = ("diagnosis.made", "update.published")
+_REAL = _INCIDENT.practice_run.is_(None)
+
+log = structlog.get_logger(__name__)
+
+
+class Fact(NamedTuple):
+    """An event of the ledger without its hashes, which is several times cheaper to read. `at`: when it was recorded."""
+
+    incident_id: IncidentId
+    sequence: int
+    kind: EventKind
+    actor: str
+    at: datetime
+    payload: JsonObject
+
+
+class PagingFacts(Repository):
+    """What paging reads within one transaction."""
+
+    async def newest_sequence(self) -> int:
+        """The sequence number of the ledger's last event."""
+        return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
+
+    async def between(self, after: int, last: int, kinds: Sequence[EventKind]) -> list[Fact]:
+        """The events of real incidents with these kinds in a range of sequence numbers, oldest first."""
+        in_range = _EVENT.sequence > after, _EVENT.sequence <= last
+        return await self._facts(*in_range, _EVENT.kind.in_(kinds), _EVENT.clock == "wall")
+
+    async def of_incident(self, incident_id: IncidentId, last: int, kinds: Sequence[EventKind]) -> list[Fact]:
+        """An incident's events up to a sequence number, with only the newest of its diagnoses and of its messages."""
+        own = _EVENT.incident_id == incident_id, _EVENT.sequence <= last
+        newest = select(func.max(_EVENT.sequence)).where(*own, _EVENT.kind.in_(_ONLY_NEWEST)).group_by(_EVENT.kind)
+        others = [kind for kind in kinds if kind not in _ONLY_NEWEST]
+        return await self._facts(*own, or_(_EVENT.kind.in_(others), _EVENT.sequence.in_(newest.correlate(None))))
+
+    async def states(self, incidents: Collection[IncidentId]) -> list[tuple[Incident, Known | None]]:
+        """Those of the incidents that are real, each with what people were last told about it."""
+        query = select(_INCIDENT.document, _KNOWN.document).outerjoin_from(
+            _INCIDENT.id.table, _KNOWN.incident_id.table, _KNOWN.incident_id == _INCIDENT.id
+        )
+        rows = await self._session.execute(query.where(_INCIDENT.id.in_(list(incidents)), _REAL))
+        return [(Incident.model_validate_json(one), known and Known.model_validate_json(known)) for one, known in rows]
+
+    async def unsettled(self, last_ended: int) -> dict[IncidentId, Severity]:
+        """The real incidents that are open, that have a firing alert, or that are among those that ended last."""
+        listed = select(_INCIDENT.id, _INCIDENT.severity).where(_REAL)
+        ended = listed.where(_INCIDENT.ended_at.is_not(None))
+        firing = ended.where(_INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.status == "firing")))
+        recent = ended.order_by(_INCIDENT.ended_at.desc()).limit(last_ended).subquery().select()
+        rows = await self._session.execute(union(listed.where(_INCIDENT.ended_at.is_(None)), firing, recent))
+        return {row[0]: row[1] for row in rows}
+
+    async def _facts(self, *conditions: ColumnElement[bool]) -> list[Fact]:
+        facts: list[Fact] = []
+        rows = await self._session.execute(_FACTS.where(*conditions).order_by(_EVENT.sequence))
+        for incident_id, sequence, kind, actor, at, payload in rows:
+            try:
+                facts.append(Fact(incident_id, sequence, kind, actor, datetime.fromisoformat(at), from_json(payload)))
+            except ValueError as error:
+                log.error("sequence=<%s>, error=<%s> | a ledger event cannot be read", sequence, error)
+        return facts

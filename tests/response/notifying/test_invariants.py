@@ -1,0 +1,265 @@
+"""The rules of paging hold after every step of any sequence of alerts, people's actions, failures and restarts.
+
+The machine drives the real intake, database, watcher and courier. What must hold is worked out here from the steps
+alone, without the code under test.
+"""
+
+import asyncio
+import os
+from collections import defaultdict
+from contextlib import AsyncExitStack
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from hypothesis import HealthCheck, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
+
+from .team import Team, receiver_of, team
+
+WAIT = timedelta(minutes=5)
+CLOSING_SILENCES = timedelta(hours=4)
+ROUTES = """
+people.eva.notify = "json://eva.example"
+people.finn.notify = "json://finn.example"
+people.gus.notify = "json://gus.example"
+routes = [
+  { services = "batch", notify = [] },
+  { services = "db", hours = "Mon-Sun 12:20-13:00 UTC", notify = [] },
+  { services = "db", notify = "dba", then = "eva", take_within_minutes = 5 },
+  { severities = "medium", notify = "finn", then = "gus", take_within_minutes = 5 },
+  { notify = "ana", then = ["ben", "cy"], take_within_minutes = 5 },
+]
+"""
+RANK = {"low": 0, "medium": 1, "high": 2, "critical": 3}
+SERVICES = {"A": "shop", "B": "shop", "C": "db", "D": "db", "E": "batch"}
+keys = st.sampled_from(sorted(SERVICES))
+
+
+@dataclass
+class Firing:
+    """An alert that fires. `acknowledged`: somebody saw it, or saw an outage of its route that still includes it."""
+
+    severity: str
+    incident: str
+    closed_until: datetime | None = None
+    seen: bool = False
+    acknowledged: bool = False
+
+
+@dataclass
+class Step:
+    """One step of one escalation, as it appeared in the outbox."""
+
+    person: str
+    queued_at: datetime
+    delivered_at: datetime | None = None
+    has_failed: bool = False
+
+
+@dataclass
+class Log:
+    """The steps of each escalation by number, and those that were queued since the invariants were last checked."""
+
+    escalations: dict = field(default_factory=lambda: defaultdict(dict))
+    new: list = field(default_factory=list)
+
+
+class WatchedTeam(Team):
+    """A team that notes each page between paging and delivery."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.log = Log()
+
+    async def looked(self):
+        async with self.database.read() as unit:
+            waiting = await unit.outbox.waiting()
+        for notification in waiting.values():
+            for delivery in notification.deliveries:
+                for page in delivery.pages:
+                    steps = self.log.escalations[notification.incident_id, page.route, page.started_at]
+                    if page.step not in steps:
+                        steps[page.step] = Step(receiver_of(delivery.channel), self.now)
+                        self.log.new.append((notification.incident_id, steps, page.step))
+
+    async def send(self, channel, message):
+        failure = await super().send(channel, message)
+        attempt = self.attempts[-1]
+        for (incident, *_), steps in self.log.escalations.items():
+            for step in steps.values():
+                if incident in attempt.incidents and step.person == attempt.to and step.delivered_at is None:
+                    step.has_failed |= attempt.failed
+                    step.delivered_at = None if attempt.failed else self.now
+        return failure
+
+
+class Paging(RuleBasedStateMachine):
+    def __init__(self):
+        super().__init__()
+        self.runner, self.stack = asyncio.Runner(), AsyncExitStack()
+        folder = Path(self.stack.enter_context(TemporaryDirectory()))
+        self.team = self.runner.run(self.stack.enter_async_context(team(folder, ROUTES, kind=WatchedTeam)))
+        self.firing = {}
+        self.silences = []
+
+    def teardown(self):
+        self.runner.run(self.stack.aclose())
+        self.runner.close()
+
+    def run(self, action):
+        """Do something a second later than the last thing, so that no two escalations start at the same time."""
+        self.team.clock.at += timedelta(seconds=1)
+        return self.runner.run(action)
+
+    def incident(self, key):
+        return self.runner.run(self.team.incident(key))
+
+    def chain(self, key, severity=None, *, at_any_hour=False):
+        """Who is paged for an alert on its own, in order."""
+        severity, now = severity or self.firing[key].severity, self.team.now
+        is_quiet = not at_any_hour and now.hour == 12 and now.minute >= 20
+        if SERVICES[key] != "shop":
+            return ("dba", "eva") if SERVICES[key] == "db" and not is_quiet else ()
+        return ("finn", "gus") if severity == "medium" else ("ana", "ben", "cy")
+
+    def is_silenced(self, key):
+        return any(service == SERVICES[key] and until > self.team.now for service, until in self.silences)
+
+    def needing_attention(self):
+        return {
+            key: alert
+            for key, alert in self.firing.items()
+            if alert.severity != "low" and self.chain(key) and not self.is_silenced(key) and not alert.acknowledged
+            if alert.closed_until is None or alert.closed_until <= self.team.now
+        }
+
+    def arrives(self, key, severity):
+        """Note that an alert has begun to fire in an incident, or has changed its severity."""
+        incident, route = self.incident(key).id, self.chain(key, severity, at_any_hour=True)
+        is_covered = any(
+            other.acknowledged and RANK[other.severity] >= RANK[severity]
+            for name, other in self.firing.items()
+            if other.incident == incident and self.chain(name, at_any_hour=True) == route
+        )
+        self.firing[key] = Firing(severity, incident, acknowledged=is_covered)
+
+    def some_open(self, data):
+        """An alert that fires in an open incident; None if there is none."""
+        found = [key for key in sorted(self.firing) if self.incident(key).ended_at is None]
+        return data.draw(st.sampled_from(found)) if found else None
+
+    def with_it(self, key):
+        return [alert for alert in self.firing.values() if alert.incident == self.firing[key].incident]
+
+    @rule(key=keys, severity=st.sampled_from(["critical", "critical", "high", "medium", "low"]))
+    def fire(self, key, severity):
+        self.run(self.team.fire(key, severity, SERVICES[key]))
+        before = self.firing.get(key)
+        if before is None or before.severity != severity:
+            self.arrives(key, severity)
+            if before is not None and RANK[severity] < RANK[before.severity]:
+                self.firing[key].closed_until = before.closed_until
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data())
+    def resolve(self, data):
+        key = data.draw(st.sampled_from(sorted(self.firing)))
+        del self.firing[key]
+        self.run(self.team.resolve(key))
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), action=st.sampled_from(["acknowledge", "acknowledge", "release", "close"]))
+    def act(self, data, action):
+        if (key := self.some_open(data)) is None or (action == "release" and not self.incident(key).taken_by):
+            return
+        self.run(getattr(self.team, action)(key))
+        for alert in self.with_it(key):
+            alert.seen = alert.acknowledged = action == "acknowledge"
+            if action == "close":
+                alert.closed_until = self.team.now + CLOSING_SILENCES
+
+    @precondition(lambda self: len(self.firing) > 1)
+    @rule(data=st.data())
+    def merge_or_split(self, data):
+        one, other = self.some_open(data), self.some_open(data)
+        if one == other:
+            return
+        is_split = self.firing[one].incident == self.firing[other].incident
+        self.run(self.team.split(other) if is_split else self.team.merge(one, other))
+        for key, alert in tuple(self.firing.items()):
+            if self.incident(key).id != alert.incident:
+                self.arrives(key, alert.severity)
+
+    @rule(service=st.sampled_from(["shop", "db"]), minutes=st.sampled_from([2, 30]))
+    def silence(self, service, minutes):
+        self.run(self.team.silence(minutes, service=service))
+        self.silences.append((service, self.team.now + timedelta(minutes=minutes)))
+
+    @rule(seconds=st.sampled_from([20, 290, 300, 300, 700, 1200, 4 * 3600]))
+    def time_passes(self, seconds):
+        self.run(self.team.wait(seconds))
+
+    @rule(down=st.sets(st.sampled_from(["ana", "ben", "dba", "finn"]), max_size=2))
+    def receivers_fail_or_recover(self, down):
+        self.team.down = down
+
+    @rule()
+    def restart(self):
+        self.team.start()
+        self.run(self.team.settle())
+
+    @invariant()
+    def grouping_never_removes_a_page(self):
+        for key, alert in self.needing_attention().items():
+            paged = {steps[0].person for (of, *_), steps in self.team.log.escalations.items() if of == alert.incident}
+            assert self.chain(key)[0] in paged, f"{key} fires, and its first person was never paged"
+
+    @invariant()
+    def an_urgent_alert_is_being_escalated_unless_it_is_acknowledged_muted_or_silenced(self):
+        for key, alert in self.needing_attention().items():
+            if RANK[alert.severity] >= RANK["high"]:
+                incident = self.incident(key)
+                assert (incident.ended_at, incident.taken_by) == (None, "")
+                last = max(
+                    step.delivered_at or step.queued_at
+                    for (of, *_), steps in self.team.log.escalations.items()
+                    for step in steps.values()
+                    if of == alert.incident and step.person in self.chain(key)
+                )
+                assert self.team.now - last < WAIT, f"{key} fires, and nobody has been paged since {last}"
+
+    @invariant()
+    def each_step_follows_the_delivery_or_the_failure_of_the_one_before(self):
+        new, self.team.log.new = self.team.log.new, []
+        for incident, steps, number in new:
+            step = steps[number]
+            alerts = [key for key, alert in self.firing.items() if alert.incident == incident]
+            causes = [key for key in alerts if step.person in self.chain(key) and not self.is_silenced(key)]
+            assert causes, f"{step.person} was paged for nothing"
+            chain = self.chain(causes[0])
+            assert step.person == chain[number % len(chain)]
+            if number > 0:
+                assert not all(self.firing[key].seen for key in causes), "it was acknowledged"
+                before = steps[number - 1]
+                has_waited = before.delivered_at is not None and before.delivered_at + WAIT <= step.queued_at
+                assert (
+                    has_waited
+                    or (before.has_failed and number % len(chain))
+                    or before.queued_at + WAIT <= step.queued_at
+                )
+                assert has_waited or before.has_failed
+            if step.delivered_at is None and step.person != chain[-1] and set(causes) & self.needing_attention().keys():
+                assert number + 1 in steps, f"the page to {step.person} failed, and the next person was not paged"
+
+
+TestPaging = Paging.TestCase
+TestPaging.settings = settings(
+    max_examples=1000 if os.environ.get("FULL_RUN") else 40,
+    stateful_step_count=40,
+    derandomize=True,
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
+)
