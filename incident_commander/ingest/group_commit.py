@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 
 import structlog
@@ -12,6 +12,7 @@ from ..domain.base import RunId
 from ..store import Database, Unit, is_unavailable
 from .backlog import Backlog, Delivery, Request
 from .events import Context
+from .grouping import RuleMatches
 from .placement import Outcome, Placement
 from .relations import Subject
 
@@ -48,6 +49,7 @@ class GroupCommit:
         self._backlog = Backlog()
         self._writer: asyncio.Task[None] | None = None
         self._previous: Unit | None = None
+        self._matches: dict[RunId | None, RuleMatches] = defaultdict(dict)
         self._forgetting: asyncio.TimerHandle | None = None
         self._transactions = 0
         self._written: deque[float] = deque(maxlen=STORM_ALERTS)
@@ -96,6 +98,7 @@ class GroupCommit:
 
     def _forget(self) -> None:
         self._previous = None
+        self._matches.clear()
 
     async def _gather(self, expected: int, earliest: float) -> None:
         """Let alerts arrive until `earliest`, and then as long as they keep coming, until `expected` of them wait."""
@@ -116,9 +119,11 @@ class GroupCommit:
         after = self._previous if self._transactions % TRANSACTIONS_IN_A_ROW else None
         try:
             async with self._database.write(after, urgent=True) as unit:
+                if unit is not self._previous:
+                    self._matches.clear()
                 self._previous = unit
                 self._fill(batch)
-                outcomes = await _place(unit, batch)
+                outcomes = await _place(unit, batch, self._matches)
         except Exception as error:  # noqa: BLE001 - it is raised in the waiting request, or reported in an outcome
             self._fill(batch)
             await self._recover(batch, error)
@@ -142,7 +147,7 @@ class GroupCommit:
             batch[0].settle(_failed(batch[0].alert, error))
 
 
-async def _place(unit: Unit, batch: Sequence[Delivery]) -> list[Outcome]:
+async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]) -> list[Outcome]:
     stretch = _Stretch()
     placements: dict[RunId | None, Placement] = {}
     read: list[tuple[Placement, Subject]] = []
@@ -151,7 +156,7 @@ async def _place(unit: Unit, batch: Sequence[Delivery]) -> list[Outcome]:
         if run not in placements:
             # By an earlier request's time, the end of a resolved alert might still be in the future.
             contexts = (each.request.contexts[run] for each in batch if run in each.request.contexts)
-            placements[run] = Placement(unit, max(contexts, key=lambda context: context.now))
+            placements[run] = Placement(unit, max(contexts, key=lambda context: context.now), matches[run])
         read.append((placements[run], placements[run].read(delivery.alert)))
         await stretch.pause_if_long()
     for placement in placements.values():

@@ -30,17 +30,22 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
     return Subject(alert, about, keys_of(alert, about, neighbours))
 
 
+RuleMatches = dict[tuple[object, ...], Match]
+"""The open incidents that alerts joined by their rule and subject. Valid as long as the same `Unit` is used."""
+
+
 class Grouping:
     """The incidents of one practice run, or the live ones for None, within a transaction."""
 
-    def __init__(self, unit: Unit, run: RunId | None, paths: CallPaths) -> None:
+    def __init__(self, unit: Unit, run: RunId | None, paths: CallPaths, matches: RuleMatches | None = None) -> None:
         self._unit = unit
         self._run = run
         self._paths = paths
-        self._same_rule: dict[tuple[object, ...], Match] = {}
+        self._matches = {} if matches is None else matches
 
     async def prefetch(self, subjects: Sequence[Subject]) -> None:
         """Read the data for matching these alerts in a few queries."""
+        subjects = [new for new in subjects if _question(new) not in self._matches]
         if not subjects:
             return
         ties, distinct = self._unit.ties, {new.keys: new for new in subjects}.values()
@@ -60,31 +65,19 @@ class Grouping:
         leading = [each for new in unknown for each in leading_keys(new, await self._counts(new), ())]
         await ties.read_keys(leading, ended_after)
 
-    def forget(self) -> None:
-        """Clear the cached matches, because an incident changed."""
-        self._same_rule.clear()
-
     async def match(self, new: Subject) -> Match | None:
         """The incident that an alert belongs to: an open one, or a recently ended one that is reopened.
 
         In an alert storm most alerts have the rule and subject of an open incident, so these matches are cached.
         """
-        alert, about, decisive = new.alert, new.about, new.keys.decisive
-        question = (
-            decisive,
-            alert.name,
-            alert.severity,
-            _moment(alert),
-            about.names,
-            about.namespace,
-            *about.scope.items(),
-        )
-        if question in self._same_rule:
-            return self._same_rule[question]
+        question, decisive = _question(new), new.keys.decisive
+        cached = self._matches.get(question)
+        if cached is not None and cached.incident is await self._unit.incidents.find(cached.incident.id):
+            return cached
         decisions = await self._unit.grouping_decisions.about(new.alert.name) if self._run is None else ()
         same = await self._weigh(new, dict.fromkeys(decisive), decisive, _NO_COUNTS, decisions)
         if same is not None and same.after_end is None:
-            self._same_rule[question] = same
+            self._matches[question] = same
             return same
         # Alerts that people grouped although they share only the time are found by their rules.
         joined = dict.fromkeys(key("name", each.other_than(new.alert.name)) for each in decisions if each.together)
@@ -135,6 +128,8 @@ class Grouping:
         return new.alert.starts_at - COMES_AND_GOES_WITHIN if self._run is None else None
 
 
-def _moment(alert: Alert) -> int:
-    """When an alert started, rounded as in the stored ties."""
-    return int(alert.starts_at.timestamp() / EXACT_WITHIN.total_seconds())
+def _question(new: Subject) -> tuple[object, ...]:
+    """All that a match by rule and subject depends on. The start is rounded as in the stored ties."""
+    alert, about = new.alert, new.about
+    moment = int(alert.starts_at.timestamp() / EXACT_WITHIN.total_seconds())
+    return (new.keys.decisive, alert.name, alert.severity, moment, about.names, about.namespace, *about.scope.items())

@@ -12,7 +12,7 @@ from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from ..store import EndpointReport, StoredAlert, Unit
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
-from .grouping import Grouping, subject
+from .grouping import Grouping, RuleMatches, subject
 from .heartbeats import is_trial, meant_for_alerting, take_heartbeat
 from .labels import earlier_fingerprint, fingerprint
 from .merging import merge, overtaken
@@ -48,11 +48,11 @@ class Outcome(Value):
 class Placement:
     """Processes the alerts of one environment within a transaction."""
 
-    def __init__(self, unit: Unit, context: Context) -> None:
+    def __init__(self, unit: Unit, context: Context, matches: RuleMatches | None = None) -> None:
         self._unit = unit
         self._context = context
         self._events = AlertEvents(unit, context)
-        self._grouping = Grouping(unit, context.run, context.paths)
+        self._grouping = Grouping(unit, context.run, context.paths, matches)
 
     def read(self, sent: Alert) -> Subject:
         """What an alert is about, with its times on the incident's clock."""
@@ -296,7 +296,6 @@ class Placement:
         reason = f"{alert.name!r} fires {since} after the end: {meaning}"
         self._events.reopened(incident, alert, reason)
         reopened = incident.reopened()
-        self._grouping.forget()
         await self._unit.incidents.update(reopened)
         # The next alert looks it up by its end in the database.
         await self._unit.flush()
@@ -390,7 +389,6 @@ class Placement:
         changed = incident.updated(update)
         if changed is not incident:
             await self._unit.incidents.update(changed)
-            self._grouping.forget()
         return tuple(changes)
 
     async def _title(self, new: Subject, incident: Incident) -> str:

@@ -28,7 +28,7 @@ async def test_no_match_is_missed(tmp_path, monkeypatch, seed):
             patch.setattr(grouping, "leading_keys", lambda new, *_: dict.fromkeys((*new.keys.own, *new.keys.asked)))
             patch.setattr(grouping, "are_places_apart", lambda *_: False)
             among_all = await match(self, new)
-        self.forget()
+        self._matches.clear()
         found = await match(self, new)
         reasons.append(found.reason if found else "")
         assert (found and found.weight) == (among_all and among_all.weight)
