@@ -24,7 +24,6 @@ from sqlmodel import col
 
 from ..domain.alert import Alert, AlertSource, AlertStatus
 from ..domain.base import Fingerprint, IncidentId, UtcDatetime, Value
-from .prepared import Prepared
 from .sqlite import SCANS
 from .tables import AlertRow, IncidentRow
 
@@ -41,10 +40,10 @@ _Key = tuple[Fingerprint, IncidentId | None]
 _TABLE = AlertRow.metadata.tables["alerts"]
 """Used instead of the ORM, which would create an object for each row."""
 
-_INSERT = Prepared(insert(_TABLE), [column.name for column in _TABLE.c if not column.primary_key])
+_INSERT = insert(_TABLE)
 _STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
-_WITH_FINGERPRINTS = Prepared(
-    _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(_TABLE.c.id)
+_WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(
+    _TABLE.c.id
 )
 _BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
 _OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
@@ -89,7 +88,7 @@ class EndpointReport(Value):
 
 
 _REPORTS = TypeAdapter(tuple[EndpointReport, ...])
-_UPDATE = Prepared(
+_UPDATE = (
     update(_TABLE)
     .where(
         col(AlertRow.fingerprint) == bindparam("new_fingerprint"),
@@ -100,8 +99,7 @@ _UPDATE = Prepared(
             name: bindparam(f"new_{name}")
             for name in ("name", "service", "status", "starts_at", "ends_at", "document", "doors")
         }
-    ),
-    columns=(),
+    )
 )
 
 
@@ -170,10 +168,10 @@ class Alerts:
         new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await _INSERT.write(self._session, new)
+            await self._session.execute(_INSERT, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
-            await _UPDATE.write(self._session, rows)
+            await self._session.execute(_UPDATE, rows)
         self._stored |= unsaved.keys()
 
     async def prefetch(self, fingerprints: Iterable[Fingerprint]) -> None:
@@ -183,7 +181,7 @@ class Alerts:
             batch = missing[start : start + _BATCH]
             self._known |= {fingerprint: {} for fingerprint in batch}
             await self._flush_all()
-            for row in await _WITH_FINGERPRINTS.rows(self._session, {"fingerprints": batch}):
+            for row in await self._session.execute(_WITH_FINGERPRINTS, {"fingerprints": batch}):
                 stored = _stored(*row)
                 self._known[stored.alert.fingerprint][stored.incident_id] = stored
                 self._stored.add((stored.alert.fingerprint, stored.incident_id))

@@ -45,7 +45,6 @@ from .outcomes import Outcomes
 from .paging import PagingFacts
 from .passages import Passages
 from .practice import PracticeRuns
-from .prepared import on_driver
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
@@ -240,11 +239,11 @@ class Database:
             last = None if since is None else after
             session = last._session if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
-                with on_driver(session, await session.connection(execution_options={WRITES: True})):
-                    unit = await last.resumed(since or ()) if last else Unit(session, key, self.now)
-                    yield unit
-                    await unit.flush()
-                    await unit.ledger.sign_head()
+                await session.connection(execution_options={WRITES: True})
+                unit = await last.resumed(since or ()) if last else Unit(session, key, self.now)
+                yield unit
+                await unit.flush()
+                await unit.ledger.sign_head()
                 await session.commit()  # also returns the connection
             except BaseException as error:
                 if is_outage(error):

@@ -38,20 +38,19 @@ from .chain import (
 )
 from .dialect import integrity_problem
 from .ledger_key import LedgerKey
-from .prepared import Prepared
 from .tables import EventRow, IncidentRow
 
 _HEAD = 1
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
-_WITH_KEYS = Prepared(select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True))))
-_INSERT = Prepared(insert(_TABLE), [column.name for column in _COLUMNS])
+_WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
+_INSERT = insert(_TABLE)
 _HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
-_SIGNED = Prepared(select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == _HEAD))
-_SIGN_FIRST = Prepared(insert(_HEAD_TABLE).values(id=_HEAD), SignedHead._fields)
-_SIGN = Prepared(update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD), SignedHead._fields)
-_LAST = Prepared(select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1))
+_SIGNED = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == _HEAD)
+_SIGN_FIRST = insert(_HEAD_TABLE).values(id=_HEAD)
+_SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
+_LAST = select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1)
 _NUMBERS = select(_TABLE.c.sequence).where(_TABLE.c.incident_id == bindparam("incident"))
 _ALERT_EVENTS_KEPT = 100
 _OF_ALERTS = _NUMBERS.where(_TABLE.c.kind.in_(ALERT_EVENTS)).limit(_ALERT_EVENTS_KEPT)
@@ -289,7 +288,7 @@ class Ledger:
         events, last_hash = self._head
         signature = self._key.sign(head_text(events, last_hash))
         head = {"events": events, "last_hash": last_hash, "signature": signature}
-        await (_SIGN_FIRST if self._was_empty else _SIGN).write(self._session, [head])
+        await self._session.execute(_SIGN_FIRST if self._was_empty else _SIGN, head)
         self._was_empty = False
 
     async def _append_now(self, events: Sequence[NewEvent], compared: Sequence[str]) -> list[Event]:
@@ -322,7 +321,7 @@ class Ledger:
                 )
         if rows:
             sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
-            await _INSERT.write(self._session, sealed)
+            await self._session.execute(_INSERT, sealed)
             self._head = head
         return known, rows
 
@@ -330,7 +329,7 @@ class Ledger:
         found: dict[str, Event] = {}
         for start in range(0, len(keys), _BATCH):
             these = {"keys": keys[start : start + _BATCH]}
-            found |= {event.key: event for event in _valid(await _WITH_KEYS.rows(self._session, these))}
+            found |= {event.key: event for event in await self._read(_WITH_KEYS, these)}
         return found
 
     async def signed_head(self) -> tuple[int, Digest]:
@@ -344,12 +343,12 @@ class Ledger:
     async def _end(self) -> tuple[int, Digest]:
         """The number and hash of the last event before this transaction appended any."""
         if self._began_at is None:
-            last = await _LAST.rows(self._session)
+            last = (await self._session.execute(_LAST)).all()
             self._began_at = (last[0][0], Digest(last[0][1])) if last else (0, GENESIS)
         return self._began_at
 
     async def _check_head(self, events: int, last_hash: Digest) -> LedgerReport:
-        head = next((SignedHead(*row) for row in await _SIGNED.rows(self._session)), None)
+        head = next((SignedHead(*row) for row in (await self._session.execute(_SIGNED)).all()), None)
         self._was_empty = head is None
         if head is None:
             reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
