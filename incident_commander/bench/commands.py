@@ -20,6 +20,9 @@ app = typer.Typer(no_args_is_help=True, help="Run a benchmark: each prints a tab
 
 Json = Annotated[bool, typer.Option("--json", help="Print only one JSON object.")]
 Server = Annotated[str | None, typer.Option(help="The address of a running server; by default one is started.")]
+PostgreSql = Annotated[
+    bool, typer.Option("--postgresql", help="Start the servers with a temporary PostgreSQL instead of SQLite.")
+]
 Seeds = Annotated[int, typer.Option(min=1, help="Number of seeds of each scenario.")]
 FirstSeed = Annotated[int, typer.Option(min=0, help="The first of them; the others follow it.")]
 Without = Annotated[
@@ -159,9 +162,7 @@ def learning(
 @app.command()
 def ingest(
     server: Server = None,
-    postgresql: Annotated[
-        bool, typer.Option("--postgresql", help="Start the servers with a temporary PostgreSQL instead of SQLite.")
-    ] = False,
+    postgresql: PostgreSql = False,
     as_json: Json = False,
 ) -> None:
     """Measure how fast alerts are stored and answered: of 20 and 200 services, of one service, and in a storm.
@@ -197,6 +198,18 @@ def ingest(
     except NotInstalled as error:
         raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
     _print([*(each for services in SERVICES for each in of_services(services)), *figures], as_json)
+
+
+@app.command()
+def paging(postgresql: PostgreSql = False, as_json: Json = False) -> None:
+    """Measure how soon critical pages arrive under load, how open incidents grow the database, and a huge request."""
+    from .chaos.servers import NotInstalled
+    from .paging import paging_figures
+
+    try:
+        _print(paging_figures(postgresql=postgresql), as_json)
+    except NotInstalled as error:
+        raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
 
 
 @app.command()

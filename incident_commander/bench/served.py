@@ -4,7 +4,7 @@ import contextlib
 import os
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -26,12 +26,18 @@ class Product:
 
 
 @contextlib.contextmanager
-def served(prepare: Callable[[Path], None] | None = None, *, postgresql: bool = False) -> Iterator[Product]:
+def served(
+    prepare: Callable[[Path], None] | None = None,
+    *,
+    postgresql: bool = False,
+    settings: Mapping[str, str] | None = None,
+) -> Iterator[Product]:
     """Start the product on a free port with a temporary data folder; it stops at the end of the block.
 
     Args:
         prepare: Fills the data folder first.
         postgresql: Whether to store the data in a temporary PostgreSQL server instead of SQLite.
+        settings: Further environment variables.
 
     Raises:
         NotInstalled: PostgreSQL is needed and missing.
@@ -43,7 +49,7 @@ def served(prepare: Callable[[Path], None] | None = None, *, postgresql: bool = 
             prepare(folder / "data")
         port = free_port()
         command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
-        env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
+        env = {**os.environ, **(settings or {}), "IC_DATA_DIR": str(folder / "data")}
         if postgresql:
             env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
         with ProcessGroup(command, log=folder / "log", env=env) as group:

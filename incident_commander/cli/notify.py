@@ -118,7 +118,7 @@ def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str
         number = next(number for number, each in enumerate(routing.file.routes, 1) if each is period.route)
         yield f"{start}Route {number} matches ({period.route.conditions or 'it has no conditions'})."
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
-        after = f"after {text.duration((at - began_at).total_seconds())}" if at > began_at else "at once"
+        after = f"after {text.duration((at - period.began_at).total_seconds())}" if at > period.began_at else "at once"
         yield from (f"  {clock(at)}  {after:<16}  {due.channel}" for _, due in pages)
     if not period.pages:
         yield "  Nobody is notified."

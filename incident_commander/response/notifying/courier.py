@@ -125,7 +125,7 @@ class Courier:
                 by_channel[delivery.channel][number] = notification, delivery
         if by_channel.keys() - self._routing.channels.keys():
             await self._readdress(now)
-            return timedelta()
+            return await self._start_due()
         times = [now + LOOK_AGAIN]
         for name, waiting in by_channel.items():
             channel = self._routing.channels[name]

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from incident_commander.cli.checks.notifications import notifications
 from pydantic import SecretStr
 
+from incident_commander.cli.checks.notifications import notifications
 from incident_commander.domain.base import utc_now
 from incident_commander.domain.settings import Settings
 from incident_commander.notify import calendars

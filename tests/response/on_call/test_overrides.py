@@ -6,9 +6,9 @@ from pathlib import Path
 
 import httpx
 import pytest
-from incident_commander.cli.checks.notifications import notifications
 
 from incident_commander.agents.event_text import event_text
+from incident_commander.cli.checks.notifications import notifications
 from incident_commander.domain.base import utc_now
 from incident_commander.response.on_call import overrides
 from incident_commander.response.on_call.overrides import load_overrides

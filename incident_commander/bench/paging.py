@@ -1,0 +1,128 @@
+"""Measures how soon pages arrive under load, and what open incidents and oversized requests cost.
+
+Each latency is measured on a fresh server, from the start of the alert's request to the page's arrival at a receiver.
+"""
+
+import asyncio
+import contextlib
+import re
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+import httpx
+
+from .chaos import servers
+from .figures import Figure, figure
+from .growth import OPEN_INCIDENTS, measure_growth
+from .large_body import measure_large_body
+from .served import Product, served
+
+WARNINGS, CRITICAL_INCIDENTS = 2000, 300
+PROBES_AFTER_SECONDS = (0.3, 2.0, 5.0, 10.0, 20.0, 31.0)
+"""When critical alerts follow the warnings: while those are stored, investigated, and due for their own messages."""
+GIVE_UP_SECONDS = 300.0
+_ROUTES = """
+people.ana.notify = "json://127.0.0.1:{pager}"
+people.ben.notify = "json://127.0.0.1:{chat}/ben"
+channels.chat = "json://127.0.0.1:{chat}"
+routes = [{{ severities = "critical", notify = "ana", then = "ben" }}, {{ notify = "chat" }}]
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class _Paged:
+    """A running product, and the bodies that its on-call person has received."""
+
+    product: Product
+    pages: list[bytes]
+
+    def send(self, severity: str, services: Sequence[str]) -> None:
+        """Post one alert for each service, in one request. Each has its own cluster, so it opens its own incident."""
+        labels = ({"alertname": "HighErrorRatio", "service": each, "cluster": each} for each in services)
+        alerts = [{"status": "firing", "labels": {**each, "severity": severity}} for each in labels]
+        url = f"{self.product.url}/api/alerts/alertmanager"
+        httpx.post(url, json={"alerts": alerts}, timeout=GIVE_UP_SECONDS).raise_for_status()
+
+    def seconds_until_paged(self, services: Sequence[str]) -> float:
+        """Post critical alerts, and return how long it takes until each of their services is named in a page."""
+        began, missing, read = time.monotonic(), set(services), 0
+        with ThreadPoolExecutor(1) as sender:
+            sent = sender.submit(self.send, "critical", services)
+            while missing and time.monotonic() - began < GIVE_UP_SECONDS and not (sent.done() and sent.exception()):
+                for page in self.pages[read:]:
+                    missing -= set(re.findall(r" on ([\w-]+)", page.decode()))
+                    read += 1
+                time.sleep(0.01)
+            seconds = time.monotonic() - began
+            sent.result()
+        return seconds
+
+
+def paging_figures(*, postgresql: bool) -> list[Figure]:
+    """All figures, with SQLite or a temporary PostgreSQL. Raises NotInstalled if that is needed and missing."""
+    return [
+        *_behind_warnings(postgresql),
+        _many_critical(postgresql),
+        *_large_body(postgresql),
+        *(_growth(postgresql, prometheus=prometheus) for prometheus in (False, True)),
+    ]
+
+
+def _behind_warnings(postgresql: bool) -> list[Figure]:
+    with _paged(postgresql) as paged, ThreadPoolExecutor(len(PROBES_AFTER_SECONDS) + 1) as senders:
+
+        def probe(after_seconds: float) -> float:
+            time.sleep(after_seconds)
+            return paged.seconds_until_paged([f"canary-{after_seconds * 10:.0f}"])
+
+        alone = [paged.seconds_until_paged([f"alone-{number}"]) for number in range(3)]
+        warned = senders.submit(paged.send, "warning", [f"noisy-{number}" for number in range(WARNINGS)])
+        behind = list(senders.map(probe, PROBES_AFTER_SECONDS))
+        warned.result()
+    each = ", ".join(f"{seconds:.1f}" for seconds in behind)
+    return [
+        figure("critical page alone", "median", alone, "s", 3),
+        figure(f"critical page behind {WARNINGS:,} warnings", "value", [max(behind)], "s", 5, f"the slowest of {each}"),
+    ]
+
+
+def _many_critical(postgresql: bool) -> Figure:
+    with _paged(postgresql) as paged:
+        seconds = paged.seconds_until_paged([f"down-{number}" for number in range(CRITICAL_INCIDENTS)])
+        name = f"{CRITICAL_INCIDENTS} critical incidents, until the last is in a message"
+        return figure(name, "value", [seconds], "s", 30, f"in {len(paged.pages)} messages")
+
+
+def _large_body(postgresql: bool) -> list[Figure]:
+    with served(postgresql=postgresql) as product:
+        cost = measure_large_body(product)
+    answer = f"status {cost.statuses[0]}, {cost.cpu_seconds:.1f} CPU s"
+    return [
+        figure("63 MiB of empty alerts: answer", "value", [cost.wall_seconds], "s", 2, answer),
+        figure("63 MiB of empty alerts: memory", "value", [cost.peak_memory_mb], "MB", 500, "peak of the server"),
+    ]
+
+
+def _growth(postgresql: bool, *, prometheus: bool) -> Figure:
+    name = f"{OPEN_INCIDENTS} unchanged incidents, {'with Prometheus' if prometheus else 'no telemetry'}"
+    with servers.postgresql() if postgresql else contextlib.nullcontext() as server:
+        try:
+            growth = asyncio.run(measure_growth(server.url if server else "", prometheus=prometheus))
+        except servers.NotInstalled as error:
+            return figure(name, "value", [], "MB/day", 30, str(error))
+    detail = f"scaled from {growth.checks} checks of {growth.incidents} incidents"
+    return figure(name, "value", [growth.megabytes_a_day], "MB/day", 30, detail)
+
+
+@contextlib.contextmanager
+def _paged(postgresql: bool) -> Iterator[_Paged]:
+    pages: list[bytes] = []
+    with servers.receiver(pages) as pager, servers.receiver([]) as chat, tempfile.TemporaryDirectory() as folder:
+        routes = Path(folder, "notify.toml")
+        routes.write_text(_ROUTES.format(pager=pager, chat=chat))
+        with served(postgresql=postgresql, settings={"IC_NOTIFY_FILE": str(routes)}) as product:
+            yield _Paged(product, pages)

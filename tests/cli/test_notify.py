@@ -1,0 +1,65 @@
+"""`notify test` sends a real page, and `notify explain` says who would get one."""
+
+import pytest
+
+from ..loopback.receiver import receiving
+from .test_mistakes import run
+
+ROUTES = """
+people.ana = { notify = "json://HOST/ana", then = [{ after_minutes = 2, notify = "json://localhost:1/sms" }] }
+people.ben.notify = "json://HOST/ben"
+routes = [
+  { services = "batch-*", hours = "Sat-Sun 00:00-24:00 Europe/Berlin", notify = [] },
+  { notify = "ana", then = "ben", take_within_minutes = 5 },
+]
+"""
+
+
+@pytest.fixture
+def notify(tmp_path):
+    with receiving() as receiver:
+        (tmp_path / "notify.toml").write_text(ROUTES.replace("HOST", receiver.url.removeprefix("http://")))
+
+        def command(*arguments):
+            return run(tmp_path, "notify", *arguments, IC_NOTIFY_FILE="notify.toml")
+
+        command.receiver = receiver
+        yield command
+
+
+def test_a_test_page_goes_to_every_channel_of_a_person_and_a_failure_is_the_exit_status(notify):
+    done = notify("test", "ana", "--by", "Grace")
+    assert (done.returncode, [line.split()[0] for line in done.stdout.splitlines()]) == (1, ["delivered", "failed"])
+    assert notify.receiver.posted("/ana")[0]["message"].startswith("Grace sent this page")
+    assert notify("test", "ben").returncode == 0
+
+
+def test_explain_follows_an_alert_through_quiet_hours_and_up_the_chain(notify):
+    done = notify("explain", "service=batch-report", "severity=critical", "--at", "2027-01-09T03:00+01:00")
+    assert [line.partition(" json://")[0].split() for line in done.stdout.splitlines()[2:]] == [
+        line.split()
+        for line in (
+            "Route 1 matches (services: batch-*; hours: Sat-Sun 00:00-24:00 Europe/Berlin).",
+            "Nobody is notified.",
+            "",
+            "From Mon 00:00: Route 2 matches (it has no conditions).",
+            "Mon 00:00 at once ana:",
+            "Mon 00:02 after 2 min ana:",
+            "Mon 00:05 after 5 min ben:",
+            "Mon 00:10 The chain starts again. It is repeated until somebody acknowledges.",
+        )
+    ]
+    assert notify.receiver.posted("/ana") == []
+
+
+@pytest.mark.parametrize(
+    ("arguments", "says"),
+    [
+        (("test", "anna"), "do you mean 'ana'?"),
+        (("explain", "checkout"), "write it as service=checkout"),
+        (("explain", "service=a", "--at", "tomorrow"), "is not a time"),
+    ],
+)
+def test_a_mistake_is_named(notify, arguments, says):
+    done = notify(*arguments)
+    assert (done.returncode, says in done.stderr) == (2, True)
