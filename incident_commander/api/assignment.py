@@ -8,10 +8,11 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 from ..access import reason_of
 from ..domain.base import IncidentId
 from ..response.assignment import release, take
+from ..response.people.assignees import UnknownPerson
 from .body import body_of, read_as
 from .incidents import IncidentKey
 from .operators import GUARDED, Acting
-from .problems import Problem
+from .problems import Problem, Refused
 from .services import ApiServices
 
 LONGEST_NAME = 64
@@ -64,7 +65,12 @@ def taking_router(services: ApiServices) -> APIRouter:
     )
     async def take_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked = await read_as(TakeAsked, request)
-        by = asked.by or operator.name
+        try:
+            by = await services.operations.assignees.find(
+                asked.by or operator.name, IncidentId(incident_id), operator.name
+            )
+        except UnknownPerson as error:
+            raise Refused(422, "by", asked.by, str(error), "correct the name, or invite this person first") from error
         await take(services.database, IncidentId(incident_id), by, operator.name, asked.reason)
         return Taken(incident_id=incident_id, taken_by=by)
 

@@ -64,6 +64,7 @@ from ..response.memory import LocalMemory, Remembering
 from ..response.notifying.service import Notifications
 from ..response.on_call.overrides import Overrides
 from ..response.people.action_items import ActionItems
+from ..response.people.assignees import Assignees
 from ..response.people.assistance import Assistance
 from ..response.people.orders import Orders
 from ..response.people.pagerduty import PagerDutyWebhooks
@@ -216,6 +217,7 @@ def build(
         approvals=approvals,
         intake=intake,
         manual=manual,
+        assignees=Assignees(database, lambda: routing.file.people if routing.file else ()),
         orders=Orders(database, environments, catalogue, stages.gate, lifecycle.answer_approval),
         action_items=ActionItems(database, tracker_of(settings), page),
         stored_votes=StoredVotes(stages, environments, judges),

@@ -27,6 +27,7 @@ from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
 from ..response.people.action_items import ActionItems
+from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.scoring import compare_run
@@ -53,6 +54,7 @@ class Operations:
     approvals: Approvals
     intake: Intake
     manual: ManualControl
+    assignees: Assignees
     orders: Orders
     action_items: ActionItems
     stored_votes: StoredVotes

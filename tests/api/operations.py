@@ -10,6 +10,7 @@ from incident_commander.domain.operator import KillSwitch
 from incident_commander.domain.ports import UnknownPracticeRun
 from incident_commander.domain.practice import ApproverKind, PracticeRun
 from incident_commander.replay.run_report import RunReport
+from incident_commander.response.people.assignees import Assignees
 from incident_commander.sandbox.scenarios import scenario_named
 from incident_commander.store import Database, UnknownIncident
 from incident_commander.views.operations import Operations
@@ -45,6 +46,8 @@ class MockedOperations(Operations):
                 setattr(self._calls, name, Mock(spec=kind))
                 setattr(self, name, getattr(self._calls, name))
         self.database = database or self.database
+        if database is not None:
+            self.assignees = Assignees(database, tuple)
         self.health = AsyncMock(
             return_value=(
                 HealthRow(name="database", state="ok", detail=""),

@@ -107,6 +107,7 @@ async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> 
     if not (name := TypeAdapter(requests.Line).validate_python(to)):
         await release(operations.database, key, by)
         return Done("Nobody has it now.", undo)
+    name = await operations.assignees.find(name, key, by)
     await take(operations.database, key, name, by)
     return Done("You have it." if name == by else f"{name} has it.", undo)
 

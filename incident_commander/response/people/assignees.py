@@ -1,0 +1,51 @@
+"""Checks that an incident is assigned to somebody who exists, since an assignment stops the escalation."""
+
+from collections.abc import Callable, Iterable
+from difflib import get_close_matches
+
+from ...domain.base import IncidentId
+from ...store import Database
+
+
+class UnknownPerson(ValueError):
+    """Nobody has this name; the message gives the nearest one."""
+
+
+class Assignees:
+    """The people to whom an incident can be assigned.
+
+    Args:
+        people: Returns the names in the routes file, which may be reloaded.
+    """
+
+    def __init__(self, database: Database, people: Callable[[], Iterable[str]]) -> None:
+        self._database, self._people = database, people
+
+    async def find(self, written: str, incident_id: IncidentId, operator: str) -> str:
+        """The name that is meant, in its owner's spelling. Without accounts, any name is accepted.
+
+        The operator and the incident's earlier holders count too, because those may have come from Slack or
+        PagerDuty, and a handover must be undoable.
+
+        Raises:
+            UnknownPerson: The installation has accounts, and nobody has this name.
+        """
+        if written == operator:
+            return written
+        async with self._database.read() as unit:
+            if not (accounts := await unit.accounts.all()):
+                return written
+            events = await unit.ledger.of_incident(incident_id)
+        names = (operator, *self._people(), *(account.name for account in accounts if not account.revoked))
+        if written in names:
+            return written
+        known = {name.casefold(): name for name in names}
+        if written.casefold() in known:
+            return known[written.casefold()]
+        revoked = any(account.name.casefold() == written.casefold() for account in accounts)
+        if not revoked and any(each.kind == "incident.taken" and each.payload["by"] == written for each in events):
+            return written
+        (nearest,) = get_close_matches(written.casefold(), known, 1, cutoff=0)
+        raise UnknownPerson(
+            f"no account and no person in the routes file is named {written!r}; the nearest name is {known[nearest]!r}"
+        )
