@@ -43,11 +43,11 @@ class Grouping:
         self._paths = paths
         self._matches = {} if matches is None else matches
 
-    async def prefetch(self, subjects: Sequence[Subject]) -> None:
-        """Read the data for matching these alerts in a few queries."""
+    async def prefetch(self, subjects: Sequence[Subject]) -> Sequence[Subject]:
+        """Read the data for matching these alerts in a few queries; returns those whose rule is in no incident."""
         subjects = [new for new in subjects if _question(new) not in self._matches]
         if not subjects:
-            return
+            return ()
         ties, distinct = self._unit.ties, {new.keys: new for new in subjects}.values()
         ended_after = self._ended_after(min(subjects, key=lambda new: new.alert.starts_at))
         await ties.read_keys((each for new in distinct for each in new.keys.decisive), ended_after)
@@ -64,6 +64,7 @@ class Grouping:
             await self._unit.senders.counts(sender, values)
         leading = [each for new in unknown for each in leading_keys(new, await self._counts(new), ())]
         await ties.read_keys(leading, ended_after)
+        return unknown
 
     async def match(self, new: Subject) -> Match | None:
         """The incident that an alert belongs to: an open one, or a recently ended one that is reopened.

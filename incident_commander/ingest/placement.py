@@ -64,7 +64,9 @@ class Placement:
             one for new in subjects for one in (new.alert.fingerprint, earlier_fingerprint(new.alert.labels))
         )
         await self._unit.alerts.prefetch(fingerprints)
-        await self._grouping.prefetch([new for new in subjects if new.alert.status == "firing"])
+        may_open = await self._grouping.prefetch([new for new in subjects if new.alert.status == "firing"])
+        titles = [await unique_title(new.alert, new.about, _never_taken) for new in may_open]
+        await self._unit.incidents.read_titles(titles)
 
     async def take(self, new: Subject) -> Outcome:
         """Process an alert."""
@@ -402,6 +404,10 @@ async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | No
     """The stored alert of a condition, in the incident in which it is firing."""
     known = await unit.alerts.by_fingerprint(fingerprint)
     return next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
+
+
+async def _never_taken(_title: str) -> bool:
+    return False
 
 
 def _is_as_closed(stored: StoredAlert, closed: Incident, alert: Alert) -> bool:

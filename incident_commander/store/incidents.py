@@ -16,7 +16,9 @@ from .tables import IncidentRow
 _TABLE = IncidentRow.metadata.tables["incidents"]
 _DOCUMENTS = select(col(IncidentRow.document))
 _DOCUMENT = select(_TABLE.c.document).where(_TABLE.c.id == bindparam("incident"))
-_TITLED = select(_TABLE.c.id, _TABLE.c.practice_run).where(_TABLE.c.title == bindparam("title"))
+_TITLED = select(_TABLE.c.title, _TABLE.c.id, _TABLE.c.practice_run).where(
+    _TABLE.c.title.in_(bindparam("titles", expanding=True))
+)
 _INSERT = insert(_TABLE)
 _UPDATE = update(_TABLE).where(_TABLE.c.id == bindparam("incident"))
 _AS_THEY_ARE = (
@@ -51,6 +53,7 @@ class Incidents:
         self._known: dict[IncidentId, Incident] = {}
         self._unsaved: dict[IncidentId, Incident] = {}
         self._new: dict[IncidentId, datetime] = {}
+        self._titled: dict[str, dict[IncidentId, RunId | None]] = {}
 
     async def add(self, incident: Incident) -> None:
         """Store a new incident at once."""
@@ -90,6 +93,7 @@ class Incidents:
 
     def forget(self, incidents: Iterable[IncidentId]) -> None:
         """Read these incidents again when they are needed, because another transaction has changed them."""
+        self._titled.clear()
         for incident_id in incidents:
             self._known.pop(incident_id, None)
             self._held.pop(incident_id, None)
@@ -107,6 +111,8 @@ class Incidents:
     async def flush(self) -> None:
         """Write the new and updated incidents to the database."""
         (unsaved, self._unsaved), (new, self._new) = (self._unsaved, {}), (self._new, {})
+        if unsaved:
+            self._titled.clear()
         if added := [{"id": id, "recorded_at": at, **_columns(unsaved[id])} for id, at in new.items()]:
             await self._session.execute(_INSERT, added)
         if changed := [{"incident": id, **_columns(each)} for id, each in unsaved.items() if id not in new]:
@@ -116,8 +122,16 @@ class Incidents:
         """Whether an incident of a practice run, or a real one for None, has exactly this title."""
         if any(each.title == title and each.practice_run == practice_run for each in self._unsaved.values()):
             return True
-        stored = await self._session.execute(_TITLED, {"title": title})
-        return any(run == practice_run and id not in self._unsaved for id, run in stored.all())
+        await self.read_titles([title])
+        return any(run == practice_run and id not in self._unsaved for id, run in self._titled[title].items())
+
+    async def read_titles(self, titles: Iterable[str]) -> None:
+        """Look up a few hundred titles in one query, so that `is_titled` needs none for them."""
+        if missing := [title for title in dict.fromkeys(titles) if title not in self._titled]:
+            found = await self._session.execute(_TITLED, {"titles": missing})
+            self._titled |= {title: {} for title in missing}
+            for title, incident_id, run in found:
+                self._titled[title][incident_id] = run
 
     async def recent(self, limit: int) -> tuple[Incident, ...]:
         """At most `limit` incidents, the last recorded first."""

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
+from sqlalchemy import Engine, event
 
 from incident_commander.domain.base import Fingerprint
 from incident_commander.ingest import Intake, Overloaded, correlation
@@ -152,3 +153,27 @@ async def test_an_alert_is_not_compared_with_incidents_that_share_only_common_va
     monkeypatch.setattr(correlation, "_Weighing", lambda *arguments: compared.append(1) or weighing(*arguments))
     unrelated, related = await bench.fire(*_warnings(range(60, 61)), _warnings(range(1))[0] | {"alertname": "Down"})
     assert (unrelated.became, related.became, len(compared)) == ("opened", "grouped", 1)
+
+
+async def test_many_new_incidents_take_as_few_statements_as_a_few(database: Database) -> None:
+    bench, statements = IntakeBench(database), []
+
+    def note(*_: object) -> None:
+        statements[-1] += 1
+
+    await bench.fire(*_warnings(range(30)))
+    event.listen(Engine, "before_cursor_execute", note)
+    try:
+        for services in (range(30, 32), range(32, 62)):
+            statements.append(0)
+            await bench.fire(*_warnings(services))
+    finally:
+        event.remove(Engine, "before_cursor_execute", note)
+    assert statements[0] == statements[1]
+
+
+async def test_incidents_of_one_transaction_get_different_titles(database: Database) -> None:
+    bench = IntakeBench(database)
+    await bench.fire(CRITICAL | {"cluster": "a"}, CRITICAL | {"cluster": "b"})
+    await bench.fire(CRITICAL | {"cluster": "c"})
+    assert len({incident.title for incident in await bench.incidents()}) == 3
