@@ -146,13 +146,13 @@ async def test_an_incident_whose_alert_went_away_before_a_decision_is_closed_and
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     labels = {"alertname": "Blip", "service": "billing"}
-    deliberate = Stages.deliberate
+    diagnose = Stages.diagnose
 
     async def after_it_went_away(self: Stages, context: StageContext) -> Next:
         await post(serving, labels, status="resolved")
-        return await deliberate(self, context)
+        return await diagnose(self, context)
 
-    monkeypatch.setattr(Stages, "deliberate", after_it_went_away)
+    monkeypatch.setattr(Stages, "diagnose", after_it_went_away)
     async with commander(home) as serving:
         (incident_id,) = await post(serving, labels)
         record = await ended(serving, incident_id)

@@ -63,6 +63,8 @@ def _doing(record: IncidentRecord) -> str:
     incident, done, chosen = record.incident, done_line(record), record.chosen
     if incident.stage == "verify":
         return f"Checking whether it worked: {text.plan_text(chosen)}"
+    if incident.status == "open" and record.latest("stage.started") is None:
+        return "The investigation has not started yet. More severe incidents go first."
     if incident.status == "open":
         return done or "The agents are investigating."
     if incident.status == "awaiting_approval":
