@@ -2,10 +2,12 @@
 
 Payloads, by event kind:
 
-- `incident.status_changed`: `{from, to, reason}`, and `began_at` where an alert opened the incident again;
+- `incident.status_changed`: `{from, to, reason}`, and `began_at` where an alert opened the incident again, or
+  `silenced_until` where a person closed it while alerts fired;
   `stage.started`: `{stage, round}`;
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
-- `incident.taken` and `incident.released`: `{by, before, reason}`: who is assigned now, or was until now
+- `incident.taken` and `incident.released`: `{by, before, reason}`: who is assigned now, or was until now;
+  `seen` is the last event that the person was shown, if that is known
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`;
   `report.edited`: `{report, markdown}`, the same for any other report, also of the installation

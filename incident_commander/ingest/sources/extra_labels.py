@@ -9,6 +9,8 @@ from ..identity import says_something, says_where
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 
 _DETAILS = ("details", "custom_details", "customdetails", "custom_properties", "result")
+_MOST_TAGS = 10 * MAX_LABELS
+"""How many tags of a text are searched; a huge text of commas would otherwise take seconds."""
 
 
 def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
@@ -29,7 +31,7 @@ def _pairs(tags: JsonValue) -> Iterator[tuple[str, JsonValue]]:
     if isinstance(tags, dict):
         yield from tags.items()
         return
-    for tag in tags if isinstance(tags, list) else as_text(tags).split(","):
+    for tag in tags if isinstance(tags, list) else as_text(tags).split(",", _MOST_TAGS)[:_MOST_TAGS]:
         if isinstance(tag, list) and len(tag) == 2:
             yield as_text(tag[0]), tag[1]
         elif isinstance(tag, dict):
