@@ -116,6 +116,17 @@ export function IfCurrent({ path, children }) {
   return children[trimmed(useLocation().pathname) === trimmed(path) ? 0 : 1];
 }
 
+// Calls `onTick` regularly while the tab is visible, and as soon as it becomes visible again.
+export function Every({ seconds, onTick }) {
+  useEffect(() => {
+    const tick = () => document.hidden || onTick();
+    const timer = setInterval(tick, seconds * 1000);
+    document.addEventListener("visibilitychange", tick);
+    return () => (clearInterval(timer), document.removeEventListener("visibilitychange", tick));
+  }, [seconds]);
+  return null;
+}
+
 // The time since a moment, counted here so that the server sends nothing while it passes.
 export function Age({ since }) {
   const [, tick] = useState(0);

@@ -25,6 +25,7 @@ from .mcp.route import mcp_router
 from .memory import memory_router
 from .notify import notify_router
 from .on_call.overrides import overrides_router
+from .on_call.schedules import schedules_router
 from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
@@ -100,7 +101,10 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(acknowledge_router(services.database, services.notifications))
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))
-    if services.overrides is not None:
+    if services.overrides is not None and services.notifications is not None:
+        settings = permission.identity.settings
+        server = settings.backend_url.rstrip("/") or settings.resolved_public_url()
+        app.include_router(schedules_router(services.database, services.notifications, server))
         app.include_router(overrides_router(services.overrides))
     if services.assistance is not None:
         app.include_router(mcp_router(services.assistance, permission))

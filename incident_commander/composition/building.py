@@ -227,6 +227,8 @@ def build(
         quarantine=quarantine,
         memory=remembered,
         usage=usage_of(settings, database),
+        notifications=notifications,
+        overrides=overrides,
         health=partial(
             health,
             settings,

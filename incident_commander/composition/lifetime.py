@@ -15,6 +15,7 @@ from ..operating.leader import election, leader_lock
 from ..operating.traces import tracing
 from ..process import installation_id
 from ..response.notifying.heartbeat import Heartbeat
+from ..response.on_call import notices
 from ..response.on_call.overrides import LOAD_SECONDS
 from ..store import migrate
 from ..store.url import make_folder
@@ -88,6 +89,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
         every(RESUME_SECONDS, lifecycle.engine.resume_idle),
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
+        every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         lambda: follow_up.watch(commander.sources),
     ]

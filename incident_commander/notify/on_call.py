@@ -62,6 +62,7 @@ class OnCall:
         self._folder = folder
         self._pagerduty = (pagerduty_api, pagerduty_token)
         self._readings: dict[str, Reading | None] = {}
+        self._tried: set[str] = set()
         self._matched: dict[str, Matched] = {}
         self._turns: dict[str, tuple[Turn, ...]] = {}
 
@@ -76,6 +77,7 @@ class OnCall:
         same = {name for name, schedule in schedules.items() if before.get(name) == source_of(schedule)}
         self._readings = {name: reading for name, reading in self._readings.items() if name in same}
         self.troubles = {name: why for name, why in self.troubles.items() if name in same}
+        self._tried &= same
         self.schedules, self.people = schedules, people
         self._matched.clear()
         self._changed()
@@ -119,6 +121,10 @@ class OnCall:
     def is_known(self, schedule: str) -> bool:
         """Whether a schedule's shifts are known: it is a rotation, it was read, or there is a copy."""
         return bool(self.schedules[schedule].layers) or self._reading(schedule) is not None
+
+    def awaits_reading(self, schedule: str) -> bool:
+        """Whether this process has not yet tried to read a calendar, so that only an old copy may be known."""
+        return not self.schedules[schedule].layers and schedule not in self._tried
 
     def zone(self, schedule: str) -> ZoneInfo:
         """The time zone in which a schedule's times are shown."""
@@ -185,10 +191,12 @@ class OnCall:
             log.warning("schedule=<%s>, reason=<%s> | schedule could not be read", name, why, exc_info=not foreseen)
             if self.schedules.get(name) == schedule:
                 self.troubles[name] = why
+                self._tried.add(name)
             return
         if self.schedules.get(name) != schedule:  # the file was reloaded in the meantime
             return
         self.troubles.pop(name, None)
+        self._tried.add(name)
         if self._reading(name) != reading:
             self._readings[name] = reading
             self._matched.pop(name, None)

@@ -22,6 +22,8 @@ from .hosting.links import asset_url
 from .landing.page import applied
 from .landing.state import LandingState
 from .live import ReflexSockets
+from .on_call import state as on_call_state
+from .on_call.page import on_call
 from .operator import OperatorState
 from .ops.page import automation, one_incident, ops, practice, system
 from .ops.state import LIVE_STATE, OpsState
@@ -45,6 +47,7 @@ def app_of(
             "/console.css",
             "/incidents.css",
             "/controls.css",
+            "/on-call.css",
             "/memory.css",
             "/ai.css",
             "/charts.css",
@@ -89,6 +92,12 @@ def app_of(
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=[*bar]
         )
+    app.add_page(
+        on_call,
+        route=on_call_state.PATH,
+        title="On call · Incident Commander",
+        on_load=[*bar, on_call_state.OnCallState.look],
+    )
     app.add_page(account, route=ACCOUNT_PATH, title="Account · Incident Commander", on_load=[*bar, AccountState.enter])
     app.add_page(
         transparency,

@@ -26,6 +26,8 @@ from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
+from ..response.notifying.service import Notifications
+from ..response.on_call.overrides import Overrides
 from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders
@@ -64,6 +66,8 @@ class Operations:
     quarantine: Quarantine
     memory: LocalMemory
     usage: UsageReports
+    notifications: Notifications
+    overrides: Overrides
     health: Callable[[], Awaitable[tuple[HealthRow, ...]]]
     public_keys: Callable[[], Mapping[Voter, str]]
     rule: QuorumRule

@@ -70,6 +70,12 @@ def test_the_notification_routes_shown_are_valid(tmp_path: Path) -> None:
     assert load_routing(tmp_path / "notify.toml").routes[1].then == ("ben", "ana")
 
 
+def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
+    for example in shown("schedules.md", "toml"):
+        (tmp_path / "notify.toml").write_text(example)
+        assert "shop" in load_routing(tmp_path / "notify.toml").schedules
+
+
 def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> None:
     (policy,) = shown("telemetry.md", "json")
     code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").rglob("*.py"))

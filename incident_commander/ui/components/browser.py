@@ -30,6 +30,15 @@ class IfCurrent(_InBrowser):
     path: rx.Var[str]
 
 
+class Every(_InBrowser):
+    """Calls `on_tick` regularly while the tab is visible."""
+
+    tag = "Every"
+
+    seconds: rx.Var[int]
+    on_tick: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
 class Age(_InBrowser):
     """The time since a moment in ISO 8601."""
 

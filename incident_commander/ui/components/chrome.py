@@ -12,8 +12,8 @@ from .dialogs import dialog, opener
 from .operator import closed, in_bar, operator
 
 _PAGES = {
-    "Automation": "/ops/automation", "Practice": "/ops/practice", "System": "/ops/system", "Demo": "/demo",
-    "Transparency": "/transparency",
+    "On call": "/ops/on-call", "Automation": "/ops/automation", "Practice": "/ops/practice", "System": "/ops/system",
+    "Demo": "/demo", "Transparency": "/transparency",
 }  # fmt: skip
 
 THEME_SCRIPT = """

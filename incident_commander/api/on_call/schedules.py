@@ -1,0 +1,62 @@
+"""Routes that say who is on call, as JSON and as calendars."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Query, Response
+
+from ...domain.base import utc_now
+from ...response.notifying.service import Notifications
+from ...response.on_call.subscriptions import opens, reset_subscriptions
+from ...store import Database
+from ...views.on_call.export import calendar_of
+from ...views.on_call.overview import SUBSCRIPTION_PATH, OnCallOverview, overview
+from ..operators import GUARDED, Acting
+from ..problems import Problem, Refused
+
+_Schedule = Annotated[str, Query(max_length=300, description="Only the shifts of this schedule")]
+_Person = Annotated[str, Query(max_length=300, description="Only the shifts of this person")]
+_CALENDAR: dict[int | str, dict[str, object]] = {
+    200: {"content": {"text/calendar": {}}},
+    404: {"model": Problem, "description": "There is no such schedule or person."},
+}
+
+
+def schedules_router(database: Database, notifications: Notifications, server: str) -> APIRouter:
+    """`GET /api/on-call` and its calendars. `server` is the URL at which calendar apps reach the API."""
+    router = APIRouter(tags=["on call"], responses=GUARDED)
+
+    @router.get("/api/on-call", summary="Who is on call now, next and in the coming week")
+    async def on_call() -> OnCallOverview:
+        return await overview(database, notifications, server, utc_now())
+
+    @router.get(
+        "/api/on-call/calendar.ics", summary="Shifts as iCalendar", response_class=Response, responses=_CALENDAR
+    )
+    async def calendar(schedule: _Schedule = "", person: _Person = "") -> Response:
+        known = notifications.routing.on_call
+        if known is None:
+            raise Refused(404, "schedule", schedule, "there is no routes file", "set IC_NOTIFY_FILE")
+        for field, name, names in (("schedule", schedule, known.schedules), ("person", person, known.people)):
+            if name and name not in names:
+                raise Refused(404, field, name, f"there is no such {field}", "GET /api/on-call lists them")
+        headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="on-call.ics"'}
+        return Response(calendar_of(known, schedule, person, utc_now()), headers=headers, media_type="text/calendar")
+
+    @router.get(
+        SUBSCRIPTION_PATH,
+        summary="The same for calendar apps, with a key in place of a sign-in",
+        response_class=Response,
+        responses=_CALENDAR,
+    )
+    async def subscription(
+        key: Annotated[str, Query(max_length=64)] = "", schedule: _Schedule = "", person: _Person = ""
+    ) -> Response:
+        if not await opens(database, key, schedule, person):
+            raise Refused(403, "key", "", "the key is wrong or was reset", "copy the address from /ops/on-call again")
+        return await calendar(schedule, person)
+
+    @router.post("/api/on-call/subscriptions/reset", status_code=204, summary="End all calendar subscriptions")
+    async def reset(operator: Acting) -> None:
+        await reset_subscriptions(database, operator.name)
+
+    return router

@@ -1,0 +1,49 @@
+"""The dialogs of the on-call page."""
+
+import reflex as rx
+from reflex_base.event import EventHandler
+
+from ..components.dialogs import dialog
+from ..components.operator import control_form, field, problem, submit
+from .state import CONTROL, OnCallState
+
+
+def dialogs() -> rx.Component:
+    """The dialogs for overrides and calendars. Their buttons fill in what they are about."""
+    people = rx.foreach(OnCallState.people, lambda person: rx.el.option(person.name, value=person.name))
+    return rx.fragment(
+        _form(
+            "override",
+            "Add the override",
+            OnCallState.add_override,
+            field("Schedule", "schedule", wide=False, read_only=True),
+            field("Time zone", "zone", wide=False, read_only=True),
+            rx.el.label(
+                rx.el.span("Who is on call instead"),
+                rx.el.select(rx.el.option("Choose a person", value=""), people, name="person", required=True),
+                class_name="wide",
+            ),
+            field("From (empty: now)", "starts", type="datetime-local"),
+            field("Until", "ends", type="datetime-local", required=True),
+            field("Reason (optional)", "reason", max_length=300),
+        ),
+        _form(
+            "remove-override",
+            "Remove the override",
+            OnCallState.remove_override,
+            rx.el.input(type="hidden", name="id"),
+            field("Person", "who", read_only=True),
+            field("Time", "when", read_only=True),
+        ),
+        _form(
+            "reset-links",
+            "Reset all calendar links",
+            OnCallState.reset_subscriptions,
+            rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new address."),
+        ),
+    )
+
+
+def _form(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+    form = control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False)
+    return dialog(name, title, form, problem(CONTROL))

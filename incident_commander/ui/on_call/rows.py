@@ -1,0 +1,101 @@
+"""The overview of schedules as the texts that the page shows. Times are in each schedule's own zone."""
+
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from ...domain.base import Value
+from ...notify.schedules.wording import people_text, time_text
+from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
+
+_SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}
+
+
+class TurnRow(Value):
+    """A turn. `starts` and `ends` fill the form of an override for it; `starts` is empty for now."""
+
+    who: str = ""
+    when: str = ""
+    is_gap: bool = False
+    overridden: bool = False
+    starts: str = ""
+    ends: str = ""
+
+
+class OverrideRow(Value):
+    """An override that applies now or later."""
+
+    id: str
+    who: str
+    when: str
+    note: str
+
+
+class ScheduleCard(Value):
+    """A schedule. `next.who` is empty if nobody follows."""
+
+    name: str
+    source: str
+    zone: str
+    now: TurnRow
+    next: TurnRow
+    week: list[TurnRow]
+    overrides: list[OverrideRow]
+    problems: list[str]
+    calendar_url: str
+
+
+class RecipientRow(Value):
+    """A person or a shared channel."""
+
+    name: str
+    services: str
+    calendar_url: str
+
+
+def card_of(schedule: ScheduleOverview) -> ScheduleCard:
+    """The texts of a schedule."""
+    zone, now = ZoneInfo(schedule.time_zone), schedule.now.start
+    return ScheduleCard(
+        name=schedule.name,
+        source=_SOURCES[schedule.kind],
+        zone=schedule.time_zone,
+        now=_turn(schedule.now, zone, now),
+        next=_turn(schedule.next, zone, now) if schedule.next else TurnRow(),
+        week=[_turn(turn, zone, now) for turn in schedule.week],
+        overrides=[
+            OverrideRow(
+                id=each.id,
+                who=each.person,
+                when=_period(each.starts_at, each.ends_at, zone, now),
+                note=f"Added by {each.by}" + (f": {each.reason}" if each.reason else ""),
+            )
+            for each in schedule.overrides
+        ],
+        problems=list(schedule.problems),
+        calendar_url=schedule.calendar_url,
+    )
+
+
+def recipient_row(recipient: RecipientOverview) -> RecipientRow:
+    """The texts of a person or a shared channel."""
+    return RecipientRow(
+        name=recipient.name, services=", ".join(recipient.services), calendar_url=recipient.calendar_url
+    )
+
+
+def _turn(turn: OnCallTurn, zone: ZoneInfo, now: datetime) -> TurnRow:
+    end = turn.end or turn.start.replace(minute=0) + timedelta(days=1)
+    return TurnRow(
+        who=people_text(turn.people) if turn.people else "Nobody",
+        when=_period(turn.start, turn.end, zone, now),
+        is_gap=not turn.people,
+        overridden=turn.overridden,
+        starts=f"{turn.start.astimezone(zone):%Y-%m-%dT%H:%M}" if turn.start > now else "",
+        ends=f"{end.astimezone(zone):%Y-%m-%dT%H:%M}",
+    )
+
+
+def _period(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
+    if start <= now:
+        return f"Until {time_text(end, zone)}" if end else "Until further notice"
+    return f"{time_text(start, zone)} to {time_text(end, zone)}" if end else f"From {time_text(start, zone)}"

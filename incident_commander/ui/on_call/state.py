@@ -1,0 +1,169 @@
+"""The event handlers of the on-call page."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+import reflex as rx
+from sqlalchemy.exc import SQLAlchemyError
+
+from ...domain.base import Value, utc_now
+from ...notify.schedules.wording import time_text
+from ...response.on_call.overrides import OverrideAsked
+from ...response.on_call.subscriptions import reset_subscriptions
+from ...store import DatabaseClosed
+from ...views.on_call.overview import overview, service_of
+from ...views.operations import Operations
+from ..hosting.links import server_url
+from ..operator import TOAST, OperatorState, act, sentence
+from ..services import NotRunning, running
+from .rows import RecipientRow, ScheduleCard, card_of, recipient_row
+
+PATH = "/ops/on-call"
+CONTROL = f"{TOAST}on-call"
+TEST = "test page:"
+"""Precedes a recipient's name in the name of the control that sends them a test page."""
+Form = dict[str, str]
+
+
+class ChangeRow(Value):
+    """An override that was added or removed. `at` is in ISO 8601."""
+
+    at: str
+    title: str
+    detail: str
+
+
+class TestRow(Value):
+    """The result of a test page on one channel of a recipient."""
+
+    recipient: str
+    text: str
+    failed: bool
+
+
+class OnCallState(OperatorState):
+    """The schedules as one viewer last read them.
+
+    Attributes:
+        trouble: Why they could not be read the last time; else empty.
+    """
+
+    ready: bool = False
+    trouble: str = ""
+    has_routes_file: bool = False
+    routes_problem: str = ""
+    schedules: list[ScheduleCard] = []
+    people: list[RecipientRow] = []
+    channels: list[RecipientRow] = []
+    changes: list[ChangeRow] = []
+    tests: list[TestRow] = []
+
+    @rx.event()
+    async def look(self) -> None:
+        """Read the schedules, on load and every few seconds."""
+        await self._read()
+
+    @rx.event(background=True)
+    async def add_override(self, form: Form) -> None:
+        """Put a person on call. The form's times are in the schedule's zone."""
+
+        async def change(operations: Operations, by: str, form: Form) -> str:
+            on_call = operations.notifications.routing.on_call
+            known = on_call is not None and form["schedule"] in on_call.schedules
+            zone = on_call.zone(form["schedule"]) if on_call and known else ZoneInfo("UTC")
+            asked = {name: form[name] for name in ("schedule", "person", "reason")}
+            times = {"starts_at": _moment(form["starts"], zone), "ends_at": _moment(form["ends"], zone)}
+            added = await operations.overrides.add(by, OverrideAsked.model_validate(asked | times))
+            period = f"from {time_text(added.starts_at, zone)} to {time_text(added.ends_at, zone)}"
+            return f"{added.person} is on call for {added.schedule} {period}."
+
+        await _apply(self, CONTROL, form, change)
+
+    @rx.event(background=True)
+    async def remove_override(self, form: Form) -> None:
+        """Remove an override."""
+
+        async def change(operations: Operations, by: str, form: Form) -> str:
+            return f"The override for {(await operations.overrides.remove(by, form['id'])).person} is removed."
+
+        await _apply(self, CONTROL, form, change)
+
+    @rx.event(background=True)
+    async def reset_subscriptions(self, form: Form) -> None:
+        """Give all calendars new addresses."""
+
+        async def change(operations: Operations, by: str, _: Form) -> str:
+            await reset_subscriptions(operations.database, by)
+            return "The calendars have new addresses. The earlier ones no longer work."
+
+        await _apply(self, CONTROL, form, change)
+
+    @rx.event(background=True)
+    async def send_test(self, form: Form) -> None:
+        """Send a real test page to every channel of a person or of a shared channel."""
+
+        async def change(operations: Operations, by: str, form: Form) -> str:
+            name = form["name"]
+            async with self:
+                self.tests = [each for each in self.tests if each.recipient != name]
+            rows = [
+                _test_row(name, service_of(each.channel.removeprefix(f"{name}: ")), each.failure)
+                for each in await operations.notifications.send_test(name, by)
+            ]
+            async with self:
+                self.tests = [*self.tests, *rows]
+            return ""
+
+        await _apply(self, f"{TEST}{form.get('name')}", form, change)
+
+    async def _read(self) -> None:
+        try:
+            operations = running().operations
+            found = await overview(operations.database, operations.notifications, server_url(self.router), utc_now())
+        except NotRunning as error:
+            self.trouble = f"{sentence(str(error))}."
+            return
+        except (SQLAlchemyError, DatabaseClosed) as error:
+            self.trouble = f"The database could not answer: {type(error).__name__}."
+            return
+        shown = {
+            "ready": True,
+            "trouble": "",
+            "has_routes_file": found.has_routes_file,
+            "routes_problem": found.routes_problem,
+            "schedules": [card_of(each) for each in found.schedules],
+            "people": [recipient_row(each) for each in found.people],
+            "channels": [recipient_row(each) for each in found.channels],
+            "changes": [
+                ChangeRow(at=f"{each.at:%FT%TZ}", title=each.title, detail=each.detail) for each in found.changes
+            ],
+        }
+        for name, value in shown.items():
+            if getattr(self, name) != value:  # Reflex sends every var that is assigned
+                setattr(self, name, value)
+
+
+async def _apply(
+    state: OnCallState, control: str, form: Form, change: Callable[[Operations, str, Form], Awaitable[str]]
+) -> None:
+    async def work(operations: Operations, by: str) -> str:
+        notice = await change(operations, by, defaultdict(str, {name: str(each or "") for name, each in form.items()}))
+        async with state:
+            await state._read()
+        return notice
+
+    await act(state, control, work)
+
+
+def _moment(written: str, zone: ZoneInfo) -> datetime | None:
+    try:
+        return datetime.fromisoformat(written).replace(tzinfo=zone) if written else None
+    except ValueError:
+        raise ValueError(f"{written[:40]!r} is not a date with a time") from None
+
+
+def _test_row(recipient: str, service: str, failure: str) -> TestRow:
+    text = f"The {service} channel failed: {failure}." if failure else f"The {service} channel accepted the test page."
+    return TestRow(recipient=recipient, text=text, failed=bool(failure))

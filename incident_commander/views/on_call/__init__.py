@@ -1,0 +1,1 @@
+"""What people are shown about on-call schedules: the overview and the calendar export."""

@@ -1,0 +1,157 @@
+"""Who is on call now, next and in the coming week, for the page and the API. It contains no address of a channel."""
+
+from datetime import datetime
+from typing import Literal
+from urllib.parse import urlencode
+
+from ...agents.event_text import event_text
+from ...domain.base import UtcDatetime, Value
+from ...domain.event import INSTALLATION
+from ...domain.override import Override
+from ...notify.on_call import WEEK, OnCall
+from ...notify.routing import Routing
+from ...notify.schedules.shifts import AHEAD
+from ...response.notifying.service import Notifications
+from ...response.on_call.subscriptions import subscription_keys
+from ...store import Database
+
+SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"
+MOST_CHANGES = 10
+
+
+class OnCallTurn(Value):
+    """A time in which the same people are on call. Without people it is a gap.
+
+    Attributes:
+        start: For the current turn, the time of the request.
+        end: Null if nothing changes within a year.
+    """
+
+    start: UtcDatetime
+    end: UtcDatetime | None
+    people: tuple[str, ...]
+    overridden: bool
+
+
+class ScheduleOverview(Value):
+    """One schedule.
+
+    Attributes:
+        next: The next turn that has people; null if there is none within 35 days.
+        week: The turns of the coming seven days, beginning with `now`.
+        overrides: Those that apply now or later.
+        calendar_url: For calendar apps. It works without signing in.
+    """
+
+    name: str
+    kind: Literal["rotation", "ical", "pagerduty"]
+    time_zone: str
+    now: OnCallTurn
+    next: OnCallTurn | None
+    week: tuple[OnCallTurn, ...]
+    gaps: tuple[OnCallTurn, ...]
+    overrides: tuple[Override, ...]
+    problems: tuple[str, ...]
+    calendar_url: str
+
+
+class RecipientOverview(Value):
+    """A person or a shared channel.
+
+    Attributes:
+        services: The kind of each channel, such as `ntfy`.
+        calendar_url: A person's shifts in all schedules; empty for a shared channel.
+    """
+
+    name: str
+    services: tuple[str, ...]
+    calendar_url: str = ""
+
+
+class OverrideChange(Value):
+    """An override that was added or removed, from the ledger."""
+
+    at: UtcDatetime
+    title: str
+    detail: str
+
+
+class OnCallOverview(Value):
+    """All schedules, people and shared channels of the routes file.
+
+    Attributes:
+        routes_problem: Why the last change of the file was refused; empty if it was not.
+        changes: The newest first.
+    """
+
+    has_routes_file: bool = False
+    routes_problem: str = ""
+    schedules: tuple[ScheduleOverview, ...] = ()
+    people: tuple[RecipientOverview, ...] = ()
+    channels: tuple[RecipientOverview, ...] = ()
+    changes: tuple[OverrideChange, ...] = ()
+
+
+async def overview(database: Database, notifications: Notifications, server: str, now: datetime) -> OnCallOverview:
+    """The overview at a time. `server` is the URL of the API, for the addresses of calendars."""
+    routing = notifications.routing
+    if routing.file is None or routing.on_call is None:
+        return OnCallOverview(routes_problem=notifications.routes_problem)
+    keys = await subscription_keys(database)
+    async with database.read() as unit:
+        events = await unit.ledger.newest_of(INSTALLATION, ("override.set", "override.removed"), MOST_CHANGES)
+
+    def url(schedule: str = "", person: str = "") -> str:
+        named = {"schedule": schedule} if schedule else {"person": person}
+        return f"{server}{SUBSCRIPTION_PATH}?{urlencode(named | {'key': keys.of(schedule, person)})}"
+
+    on_call, file = routing.on_call, routing.file
+    texts = ((event, event_text(event)) for event in sorted(events, key=lambda event: -event.sequence))
+    return OnCallOverview(
+        has_routes_file=True,
+        routes_problem=notifications.routes_problem,
+        schedules=tuple(_schedule(on_call, name, url(schedule=name), now) for name in on_call.schedules),
+        people=tuple(_recipient(routing, name, url(person=name) if file.schedules else "") for name in file.people),
+        channels=tuple(_recipient(routing, name, "") for name in file.channels),
+        changes=tuple(
+            OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts
+        ),
+    )
+
+
+def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> ScheduleOverview:
+    turns = [
+        OnCallTurn(
+            start=turn.start,
+            end=turn.end if turn.end < now + AHEAD else on_call.next_change(name, turn.start),
+            people=turn.people,
+            overridden=turn.overridden,
+        )
+        for turn in on_call.turns(name, now, now + AHEAD)
+    ]
+    week = tuple(turn for turn in turns if turn.start < now + WEEK)
+    schedule = on_call.schedules[name]
+    overrides = (each for each in on_call.overrides if each.schedule == name and each.ends_at > now)
+    return ScheduleOverview(
+        name=name,
+        kind="rotation" if schedule.layers else "ical" if schedule.ical else "pagerduty",
+        time_zone=on_call.zone(name).key,
+        now=turns[0],
+        next=next((turn for turn in turns[1:] if turn.people), None),
+        week=week,
+        gaps=tuple(turn for turn in week if not turn.people),
+        overrides=tuple(sorted(overrides, key=lambda each: each.starts_at)),
+        problems=on_call.problems(name, now),
+        calendar_url=calendar_url,
+    )
+
+
+def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:
+    channels = (channel for contact in routing.named[name].contacts for channel in contact.channels)
+    services = tuple(service_of(channel.removeprefix(f"{name}: ")) for channel in channels)
+    return RecipientOverview(name=name, services=services, calendar_url=calendar_url)
+
+
+def service_of(channel: str) -> str:
+    """`ntfy` for the channel `ntfy://ntfy.example.com`."""
+    return channel.partition("://")[0].partition(" ")[0]

@@ -1,0 +1,44 @@
+"""The on-call page in a browser."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.conftest import Server, Viewer
+from tests.e2e.operators import press, sign_in
+from tests.notify.schedules.teams import routes_file
+from tests.response.on_call.conftest import ROTATION
+from tests.telemetry.json_server import Reply, json_server
+
+
+def test_without_a_routes_file_the_page_shows_an_example(viewer):
+    page = viewer.open("/ops/on-call")
+    expect(page.locator("#example")).to_contain_text("IC_NOTIFY_FILE=notify.toml")
+    assert viewer.errors == []
+
+
+@pytest.mark.full
+def test_an_override_is_added_and_removed_and_a_pager_is_tested(browser, axe, tmp_path, request):
+    server = Server(tmp_path)
+    viewer = Viewer(browser, server.url)
+    request.addfinalizer(server.stop)
+    request.addfinalizer(viewer.close)
+    with json_server() as pager:
+        pager.answer = lambda _: Reply({})
+        file = routes_file(tmp_path, ROTATION)
+        file.write_text(file.read_text().replace("json://127.0.0.1:9", pager.url.replace("http", "json"), 1))
+        server.start(IC_NOTIFY_FILE=str(file))
+        page = viewer.open("/ops/on-call")
+        sign_in(page)
+        now = page.locator("[data-turn=now] strong")
+        press(page, "Add an override").get_by_label("Who is on call instead").select_option("cleo")
+        press(page, "Add the override")
+        expect(now).to_have_text("cleo")
+        for name, result in (("ana", "json channel accepted"), ("ben", "json channel failed")):
+            page.locator(f"[data-recipient={name}]").get_by_role("button", name="Send a test page").click()
+            expect(page.locator(f"[data-recipient={name}]")).to_contain_text(result)
+        assert (axe(page), "secret-" in page.content()) == ([], False)
+        press(page, "Remove", "Remove the override")
+        expect(now).not_to_have_text("cleo")
+        file.write_text("[people")
+        expect(page.locator("#routes-problem")).to_contain_text("is not TOML")
+        assert viewer.errors == []
