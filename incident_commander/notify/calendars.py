@@ -13,6 +13,8 @@ from .schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading, Shift
 
 TIMEOUT_SECONDS = 10.0
 """For one answer, with its redirects."""
+PARSE_SECONDS = 30.0
+"""A calendar of 8.5 MB with 30,000 events takes about 2 CPU seconds."""
 MOST_BYTES = 10_000_000
 MOST_REDIRECTS = 5
 
@@ -30,7 +32,14 @@ async def read_ical(address: str, now: datetime, time_zone: str | None = None) -
     """
     url = _url(address)
     body, charset = await _get(url, {"Accept": "text/calendar, */*;q=0.5"}, MOST_REDIRECTS)
-    return await asyncio.to_thread(lambda: shifts_in(split_calendar(body, charset, url.host), time_zone, now))
+    parsing = asyncio.to_thread(lambda: shifts_in(split_calendar(body, charset, url.host), time_zone, now))
+    try:
+        return await asyncio.wait_for(parsing, PARSE_SECONDS)
+    except TimeoutError:
+        raise CalendarUnreadable(
+            f"the calendar of {url.host} takes more than {PARSE_SECONDS:.0f} seconds to evaluate; "
+            "remove old repeating events from it"
+        ) from None
 
 
 async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: datetime) -> Reading:

@@ -133,6 +133,8 @@ def _parsed(event: Block, zones: Zones) -> icalendar.Event:
         raise _BadEvent("it has no start date")
     if _ENDLESS.search(event.value("RRULE")):
         raise _BadEvent("it repeats more often than once an hour")
+    if re.match(r"(?=.*BYSETPOS).*FREQ=(HOUR|DAI)LY", event.value("RRULE"), re.IGNORECASE):
+        raise _BadEvent("BYSETPOS is not supported in hourly and daily rules")  # dateutil may search for hours
     lines = [line for line in zones.resolved(event)[0].lines if line.name in _USED and line.value]
     whole_day = "T" not in event.value("DTSTART")
     if whole_day and event.value("DTEND") == event.value("DTSTART"):

@@ -14,7 +14,7 @@ _ORDINARY = frozenset(_WORDS["ordinary"].split())
 _PARTICLES = "|".join(_WORDS["particles"].split())
 _REPLACED_BEFORE = re.compile(rf"(?:{_WORDS['replaced_before']})[\s:@-]*$", re.IGNORECASE)
 _REPLACED_AFTER = re.compile(rf"[\s:(\[\u2013-]*(?:{_WORDS['replaced_after']})", re.IGNORECASE)
-_SHIFT_FOR = re.compile(r"^\W*(on.?call|shift|duty|override)\s+for\s*$", re.IGNORECASE)
+_END_OF_NAME = re.compile(r"\s*($|[^\w\s]|(is )?on.?call)")
 _WORD = r"[^\W\d_]+(?:['\u2019-][^\W\d_]+)*(?![\w@])"
 _NEXT_WORD = re.compile(rf" (?:[A-Z]\.? (?=[A-Z]))?(?:(?:{_PARTICLES}) )*({_WORD})")
 _PREVIOUS_WORD = re.compile(rf"(?<![\w'\u2019-])({_WORD}),? $")
@@ -29,7 +29,7 @@ class Named:
     """Who a shift names.
 
     Attributes:
-        stranger: The text that names somebody who is not in the file; empty if the shift names people or is no shift.
+        stranger: The text that names somebody who is not in the file; empty if there is none.
         certain: `stranger` is certainly meant as a person, and is not just another event in the calendar.
     """
 
@@ -68,7 +68,7 @@ class Names:
             parts = [re.findall(r"[^\W\d_]+", name.partition("@")[0]) for name in own]
             self._surnames[person] = {word for words in parts if len(words) > 1 for word in words}
         longest_first = "|".join(map(re.escape, sorted(self._owners, key=len, reverse=True))) or "(?!)"
-        self._name = re.compile(rf"(?<![\w-])(?<!\w[.@+])(?:{longest_first})(?![\w@]|[.+-]\w)", re.IGNORECASE)
+        self._name = re.compile(rf"(?<![\w-])(?<!\w[.@])(?:{longest_first})(?![\w@]|[.-]\w|\+\S*@)", re.IGNORECASE)
         titles = {_plain(title) for shift in shifts for title in shift.names}
         self._ordinary = _ORDINARY | set(re.findall(r"[^\W_]+", schedule.lower())) | self._shared_words(titles)
         self._found: dict[tuple[tuple[str, ...], tuple[Attendee, ...]], Named] = {}
@@ -88,21 +88,22 @@ class Names:
         out = {person for attendee, people in invited.items() if attendee.declined for person in people}
         out |= {person for mention in mentions if _is_replaced(mention) for person in mention.people}
         confirmed = {person for people in invited.values() for person in people}
+        exported = titles != list(shift.names)
         titled = [
             person
             for mention in mentions
             for person in mention.people
-            if not self._is_namesake(mention, person)
+            if not self._is_namesake(mention, person, only_a_name=exported)
             and (person in confirmed or not (self._surnames[person] and _shares_name(mention, strangers)))
         ]
+        title = max(titles, key=len, default="")
         required = [person for attendee, people in invited.items() if not attendee.optional for person in people]
         for candidates in (titled, required):
             if people := tuple(dict.fromkeys(person for person in candidates if person not in out)):
-                return Named(people)
+                has_namesake = any({*mention.people}.isdisjoint((*people, *out)) for mention in mentions)
+                return Named(people, title if has_namesake else "", certain=has_namesake)
         if out and not strangers and all(person in out for mention in mentions for person in mention.people):
             return Named()
-        exported = titles != list(shift.names)
-        title = max(titles, key=len, default="")
         who = ", ".join(each.name or each.address for each in strangers[:3] if not exported)
         return Named((), f"{title} ({who})" if title and who else title or who, exported or bool(mentions))
 
@@ -132,9 +133,10 @@ class Names:
             and not (name.isalpha() and name.lower() in address and self._conflicts(words, person))
         )
 
-    def _is_namesake(self, mention: _Mention, person: str) -> bool:
-        """Whether a first name has a surname next to it that is not this person's."""
-        return mention.is_one_word and self._conflicts(set(self._neighbours(mention)) - self._ordinary, person)
+    def _is_namesake(self, mention: _Mention, person: str, *, only_a_name: bool = False) -> bool:
+        """Whether a first name has another person's surname next to it; or any name, if the text is `only_a_name`."""
+        doubtful = mention.is_one_word or only_a_name
+        return doubtful and self._conflicts(set(self._neighbours(mention)) - self._ordinary, person)
 
     def _conflicts(self, words: set[str], person: str) -> bool:
         own = self._surnames[person]
@@ -145,7 +147,8 @@ class Names:
         """The words next to a name that are written like a part of it."""
         after, before = _NEXT_WORD.match(mention.after), _PREVIOUS_WORD.search(mention.before)
         words = []
-        if after and (after[1][0].isupper() or (mention.written.islower() and after.end() == len(mention.after))):
+        in_lower_case = after and mention.written.islower() and _END_OF_NAME.match(mention.after, after.end())
+        if after and (after[1][0].isupper() or in_lower_case):
             words.append(after[1].lower())
         in_a_list = mention.before.endswith(", ") and self._name.search(mention.before)
         if before and before[1][0].isupper() and mention.written[0].isupper() and not in_a_list:
@@ -174,7 +177,10 @@ def _forms(name: str) -> tuple[str, ...]:
 
 
 def _is_replaced(mention: _Mention) -> bool:
-    before = _REPLACED_BEFORE.search(mention.before) and not _SHIFT_FOR.match(mention.before)
+    """Whether a title says that somebody is absent. "Zoe for Ana" does, and "On call for Ana" does not."""
+    words = re.findall(r"\w+", mention.before.lower())
+    own_shift = words[-1:] == ["for"] and all(word in _ORDINARY and not word.startswith("cover") for word in words)
+    before = _REPLACED_BEFORE.search(mention.before) and not own_shift
     return bool(before or _REPLACED_AFTER.match(mention.after))
 
 

@@ -38,7 +38,9 @@ def read(calendar: str | bytes, at: str = NOW, zone: str | None = None) -> tuple
         ("Shop Ben", "ben"),
         ("Ana's week.", "ana"),
         ("ana handles the pager", "ana"),
-        ("On call for Ana", "ana"),
+        ("Primary on-call for Ana", "ana"),
+        ("Cover for Ana", ""),
+        ("ana+ben", "ana ben"),
         ("@ben", "ben"),
         ("Ana\\, Ben", "ana ben"),
         ("Ana Lopez / Ben", "ana ben"),
@@ -68,7 +70,8 @@ def test_a_title_names_people(title: str, people: str) -> None:
 @pytest.mark.parametrize(
     "title",
     [
-        "Ben Adler", "ben adler", "BEN ADLER", "Adler\\, Ben", "Ben A.", "Ben van Dyke", "Mary Ana", "Ana Lopez-Ruiz",
+        "Ben Adler", "ben adler on call", "BEN ADLER", "Adler\\, Ben", "Ben A.", "Ben van Dyke", "Mary Ana",
+        "Ana Lopez-Ruiz",
         "ben.adler", "ben.adler@shop.example", "ben@shop.example.org", "Benjamin", "On call: Ben Adler (primary)",
     ],
 )  # fmt: skip
@@ -76,6 +79,15 @@ def test_a_namesake_is_not_paged_and_is_reported(title: str) -> None:
     people, problems = read(ics(event(title)))
     assert people == ""
     assert f"{title.replace(chr(92), '')!r} is not in the routes file" in problems
+
+
+def test_a_namesake_is_reported_also_next_to_a_known_person() -> None:
+    people, problems = read(ics(event("Ben Adler / Ana")))
+    assert (people, "'Ben Adler / Ana' is not in the routes file" in problems) == ("ana", True)
+
+
+def test_in_an_export_a_longer_name_is_another_person() -> None:
+    assert read(ics(event("On Call - Ana Lopez Ruiz - Shop")))[0] == ""
 
 
 def test_a_word_next_to_several_people_is_no_surname() -> None:
@@ -206,6 +218,7 @@ def test_a_shift_begins_in_its_zone(head: str, start: str, zone: str | None, beg
         (["DTSTART:20260715T000000Z", "DTEND:20260714T000000Z"], "it has no end after its start"),
         (["DTSTART:20260715T000000Z"], "it has no end after its start"),
         ([*ALWAYS, "RRULE:FREQ=SOMETIMES"], "is invalid"),
+        ([*ALWAYS, "RRULE:FREQ=HOURLY;BYSETPOS=5"], "BYSETPOS is not supported"),
         ([*ALWAYS, "RRULE:FREQ=SECONDLY"], "it repeats more often"),
         ([*ALWAYS, "RRULE:FREQ=DAILY;INTERVAL=0"], "it repeats more often"),
     ],
