@@ -17,10 +17,10 @@ from .state import PATH, TEST, ChangeRow, OnCallState
 LOOK_SECONDS = 5
 
 _PERSON = """[people.ana]
-notify = "ntfys://ana-on-call"
+notify = "ntfys://ntfy.example.com/ana"
 
 [people.ben]
-notify = "ntfys://ben-on-call"
+notify = "ntfys://ntfy.example.com/ben"
 
 """
 _SCHEDULE = """[schedules.primary]
