@@ -1,4 +1,4 @@
-"""Takes the requests of alert senders past the layers of FastAPI and Reflex, which cost a fifth of an alert's time."""
+"""Takes the requests of alert senders past the layers of FastAPI and Reflex, which add 45 % to an alert's time."""
 
 from collections.abc import Awaitable
 from dataclasses import dataclass

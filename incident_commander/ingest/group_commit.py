@@ -22,8 +22,8 @@ ALERTS_PER_TRANSACTION = 100
 GATHERING_SECONDS = 0.016
 """While several senders wait, transactions begin at least so far apart; otherwise the server would only commit."""
 
-ARRIVING_SECONDS = 0.002
-"""Senders that were just answered send again. A transaction waits for them while one arrives within this time."""
+ARRIVING_SECONDS, LONGEST_ARRIVING_SECONDS = 0.002, 0.03
+"""Senders that were just answered send again. A transaction waits for them while they arrive this close together."""
 
 STRETCH_SECONDS = 0.01
 """How long alerts are placed before other tasks may use the event loop."""
@@ -33,6 +33,9 @@ TRANSACTIONS_IN_A_ROW, LONGEST_PAUSE_SECONDS = 100, 1.0
 
 STORM_ALERTS, STORM_SECONDS = 200, 5.0
 """So many alerts within this time are an alert storm."""
+
+RUSH_ALERTS, RUSH_SECONDS = 30, 0.5
+"""So many alerts within this time may be the start of one, and count as a storm while they keep coming."""
 
 _log = structlog.get_logger(__name__)
 
@@ -57,7 +60,10 @@ class GroupCommit:
     @property
     def in_storm(self) -> bool:
         """Whether alerts arrive so fast that their senders compete with other work."""
-        return len(self._written) == STORM_ALERTS and time.monotonic() - self._written[0] < STORM_SECONDS
+        return self._has_written(STORM_ALERTS, STORM_SECONDS) or self._has_written(RUSH_ALERTS, RUSH_SECONDS)
+
+    def _has_written(self, alerts: int, seconds: float) -> bool:
+        return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
 
     async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
         """Place alerts, each in the context of its practice run, and return their outcomes once they are durable.
@@ -84,7 +90,7 @@ class GroupCommit:
             while self._backlog:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
-                self._written.extend(begun for _ in batch)
+                self._written.extend([time.monotonic()] * len(batch))
                 requests = len({delivery.request for delivery in batch})
                 if requests > 1 or self._backlog:
                     await self._gather(len(self._backlog) + requests, begun + GATHERING_SECONDS)
@@ -105,7 +111,7 @@ class GroupCommit:
         if len(self._backlog) >= ALERTS_PER_TRANSACTION:
             return
         await asyncio.sleep(max(0.0, earliest - time.monotonic()))
-        before, latest = -1, time.monotonic() + GATHERING_SECONDS
+        before, latest = -1, time.monotonic() + LONGEST_ARRIVING_SECONDS
         while before < len(self._backlog) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
             before = len(self._backlog) or -1  # the first may take longer
             await asyncio.sleep(ARRIVING_SECONDS)

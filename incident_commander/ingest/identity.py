@@ -142,7 +142,9 @@ def _identify(labels: frozenset[tuple[str, str]], known: frozenset[str]) -> Iden
     names = _names(read, workload, reported=reported, known=known)
     if reported and names and not workload and not any(name.startswith(_EXPORTED) for name in read):
         namespace = _namespace_asked(read, names[0], namespace)
-    by_host = bool(names) and not workload and names[0] == _server(read) and not _IN_CLUSTER.search(read["instance"])
+    instance = read.get("instance", "")
+    in_instance = bool(names) and not workload and names[0] in instance
+    by_host = in_instance and names[0] == _server(read) and not _IN_CLUSTER.search(instance)
     is_probed = not names and bool(_ADDRESS.fullmatch(read.get("instance", "")))  # without a port: no exporter's own
     node = _node(read, of_machine=of_machine or by_host or is_probed, otherwise=bool(names) or reported)
     if not names and node is None:
@@ -222,8 +224,13 @@ def _first(read: Mapping[str, str], names: Iterable[str]) -> str | None:
 @lru_cache(maxsize=4096)
 def _is(name: str, kind: str) -> bool:
     """Whether a name contains a tool's name as a whole word."""
+    return bool(_names_of(kind).search(name.lower()))
+
+
+@cache
+def _names_of(kind: str) -> re.Pattern[str]:
     patterns: tuple[str, ...] = getattr(identity_reading(), kind)
-    return bool(re.search(rf"(?:^|[-_./ ])(?:{'|'.join(patterns)})(?:$|[-_./ ])", name.lower()))
+    return re.compile(rf"(?:^|[-_./ ])(?:{'|'.join(patterns)})(?:$|[-_./ ])")
 
 
 def _scrape(name: str) -> str:

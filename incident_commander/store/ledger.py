@@ -51,6 +51,10 @@ _SIGNED = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_H
 _SIGN_FIRST = insert(_HEAD_TABLE).values(id=_HEAD)
 _SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
 _LAST = select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1)
+_NEWEST = _LAST.subquery()
+_LAST_AND_SIGNED = select(*_NEWEST.c, *_SIGNED.selected_columns).outerjoin_from(
+    _NEWEST, _HEAD_TABLE, _HEAD_TABLE.c.id == _HEAD
+)
 _NUMBERS = select(_TABLE.c.sequence).where(_TABLE.c.incident_id == bindparam("incident"))
 _ALERT_EVENTS_KEPT = 100
 _OF_ALERTS = _NUMBERS.where(_TABLE.c.kind.in_(ALERT_EVENTS)).limit(_ALERT_EVENTS_KEPT)
@@ -110,6 +114,7 @@ class Ledger:
         self._touch = touch
         self._head: tuple[int, Digest] | None = None
         self._began_at: tuple[int, Digest] | None = None
+        self._signed_at_start: SignedHead | None = None
         self._was_empty = False
         self._queued: list[NewEvent] = []
 
@@ -335,7 +340,7 @@ class Ledger:
     async def signed_head(self) -> tuple[int, Digest]:
         """The end of the ledger. Raises LedgerBroken if tampered with: signing it again would hide that."""
         events, last_hash = await self._end()
-        report = await self._check_head(events, last_hash)
+        report = await self._check_head(events, last_hash, self._signed_at_start)
         if not report.valid:
             raise LedgerBroken(f"nothing can be appended to the ledger: {report.reason}; run `ledger verify`")
         return events, last_hash
@@ -343,12 +348,14 @@ class Ledger:
     async def _end(self) -> tuple[int, Digest]:
         """The number and hash of the last event before this transaction appended any."""
         if self._began_at is None:
-            last = (await self._session.execute(_LAST)).all()
-            self._began_at = (last[0][0], Digest(last[0][1])) if last else (0, GENESIS)
+            last = (await self._session.execute(_LAST_AND_SIGNED)).first()
+            self._began_at = (last.sequence, Digest(last.hash)) if last else (0, GENESIS)
+            self._signed_at_start = SignedHead(*last[2:]) if last and last.signature is not None else None
         return self._began_at
 
-    async def _check_head(self, events: int, last_hash: Digest) -> LedgerReport:
-        head = next((SignedHead(*row) for row in (await self._session.execute(_SIGNED)).all()), None)
+    async def _check_head(self, events: int, last_hash: Digest, head: SignedHead | None = None) -> LedgerReport:
+        """Compare the end of the ledger with its signed head, which is read unless it is given."""
+        head = head or next((SignedHead(*row) for row in (await self._session.execute(_SIGNED)).all()), None)
         self._was_empty = head is None
         if head is None:
             reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
