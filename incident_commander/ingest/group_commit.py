@@ -22,8 +22,8 @@ ALERTS_PER_TRANSACTION = 100
 GATHERING_SECONDS = 0.016
 """While several senders wait, transactions begin at least so far apart; otherwise the server would only commit."""
 
-ARRIVING_SECONDS, LONGEST_ARRIVING_SECONDS = 0.002, 0.03
-"""Senders that were just answered send again. A transaction waits for them while they arrive this close together."""
+ARRIVING_ALERTS, ARRIVING_SECONDS, LONGEST_ARRIVING_SECONDS = 3, 0.002, 0.03
+"""Senders that were just answered send again. A transaction waits for them while alerts arrive at this rate."""
 
 STRETCH_SECONDS = 0.01
 """How long alerts are placed before other tasks may use the event loop."""
@@ -111,10 +111,11 @@ class GroupCommit:
         if len(self._backlog) >= ALERTS_PER_TRANSACTION:
             return
         await asyncio.sleep(max(0.0, earliest - time.monotonic()))
-        before, latest = -1, time.monotonic() + LONGEST_ARRIVING_SECONDS
-        while before < len(self._backlog) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
-            before = len(self._backlog) or -1  # the first may take longer
+        latest = time.monotonic() + LONGEST_ARRIVING_SECONDS
+        while (before := len(self._backlog)) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
             await asyncio.sleep(ARRIVING_SECONDS)
+            if before and len(self._backlog) < before + ARRIVING_ALERTS:  # the first may take longer
+                return
 
     async def _write(self, batch: list[Delivery]) -> None:
         """Write a batch in one transaction; if an alert makes it fail, retry with halves until that alert is alone.
