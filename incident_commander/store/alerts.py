@@ -12,7 +12,6 @@ from sqlalchemy import (
     bindparam,
     delete,
     func,
-    insert,
     or_,
     select,
     union_all,
@@ -24,6 +23,7 @@ from sqlmodel import col
 
 from ..domain.alert import Alert, AlertSource, AlertStatus
 from ..domain.base import Fingerprint, IncidentId, UtcDatetime, Value
+from .dialect import insert_all
 from .sqlite import SCANS
 from .tables import AlertRow, IncidentRow
 
@@ -40,7 +40,6 @@ _Key = tuple[Fingerprint, IncidentId | None]
 _TABLE = AlertRow.metadata.tables["alerts"]
 """Used instead of the ORM, which would create an object for each row."""
 
-_INSERT = insert(_TABLE)
 _STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
 _WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(
     _TABLE.c.id
@@ -168,7 +167,7 @@ class Alerts:
         new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await self._session.execute(_INSERT, new)
+            await insert_all(self._session, _TABLE, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
             await self._session.execute(_UPDATE, rows)

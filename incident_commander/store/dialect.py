@@ -1,17 +1,36 @@
-"""The differences between SQLite and PostgreSQL: connections, serialised writers, append-only tables, integrity checks.
+"""The differences between SQLite and PostgreSQL: connections, writers, bulk inserts, append-only tables, checks.
 
 SQLite is the default. Outside `upkeep`, no other file has SQL that works on only one of them.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import cache
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol
 
-from sqlalchemy import URL, Connection, Engine, create_engine, event, text
+from pydantic_core import to_json
+from sqlalchemy import (
+    JSON,
+    URL,
+    Connection,
+    Engine,
+    Insert,
+    Table,
+    Text,
+    bindparam,
+    cast,
+    column,
+    create_engine,
+    event,
+    func,
+    insert,
+    select,
+    text,
+)
 from sqlalchemy.exc import DatabaseError
-from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
 
 from .sqlite import DriverConnection, begin_immediate, close_threads
@@ -145,6 +164,17 @@ def unusable(url: str, error: DatabaseError) -> DatabaseUnusable:
     return DatabaseUnusable(f"{shown_url(url)} cannot be used: {reason}")
 
 
+async def insert_all(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+    """Insert at least one row. All have the same columns, with texts, numbers and timezone-aware times.
+
+    PostgreSQL gets them in one statement, because its driver would send one for each row.
+    """
+    if len(rows) > 1 and session.get_bind().dialect.name == "postgresql":
+        await session.execute(_insert_from_json(table, tuple(rows[0])), {"rows": to_json(rows).decode()})
+    else:
+        await session.execute(_insert(table), rows)
+
+
 def forbid_changes(connection: Connection, table: str) -> None:
     """Add triggers that reject updates, deletes and replacements in a table with the columns `sequence` and `key`."""
     for statement in _FORBID[connection.dialect.name]:
@@ -174,6 +204,16 @@ def integrity_problem(connection: Connection, table: str) -> str | None:
         return None
     findings = [str(row[0]) for row in connection.exec_driver_sql(f"PRAGMA integrity_check({table})")]
     return None if findings == ["ok"] else "; ".join(findings[:3])
+
+
+_insert = cache(insert)
+
+
+@cache
+def _insert_from_json(table: Table, names: tuple[str, ...]) -> Insert:
+    records = func.json_to_recordset(cast(bindparam("rows", type_=Text), JSON))
+    rows = records.table_valued(*(column(name, table.c[name].type) for name in names)).render_derived(with_types=True)
+    return insert(table).from_select(names, select(rows), include_defaults=False)
 
 
 def _prepare_sqlite(connection: _SqliteConnection, _record: object) -> None:

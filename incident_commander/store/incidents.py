@@ -3,13 +3,14 @@
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from datetime import UTC, datetime
 
-from sqlalchemy import ColumnElement, Select, bindparam, func, insert, select, update
+from sqlalchemy import ColumnElement, Select, bindparam, func, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident, IncidentStatus
 from ..domain.telemetry import Window
+from .dialect import insert_all
 from .incident_list import of_services
 from .tables import IncidentRow
 
@@ -19,7 +20,6 @@ _DOCUMENT = select(_TABLE.c.document).where(_TABLE.c.id == bindparam("incident")
 _TITLED = select(_TABLE.c.title, _TABLE.c.id, _TABLE.c.practice_run).where(
     _TABLE.c.title.in_(bindparam("titles", expanding=True))
 )
-_INSERT = insert(_TABLE)
 _UPDATE = update(_TABLE).where(_TABLE.c.id == bindparam("incident"))
 _AS_THEY_ARE = (
     "title", "status", "practice_run", "opened_at", "ended_at", "severity", "taken_by", "snoozed_until", "public",
@@ -114,7 +114,7 @@ class Incidents:
         if unsaved:
             self._titled.clear()
         if added := [{"id": id, "recorded_at": at, **_columns(unsaved[id])} for id, at in new.items()]:
-            await self._session.execute(_INSERT, added)
+            await insert_all(self._session, _TABLE, added)
         if changed := [{"incident": id, **_columns(each)} for id, each in unsaved.items() if id not in new]:
             await self._session.execute(_UPDATE, changed)
 

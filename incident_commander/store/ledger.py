@@ -36,7 +36,7 @@ from .chain import (
     read_fields,
     sealed_text,
 )
-from .dialect import integrity_problem
+from .dialect import insert_all, integrity_problem
 from .ledger_key import LedgerKey
 from .tables import EventRow, IncidentRow
 
@@ -45,7 +45,6 @@ _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
 _WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
-_INSERT = insert(_TABLE)
 _HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
 _SIGNED = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == _HEAD)
 _SIGN_FIRST = insert(_HEAD_TABLE).values(id=_HEAD)
@@ -326,7 +325,7 @@ class Ledger:
                 )
         if rows:
             sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
-            await self._session.execute(_INSERT, sealed)
+            await insert_all(self._session, _TABLE, sealed)
             self._head = head
         return known, rows
 

@@ -4,16 +4,16 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import bindparam, insert, select, update
+from sqlalchemy import bindparam, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 
+from .dialect import insert_all
 from .tables import SenderRow, SenderValueRow
 
 _VALUES = SenderValueRow.metadata.tables["sender_values"]
 _OF_SENDER = select(_VALUES.c.value, _VALUES.c.incidents).where(
     _VALUES.c.sender == bindparam("sender"), _VALUES.c.value.in_(bindparam("values", expanding=True))
 )
-_INSERT = insert(_VALUES)
 _UPDATE = update(_VALUES).where(_VALUES.c.sender == bindparam("of"), _VALUES.c.value == bindparam("counted"))
 _EXACT_WITHIN = timedelta(seconds=15)
 """How far `heard_at` may lag behind. Otherwise it would be written for every alert of an alert storm."""
@@ -72,7 +72,7 @@ class Senders:
         unsaved, self._unsaved, counts = self._unsaved, set(), self._values
         if new := unsaved - self._stored:
             rows = [{"sender": sender, "value": value, "incidents": counts[sender, value]} for sender, value in new]
-            await self._session.execute(_INSERT, rows)
+            await insert_all(self._session, _VALUES, rows)
         if changed := unsaved & self._stored:
             rows = [{"of": sender, "counted": value, "incidents": counts[sender, value]} for sender, value in changed]
             await self._session.execute(_UPDATE, rows)

@@ -11,13 +11,14 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Any, TypeVar
 
-from sqlalchemy import and_, bindparam, delete, insert, or_, select, update
+from sqlalchemy import and_, bindparam, delete, or_, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident
 from .alerts import TAKES_ALERTS
+from .dialect import insert_all
 from .incidents import Incidents
 from .tables import AlertRow, IncidentRow, IncidentTieRow
 
@@ -49,7 +50,6 @@ _OF_KEYS = (
 _OF_INCIDENTS = _ROWS.where(_TABLE.c.incident_id.in_(bindparam("incidents", expanding=True)))
 _ALL_OF_INCIDENTS = _OF_INCIDENTS.limit(_MOST_OF_INCIDENTS)
 _SOME_OF_INCIDENTS = _OF_INCIDENTS.where(_HAS_KEY)
-_INSERT = insert(_TABLE)
 _UPDATE = update(_TABLE).where(_TABLE.c.incident_id == bindparam("of"), _TABLE.c.key == bindparam("with_key"))
 
 _Pair = tuple[IncidentId, str]
@@ -191,7 +191,7 @@ class Ties:
                 new.append({"incident_id": incident_id, "key": key, **columns})
             row.stored = True
         if new:
-            await self._session.execute(_INSERT, new)
+            await insert_all(self._session, _TABLE, new)
         if changed:
             await self._session.execute(_UPDATE, changed)
 

@@ -177,3 +177,18 @@ async def test_incidents_of_one_transaction_get_different_titles(database: Datab
     await bench.fire(CRITICAL | {"cluster": "a"}, CRITICAL | {"cluster": "b"})
     await bench.fire(CRITICAL | {"cluster": "c"})
     assert len({incident.title for incident in await bench.incidents()}) == 3
+
+
+async def test_alerts_that_share_a_transaction_are_stored_whole_in_each_database(home) -> None:
+    note = 'a "quote", a \\ and 100 % of 数据 🔥\n\t{"rows": null}'
+    async with opened(home) as database:
+        bench = IntakeBench(database)
+        outcomes = await bench.fire(*_warnings(range(3)), CRITICAL, minute=0.123456, description=note)
+        async with database.read() as unit:
+            stored = (await unit.alerts.recent(9))[::-1]
+            assert (await unit.ledger.verify()).valid
+            assert await unit.incidents.count(statuses=("open",), practice=False) == 4
+        (joined,) = await IntakeBench(database).fire(CRITICAL | {"alertname": "Slow"}, minute=1)
+    assert [each.incident_id for each in stored] == [each.incident_id for each in outcomes]
+    assert {each.alert.annotations["description"] for each in stored} == {note}
+    assert joined.incident_id == outcomes[-1].incident_id
