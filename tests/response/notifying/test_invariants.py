@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from .team import Team, receiver_of, team
 
@@ -36,6 +36,7 @@ routes = [
 RANK = {"low": 0, "medium": 1, "high": 2, "critical": 3}
 SERVICES = {"A": "shop", "B": "shop", "C": "db", "D": "db", "E": "batch"}
 keys = st.sampled_from(sorted(SERVICES))
+severities = st.sampled_from(["critical", "high", "medium", "critical", "high", "low"])
 
 
 @dataclass
@@ -111,6 +112,7 @@ class Paging(RuleBasedStateMachine):
 
     def run(self, action):
         """Do something a second later than the last thing, so that no two escalations start at the same time."""
+        self.each_step_follows_the_delivery_or_the_failure_of_the_one_before()  # a rule may do several things
         self.team.clock.at += timedelta(seconds=1)
         return self.runner.run(action)
 
@@ -154,7 +156,31 @@ class Paging(RuleBasedStateMachine):
     def with_it(self, key):
         return [alert for alert in self.firing.values() if alert.incident == self.firing[key].incident]
 
-    @rule(key=keys, severity=st.sampled_from(["critical", "critical", "high", "medium", "low"]))
+    @initialize(minute=st.sampled_from([0, 25]), first=severities, second=severities, grouped=st.booleans())
+    def two_teams_have_alerts(self, minute, first, second, grouped):
+        """Most rules matter only once something fires, so every run starts there, within or before quiet hours."""
+        self.team.clock.at += timedelta(minutes=minute)
+        self.fire("A", first)
+        self.fire("C", second)
+        if grouped:
+            self.regroup("A", "C")
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), key=keys, severity=severities, resolved_first=st.booleans())
+    def fire_after_an_acknowledgement(self, data, key, severity, resolved_first):
+        self.act(data, "acknowledge")
+        if resolved_first and key in self.firing:
+            self.run(self.team.resolve(key))
+            del self.firing[key]
+        self.fire(key, severity)
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), seconds=st.sampled_from([3600, 4 * 3600]))
+    def time_passes_after_closing(self, data, seconds):
+        self.act(data, "close")
+        self.time_passes(seconds)
+
+    @rule(key=keys, severity=severities)
     def fire(self, key, severity):
         self.run(self.team.fire(key, severity, SERVICES[key]))
         before = self.firing.get(key)
@@ -167,8 +193,8 @@ class Paging(RuleBasedStateMachine):
     @rule(data=st.data())
     def resolve(self, data):
         key = data.draw(st.sampled_from(sorted(self.firing)))
-        del self.firing[key]
         self.run(self.team.resolve(key))
+        del self.firing[key]
 
     @precondition(lambda self: self.firing)
     @rule(data=st.data(), action=st.sampled_from(["acknowledge", "acknowledge", "release", "close"]))
@@ -185,8 +211,10 @@ class Paging(RuleBasedStateMachine):
     @rule(data=st.data())
     def merge_or_split(self, data):
         one, other = self.some_open(data), self.some_open(data)
-        if one == other:
-            return
+        if one != other:
+            self.regroup(one, other)
+
+    def regroup(self, one, other):
         is_split = self.firing[one].incident == self.firing[other].incident
         self.run(self.team.split(other) if is_split else self.team.merge(one, other))
         for key, alert in tuple(self.firing.items()):
@@ -198,7 +226,7 @@ class Paging(RuleBasedStateMachine):
         self.run(self.team.silence(minutes, service=service))
         self.silences.append((service, self.team.now + timedelta(minutes=minutes)))
 
-    @rule(seconds=st.sampled_from([20, 290, 300, 300, 700, 1200, 4 * 3600]))
+    @rule(seconds=st.sampled_from([20, 290, 300, 300, 700, 2400, 4 * 3600]))
     def time_passes(self, seconds):
         self.run(self.team.wait(seconds))
 
@@ -257,8 +285,8 @@ class Paging(RuleBasedStateMachine):
 
 TestPaging = Paging.TestCase
 TestPaging.settings = settings(
-    max_examples=1000 if os.environ.get("FULL_RUN") else 40,
-    stateful_step_count=40,
+    max_examples=400 if os.environ.get("FULL_RUN") else 50,
+    stateful_step_count=25,
     derandomize=True,
     deadline=None,
     suppress_health_check=[HealthCheck.too_slow],
