@@ -26,7 +26,7 @@ app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 @app.command("test")
 def trial(
     name: Annotated[
-        str, typer.Argument(metavar="PERSON|CHANNEL", help="A name in the routes file; also a schedule's.")
+        str, typer.Argument(metavar="PERSON|CHANNEL", help="A person, channel or schedule of the routes file.")
     ],
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
 ) -> None:

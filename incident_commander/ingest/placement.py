@@ -212,7 +212,7 @@ class Placement:
         if SEVERITIES.index(alert.severity) < SEVERITIES.index(stored.alert.severity):
             return f"its severity rose from {stored.alert.severity} to {alert.severity}"
         silenced_until = incident.silenced_until or closed_at + SILENCE_AFTER_CLOSE
-        return "closing the incident silenced it only for a time" if silenced_until <= self._context.now else ""
+        return "the silence that began at the close has ended" if silenced_until <= self._context.now else ""
 
     def _comes_and_goes(self, incident: Incident, alert: Alert) -> bool:
         """Whether an alert fires again so soon after its incident's end that the incident should be reopened."""

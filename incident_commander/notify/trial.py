@@ -45,5 +45,5 @@ def _channels(routing: Routing, name: str, now: datetime) -> list[str]:
     if found in routing.always:
         return [found]
     if not (recipients := routing.recipients_of(found, now)):
-        raise UnknownRecipient(f"nobody is on call by the schedule {found!r} now")
+        raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
     return [channel for each in recipients for contact in each.contacts for channel in contact.channels]

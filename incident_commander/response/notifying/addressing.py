@@ -102,7 +102,7 @@ async def written(
             ),
         )
         if each.resets_pager:
-            text = "The pager's incident is resolved and triggered again, so that it pages again."
+            text = "This incident is still active. It is resolved and triggered again so that you get a new page."
             notification = notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})
         notifications.append(notification)
     return notifications

@@ -136,7 +136,7 @@ async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch) -
     if changed.taken_by != incident.taken_by:
         handed: JsonObject = {"by": changed.taken_by or incident.taken_by, "before": incident.taken_by}
         if changed.taken_by:
-            reason = "the alerts that the acknowledgement did not cover no longer fire"
+            reason = "the only alerts still firing are those that were already acknowledged"
             await append(unit, incident.id, "incident.taken", PAGER, {**handed, "reason": reason})
         else:
             reason = "an alert came back, became more severe or concerns another team"
@@ -154,7 +154,7 @@ async def _reopen(unit: Unit, incident: Incident) -> Incident:
     """Reopen a closed incident whose silence is over, unless its alerts were moved to another one."""
     if not await unit.alerts.any_firing(incident.id):
         return incident.updated({"silenced_until": None})
-    reason = "its alerts still fire, and closing it silenced them only for a time"
+    reason = "its alerts are still firing, and the silence that began when it was closed has ended"
     await append(
         unit, incident.id, "incident.status_changed", PAGER, {"from": incident.status, "to": "open", "reason": reason}
     )

@@ -38,7 +38,7 @@ class Heartbeat:
     async def beat(self) -> None:
         """Check the path from the intake to delivery, and call the URL if all of it works."""
         if problem := await self._path_problem():
-            problem = f"it is withheld: {problem}"
+            problem = f"no heartbeat is being sent:  {problem}"
         elif not (problem := await self._call()):
             detail = f"{self._host} was last called at {utc_now():%H:%M:%S} UTC"
             self._rows["heartbeat"] = HealthRow(name="heartbeat", state="ok", detail=detail)

@@ -90,7 +90,7 @@ class Overrides:
             by=by,
         )
         if override.starts_at >= override.ends_at:
-            problem = "the override does not start before it ends"
+            problem = "the override must end after it starts"
             raise BadOverride("starts_at", override.starts_at.isoformat(), problem, "choose a later end")
         async with self._database.write(urgent=True) as unit:
             others = await _stored(unit)
