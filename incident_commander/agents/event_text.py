@@ -8,7 +8,7 @@ from pydantic import JsonValue
 
 from ..domain.ballot import Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
-from ..domain.event import AgentRun, Event, Update
+from ..domain.event import PAGER, AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
 from ..domain.impact import Assessment
 from ..domain.manual import Hint, Order, Silence
@@ -97,7 +97,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(title, reason, tone)
         case "incident.taken":
             return EventText(f"{by} has it", reason, "mark")
-        case "incident.released" if event.actor == "paging":
+        case "incident.released" if event.actor == PAGER:
             return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
         case "incident.released":
             return EventText(f"{by} released it", reason, "mark")
@@ -107,7 +107,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"Note by {event.actor}", _string(payload, "text"), "mark")
         case "incident.edited" if payload["field"] == "public":
             return EventText(f"{event.actor} made it {'public' if payload['to'] else 'private'}", tone="mark")
-        case "incident.edited" if event.actor == "paging":
+        case "incident.edited" if event.actor == PAGER:
             return EventText("The title was changed to match the firing alerts", _string(payload, "to"), "quiet")
         case "incident.edited":
             change = f"from {payload['from']} to {payload['to']}"

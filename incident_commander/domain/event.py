@@ -94,6 +94,9 @@ ALERT_EVENTS: tuple[EventKind, ...] = (
 INSTALLATION = IncidentId("installation")
 """The id for events that concern no incident: kill switch, trust, faults, quarantine, corrections of memory."""
 
+PAGER = "paging"
+"""The actor of the events that paging derives from other events, such as the release of an acknowledgement."""
+
 Actor = str
 """Who caused an event: an agent's name, `ingest`, `response`, `operator`, `practice company`, ..."""
 

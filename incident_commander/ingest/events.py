@@ -1,5 +1,6 @@
 """Writes the events of alerts and of incident grouping to the ledger."""
 
+import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -82,7 +83,7 @@ class AlertEvents:
             "reason": reason,
             "began_at": cause.starts_at.isoformat(),
         }
-        key = f"{incident.id}/reopened/{cause.fingerprint}/{cause.starts_at.isoformat()}"
+        key = f"{incident.id}/reopened/{secrets.token_hex(8)}"
         self.append(key, "incident.status_changed", incident.id, payload)
 
     def without_news(self, incident_id: IncidentId, sender: str, since: datetime) -> None:

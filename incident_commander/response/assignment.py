@@ -1,7 +1,9 @@
 """Records who has acknowledged an incident, which stops the escalation of the alerts that they saw."""
 
+from collections.abc import Sequence
+
 from ..domain.base import IncidentId, JsonObject
-from ..domain.event import EventKind, NewEvent
+from ..domain.event import PAGER, Event, EventKind, NewEvent
 from ..store import Database
 from .manual import NotPossible
 
@@ -48,8 +50,7 @@ async def _hand_over(
         incident = await unit.incidents.get(incident_id)
         events = await unit.ledger.of_incident(incident_id)
         before = incident.taken_by
-        last = next((event.kind for event in reversed(events) if event.kind in (kind, *_CHANGES)), kind)
-        if before == to and (not to or last == kind or incident.ended_at is not None):
+        if before == to and (not to or incident.ended_at is not None or _is_all_seen(events)):
             return
         if to and incident.status in ("resolved", "closed"):
             raise NotPossible(f"incident {incident_id!r} is {incident.status}; it can no longer be taken")
@@ -69,3 +70,10 @@ async def _hand_over(
                 payload=payload if seen is None else {**payload, "seen": seen},
             )
         )
+
+
+def _is_all_seen(events: Sequence[Event]) -> bool:
+    """Whether nothing has changed since what a person saw when they last acknowledged the incident."""
+    taken = [each for each in events if each.kind == "incident.taken" and each.actor != PAGER]
+    seen = taken[-1].payload.get("seen", taken[-1].sequence) if taken else 0
+    return isinstance(seen, int) and not any(each.kind in _CHANGES and each.sequence > seen for each in events)

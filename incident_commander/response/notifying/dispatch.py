@@ -6,6 +6,7 @@ from datetime import datetime
 
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId, JsonObject
+from ...domain.event import PAGER
 from ...domain.incident import Incident
 from ...domain.manual import Silence
 from ...domain.notification import Known, Notification, Paged
@@ -15,7 +16,7 @@ from ...store import Unit
 from ..people.events import append
 from .addressing import Envelope, envelopes, written
 from .decision import ENDED, Decision, decide
-from .history import PAGER, History
+from .history import History
 from .paging import Paging, page
 from .publishing import publish
 

@@ -8,7 +8,7 @@ from typing import NamedTuple, cast
 from ...agents.event_text import cause_words
 from ...domain.alert import Severity, is_worse
 from ...domain.base import Digest, Fingerprint, JsonObject
-from ...domain.event import EventKind
+from ...domain.event import PAGER, EventKind
 from ...domain.findings import Diagnosis, Location
 from ...domain.incident import ACKNOWLEDGER
 from ...ingest.identity import identify, stage_in
@@ -23,8 +23,6 @@ KINDS: tuple[EventKind, ...] = (
     "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
 )  # fmt: skip
 """The events that a history is made of."""
-PAGER = "paging"
-"""The actor of the events that follow from a history. They add nothing to it."""
 
 
 class Condition(NamedTuple):

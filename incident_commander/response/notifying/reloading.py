@@ -7,14 +7,13 @@ from pathlib import Path
 import structlog
 
 from ...domain.base import JsonObject, Value
-from ...domain.event import INSTALLATION
+from ...domain.event import INSTALLATION, PAGER
 from ...domain.texts.messages import some_of
 from ...notify import BadChannel
 from ...notify.routing import Routing
 from ...notify.routing_file import RoutingError, RoutingFile, load_routing
 from ...store import Database
 from ..people.events import append
-from .history import PAGER
 
 LOOK_EVERY_SECONDS = 1.0
 _RECORDED = "routes"

@@ -104,7 +104,9 @@ class Team:
             starts_at=before.starts_at if before and before.status == "firing" else self.now,
             received_at=self.now,
         )
-        return (await self.intake.accept([self.alerts[key]])).outcomes[0].incident_id
+        (outcome,) = (await self.intake.accept([self.alerts[key]])).outcomes
+        assert outcome.became != "failed"
+        return outcome.incident_id
 
     async def fire(self, key, *about, **labels):
         await self.post(key, *about, **labels)
@@ -112,7 +114,7 @@ class Team:
 
     async def resolve(self, key):
         self.alerts[key] = self.alerts[key].updated({"status": "resolved", "ends_at": self.now})
-        await self.intake.accept([self.alerts[key]])
+        assert not (await self.intake.accept([self.alerts[key]])).failed
         return await self.settle()
 
     async def acknowledge(self, key, by="ana"):

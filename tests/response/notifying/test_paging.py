@@ -381,3 +381,22 @@ async def test_a_clock_that_was_set_back_does_not_stop_the_chain(tmp_path):
     async with team(tmp_path, CHAIN) as shop:
         await shop.fire("Errors")
         assert [await shop.wait(-3600), await shop.wait(60)] == [BEN, CY]
+
+
+async def test_an_alert_that_gets_worse_after_each_closing_reopens_its_incident_each_time(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Slow", "medium")
+        for severity in ("high", "critical"):
+            await shop.close("Slow")
+            assert await shop.fire("Slow", severity) == [f"ana: {severity.upper()}, back, needs you"]
+
+
+async def test_acknowledging_again_covers_an_alert_that_joined_while_it_was_silenced(tmp_path):
+    async with team(tmp_path, DATABASES + CHAIN) as shop:
+        await shop.fire("Errors")
+        await shop.acknowledge("Errors")
+        await shop.post("Locks", "critical", "db-orders")
+        await shop.merge("Errors", "Locks")
+        await shop.silence(30, service="db-orders")
+        await shop.acknowledge("Errors")
+        assert await shop.wait(1800) == await shop.wait(600) == []
