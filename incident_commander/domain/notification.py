@@ -113,7 +113,7 @@ class Notification(Value):
         deliveries: The channels that have not accepted it yet.
         taken: The channels that accepted it since it was last recorded on the timeline.
         recorded: How often it was recorded there.
-        repeated: Whether it repeats a page. The timeline then gets only its subject.
+        round: For a page, how often its chain had been gone through before.
     """
 
     incident_id: IncidentId
@@ -130,4 +130,4 @@ class Notification(Value):
     deliveries: tuple[Delivery, ...]
     taken: tuple[str, ...] = ()
     recorded: int = 0
-    repeated: bool = False
+    round: int = 0

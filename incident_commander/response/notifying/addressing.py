@@ -34,6 +34,7 @@ class Envelope:
     Attributes:
         channels: With the steps of escalations that each delivers.
         condition: The alert that it pages for; None for an update.
+        round: How often the chain has been gone through before.
         resets_pager: Whether it only resolves a pager's own incident, which would not page again while acknowledged.
     """
 
@@ -42,7 +43,7 @@ class Envelope:
     urgent: bool
     channels: dict[str, list[PageOf]] = field(default_factory=dict)
     condition: Condition | None = None
-    repeated: bool = False
+    round: int = 0
     resets_pager: bool = False
 
 
@@ -54,16 +55,11 @@ def envelopes(
     of_channel: dict[str, Envelope] = {}
     for due in paging.due:
         if due.channel not in of_channel:
-            severity = due.condition.severity
-            change = update.change if due.change == "new" and update.change in ("back", "worse") else due.change
-            new = Envelope(
-                change or due.change,
-                severity,
-                severity in URGENT or change == "untaken",
-                {},
-                due.condition,
-                due.is_repeat,
-            )
+            change = due.change
+            if change == "new" and update.change in ("back", "worse"):
+                change = update.change
+            urgent = due.condition.severity in URGENT or change == "untaken"
+            new = Envelope(change, due.condition.severity, urgent, condition=due.condition, round=due.round)
             of_channel[due.channel] = pages.setdefault((due.page.route, due.change), new)
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
@@ -96,7 +92,7 @@ async def written(
             line=line_of(record, alerts, each.condition),
             link=link,
             created_at=now,
-            repeated=each.repeated,
+            round=each.round,
             deliveries=tuple(
                 Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
             ),

@@ -63,7 +63,7 @@ def explain(
         if not periods or periods[-1].route is not route or periods[-1].silence != silence:
             periods.append(Period(now, route, silence))
         paging = page(incident, history, known, routing, [silence] if silence else [], now)
-        if any(due.is_repeat for due in paging.due):
+        if any(due.round for due in paging.due):
             periods[-1].repeats_at = now
             break
         known = known.updated({"paged": paging.paged})

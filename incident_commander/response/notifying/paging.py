@@ -21,14 +21,14 @@ class Due:
 
     Attributes:
         condition: The most severe alert of its route.
-        is_repeat: Whether it belongs to a later round of the chain.
+        round: How often the chain has been gone through before.
     """
 
     page: PageOf
     channel: str
     change: Change
     condition: Condition
-    is_repeat: bool
+    round: int
 
 
 @dataclass(slots=True)
@@ -249,7 +249,7 @@ def _queue(
     for each in new:
         of = PageOf(route=routed.route.key, started_at=escalation.started_at, step=each.step)
         why = "untaken" if each.step or each.contact else change
-        found.due.append(Due(of, each.channel, why, routed.lead.condition, is_repeat=each.step >= steps))
+        found.due.append(Due(of, each.channel, why, routed.lead.condition, round=each.step // steps))
     pages = (*escalation.pages, *(Page(step=each.step, channel=each.channel) for each in new))
     current = max(each.step for each in pages) // steps
     return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})

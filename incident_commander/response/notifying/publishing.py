@@ -7,13 +7,18 @@ from ...domain.event import NewEvent, Update
 from ...domain.notification import Notification
 from ...store import Unit
 
+EVERY_ROUND_UNTIL = 6
+"""After so many repeats of a chain only every sixth is recorded, since an ignored incident repeats for days."""
+
 
 def publish(unit: Unit, notification: Notification, now: datetime, failures: tuple[str, ...] = ()) -> None:
     """Record `update.published`: the message, the channels that accepted it, and why others did not."""
+    if notification.round > EVERY_ROUND_UNTIL and notification.round % EVERY_ROUND_UNTIL and not failures:
+        return
     update = Update(
         audience=notification.audience,
         subject=notification.subject,
-        body="" if notification.repeated else notification.body,
+        body="" if notification.round else notification.body,
         delivered_to=notification.taken,
         failures=failures,
     )

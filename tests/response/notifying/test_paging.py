@@ -400,3 +400,14 @@ async def test_acknowledging_again_covers_an_alert_that_joined_while_it_was_sile
         await shop.silence(30, service="db-orders")
         await shop.acknowledge("Errors")
         assert await shop.wait(1800) == await shop.wait(600) == []
+
+
+async def test_a_chain_that_repeats_for_hours_is_recorded_only_every_sixth_time(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "ana"') as shop:
+        await shop.fire("Errors")
+        for _ in range(18):
+            await shop.wait(600)
+        async with shop.database.read() as unit:
+            recorded = await unit.ledger.of_kinds(("update.published",))
+        assert len(shop.attempts) == 19
+        assert [(each.recorded_at - shop.attempts[0].at).seconds // 600 for each in recorded] == [*range(7), 12, 18]
