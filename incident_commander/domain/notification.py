@@ -31,6 +31,7 @@ class Escalation(Value):
         severity: The severity that it pages for.
         milder_since: Since when no alert of that severity has fired; None while one does.
         remaining: The highest severity that still fires then; None if no alert does.
+        alerts: The latest alerts that it was started for, each as its name and service.
         pages: Those of the current round.
     """
 
@@ -39,6 +40,7 @@ class Escalation(Value):
     severity: Severity
     milder_since: UtcDatetime | None = None
     remaining: Severity | None = None
+    alerts: tuple[tuple[str, str], ...] = ()
     pages: tuple[Page, ...] = ()
 
 

@@ -7,7 +7,7 @@ Payloads, by event kind:
   `stage.started`: `{stage, round}`;
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
 - `incident.taken` and `incident.released`: `{by, before, reason}`: who is assigned now, or was until now;
-  `seen` is the last event that the person was shown, if that is known
+  `seen` is the last event that the person was shown, if that is known, and `silences` are those in force
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`;
   `report.edited`: `{report, markdown}`, the same for any other report, also of the installation

@@ -56,6 +56,7 @@ class AlertEvents:
         whole: bool = False,
         changes: Sequence[str] = (),
         scope: Mapping[str, str] | None = None,
+        was_escalating: bool = False,
     ) -> None:
         """Append an alert's event.
 
@@ -64,10 +65,13 @@ class AlertEvents:
             whole: Store the whole alert, because it is new in its incident.
             changes: What the alert changes about its incident, in words.
             scope: The alert's environment, cluster, account and tenant, which notification routes are matched with.
+            was_escalating: The alert was moved here from an incident that nobody had acknowledged.
         """
         payload = alert_payload(alert, reason, source)
         if scope is not None and self._context.run is None:
             payload["scope"] = dict(scope)
+        if was_escalating:
+            payload["was_escalating"] = True
         if changes:
             payload["changes"] = list(changes)
         if whole:

@@ -344,8 +344,17 @@ class Placement:
         alert, reports = (merged.alert, merged.doors) if merged else (new.alert, (EndpointReport.of(new.alert),))
         await self._unit.alerts.save(alert, incident.id, reports)
         await self._grouping.remember(new, incident.id, opened=opened)
+        source = stored.incident_id if stored and stored.incident_id != incident.id else None
         self._events.record(
-            "alert.grouped", incident.id, alert, reports, reason, whole=True, changes=changes, scope=new.about.scope
+            "alert.grouped",
+            incident.id,
+            alert,
+            reports,
+            reason,
+            whole=True,
+            changes=changes,
+            scope=new.about.scope,
+            was_escalating=source is not None and not (await self._unit.incidents.get(source)).taken_by,
         )
 
     async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> Outcome:

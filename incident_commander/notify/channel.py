@@ -167,6 +167,8 @@ def _made(url: str, parameters: str = "") -> Apprise:
         plugin = made[0]
         # In spite of its name this is the pause between two messages, by default 5.5 s.
         plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
+        # By default it gives up after 4 s, and a slow receiver would get the same page again and again.
+        plugin.socket_read_timeout = max(plugin.socket_read_timeout, TIMEOUT_SECONDS + 1)
     return made
 
 

@@ -6,6 +6,7 @@ from ..domain.base import IncidentId, JsonObject
 from ..domain.event import PAGER, Event, EventKind, NewEvent
 from ..store import Database
 from .manual import NotPossible
+from .people.silences import moment
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
 """The events after which the same person acknowledges something new."""
@@ -58,6 +59,10 @@ async def _hand_over(
         now = events[-1].occurred_at if incident.clock == "simulated" and events else database.now()
         await unit.incidents.update(incident.updated({"taken_by": to}))
         payload: JsonObject = {"by": to or before, "before": before, "reason": reason}
+        if seen is not None:
+            payload["seen"] = seen
+        if to and (silences := (await moment(unit, database.now())).silences):
+            payload["silences"] = [each.model_dump(mode="json") for each in silences]
         times = sum(event.kind == kind for event in events)
         await unit.ledger.append(
             NewEvent(
@@ -67,7 +72,7 @@ async def _hand_over(
                 actor=operator,
                 clock=incident.clock,
                 occurred_at=now,
-                payload=payload if seen is None else {**payload, "seen": seen},
+                payload=payload,
             )
         )
 

@@ -87,7 +87,9 @@ async def written(
             severity=each.severity,
             urgent=each.urgent,
             ending=phase in ENDED,
-            subject=subject_of(each.change, record, each.severity, is_merged=phase == "over" and not alerts),
+            subject=subject_of(
+                each.change, record, each.severity, each.condition, is_merged=phase == "over" and not alerts
+            ),
             body=body_of(record, alerts, link, now, each.condition),
             line=line_of(record, alerts, each.condition),
             link=link,

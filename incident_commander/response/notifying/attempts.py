@@ -39,7 +39,7 @@ async def record_attempt(
             paged.add(notification.incident_id)
         left = _after_attempt(notification, delivery, failure, began_at)
         failures = tuple(f"{each.channel}: {each.failure}" for each in left.deliveries if each.failure)
-        if failure and not await _is_worth_retrying(unit, notification, channel, now):
+        if failure and now - notification.created_at >= GIVEN_UP_AFTER:
             left = _without(left, channel.name)
         # It is on the timeline once every channel was tried, and again after each late success.
         if all(each.attempts for each in left.deliveries) and (left.recorded == 0 or left.taken):
@@ -49,6 +49,16 @@ async def record_attempt(
         if notification.ending and channel.keeps_incidents and not failure:
             await _drop_earlier(unit, notification.incident_id, number, channel.name)
     return paged
+
+
+async def withdraw(unit: Unit, pages: Collection[tuple[int, str]], now: datetime) -> None:
+    """Stop retrying failed pages, each given by its message's number and its channel."""
+    for number, channel in pages:
+        for notification in (await unit.outbox.some([number])).values():
+            left = _without(notification, channel)
+            if not left.deliveries and (left.taken or not left.recorded):
+                publish(unit, left, now)
+            await unit.outbox.update(number, left)
 
 
 async def note_pages(
@@ -83,13 +93,6 @@ def _after_attempt(notification: Notification, delivery: Delivery, failure: str,
     pause = min(longest, FIRST_RETRY * 2 ** min(delivery.attempts, 10))
     again = delivery.updated({"attempts": delivery.attempts + 1, "next_at": began_at + pause, "failure": failure})
     return left.updated({"deliveries": (*left.deliveries, again)})
-
-
-async def _is_worth_retrying(unit: Unit, notification: Notification, channel: Channel, now: datetime) -> bool:
-    """Whether a failed message is still of use. An SMS or a call is not once somebody has the incident."""
-    incident = await unit.incidents.find(notification.incident_id) if channel.is_later_contact else None
-    is_dealt_with = incident is not None and (incident.taken_by or incident.ended_at)
-    return not is_dealt_with and now - notification.created_at < GIVEN_UP_AFTER
 
 
 def _without(notification: Notification, channel: str) -> Notification:

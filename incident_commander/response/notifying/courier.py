@@ -15,9 +15,9 @@ from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
 from ...notify import Channel
 from ...notify.routing import RouteCriteria, Routing
-from ...store import Database
+from ...store import Database, Unit
 from ...store.upkeep.outage import despite_outages
-from .attempts import FIRST_RETRY, is_due, note_pages, record_attempt
+from .attempts import FIRST_RETRY, is_due, note_pages, record_attempt, withdraw
 from .batch import Waiting, list_batch, message_of, pager_batches, urgent_batch
 from .links import Links
 from .publishing import publish
@@ -118,7 +118,12 @@ class Courier:
         sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
         async with self._database.read(urgent=True) as unit:
             outbox = await unit.outbox.waiting()
+            stale = await self._stale(unit, outbox)
         now, self.looked_at = self._database.now(), time.monotonic()
+        if stale:
+            async with self._database.write(urgent=True) as unit:
+                await withdraw(unit, stale, now)
+            return await self._start_due()
         by_channel: defaultdict[str, dict[int, tuple[Notification, Delivery]]] = defaultdict(dict)
         for number, notification in outbox.items():
             for delivery in notification.deliveries:
@@ -135,6 +140,21 @@ class Courier:
                 task.add_done_callback(self._sent)
             times += (self._list_at[name], *(delivery.next_at for _, delivery in waiting.values()))
         return min(at for at in times if at > now) - now
+
+    async def _stale(self, unit: Unit, outbox: Mapping[int, Notification]) -> list[tuple[int, str]]:
+        """The failed pages to people whose incident has been acknowledged or has ended since."""
+        own = {
+            name for name, channel in self._routing.channels.items() if channel.person and not channel.keeps_incidents
+        }
+        failed = [
+            (number, delivery.channel)
+            for number, each in outbox.items()
+            for delivery in each.deliveries
+            if delivery.pages and delivery.attempts and delivery.channel in own
+        ]
+        incidents = await unit.paging.states({outbox[number].incident_id for number, _ in failed}) if failed else []
+        dealt_with = {incident.id for incident, _ in incidents if incident.taken_by or incident.ended_at}
+        return [(number, channel) for number, channel in failed if outbox[number].incident_id in dealt_with]
 
     def _batches(
         self, channel: Channel, waiting: Waiting, sending: Sequence[_Sending], now: datetime

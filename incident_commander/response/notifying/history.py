@@ -11,6 +11,7 @@ from ...domain.base import Digest, Fingerprint, JsonObject
 from ...domain.event import PAGER, EventKind
 from ...domain.findings import Diagnosis, Location
 from ...domain.incident import ACKNOWLEDGER
+from ...domain.manual import Silence
 from ...ingest.identity import identify, stage_in
 from ...ingest.regrouping import MERGED
 from ...notify.routing import RouteCriteria
@@ -48,21 +49,34 @@ class Condition(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Episode:
-    """A time in which at least one alert of a condition was firing. `began` and `ended` are ledger sequence numbers."""
+    """A time in which at least one alert of a condition was firing.
+
+    Attributes:
+        began, ended: Sequence numbers of the ledger.
+        was_escalating: Whether it was moved here from an incident that nobody had acknowledged.
+    """
 
     condition: Condition
     began: int
     began_at: datetime
     ended: int | None = None
+    was_escalating: bool = False
     alerts: set[Fingerprint] = field(default_factory=set)
 
 
 @dataclass(frozen=True, slots=True)
 class Acknowledgement:
-    """A person's acknowledgement. `seen` is the sequence number of the last event that the person could see."""
+    """A person's acknowledgement.
+
+    Attributes:
+        seen: The sequence number of the last event that the person could see.
+        silences: Those that were in force at the time.
+    """
 
     by: str
     seen: int
+    at: datetime
+    silences: tuple[Silence, ...] = ()
 
 
 @dataclass(slots=True)
@@ -88,6 +102,7 @@ class History:
     acknowledgement: Acknowledgement | None = None
     attended: int = 0
     snoozed: frozenset[Condition] = frozenset()
+    ended_since_snooze: bool = False
     asked_at: datetime | None = None
     returned_at: datetime | None = None
     closed_by_person: bool = False
@@ -113,15 +128,15 @@ class History:
             case "incident.status_changed":
                 self._status_changed(fact)
             case "incident.taken" if fact.actor != PAGER:
-                self._acknowledge(str(payload["by"]), cast("int", payload.get("seen", fact.sequence)))
+                self._acknowledge(str(payload["by"]), fact)
             case "alert.acknowledged":
-                self._acknowledge(ACKNOWLEDGER, fact.sequence)
+                self._acknowledge(ACKNOWLEDGER, fact)
             case "incident.released" if fact.actor != PAGER:
                 self.acknowledgement, self.attended = None, 0
             case "incident.edited" if payload["field"] == "severity":
                 self._rated(cast("Severity", payload["to"]), fact)
             case "incident.snoozed":
-                self.snoozed = frozenset(self.firing or self.last_firing)
+                self.snoozed, self.ended_since_snooze = frozenset(self.firing or self.last_firing), False
             case "diagnosis.made":
                 self._diagnosed(Diagnosis.model_validate(payload), fact)
             case "approval.requested":
@@ -152,7 +167,9 @@ class History:
         if condition not in self.firing:
             if not self.firing:
                 self.last_firing.clear()
-            self.firing[condition] = Episode(condition, fact.sequence, fact.at)
+            self.firing[condition] = Episode(
+                condition, fact.sequence, fact.at, was_escalating="was_escalating" in fact.payload
+            )
             self._episodes += 1
         self.firing[condition].alerts.add(fingerprint)
 
@@ -176,9 +193,11 @@ class History:
                 self._fire(fingerprint, changed, fact)
                 self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
 
-    def _acknowledge(self, by: str, seen: int) -> None:
+    def _acknowledge(self, by: str, fact: Fact, silences: tuple[Silence, ...] = ()) -> None:
+        seen = cast("int", fact.payload.get("seen", fact.sequence))
+        silences += tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
         self.attended = max(seen, self.acknowledgement.seen if self.acknowledgement else 0)
-        self.acknowledgement = Acknowledgement(by, self.attended)
+        self.acknowledgement = Acknowledgement(by, self.attended, fact.at, silences)
         self.ended = [each for each in self.ended if (each.ended or 0) > self.attended]
 
     def _rated(self, severity: Severity, fact: Fact) -> None:
@@ -186,7 +205,7 @@ class History:
         self._change_firing(fact, severity=severity)
         self._alerts = {key: (own, each._replace(severity=severity)) for key, (own, each) in self._alerts.items()}
         if self.acknowledgement is not None and self.acknowledgement.by == fact.actor:
-            self._acknowledge(fact.actor, fact.sequence)
+            self._acknowledge(fact.actor, fact, self.acknowledgement.silences)
 
     def _status_changed(self, fact: Fact) -> None:
         before, status, reason = fact.payload.get("from"), fact.payload["to"], str(fact.payload.get("reason"))
@@ -194,7 +213,7 @@ class History:
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at
         if status in ("resolved", "closed"):
-            self.acknowledgement, self.ended = None, []
+            self.acknowledgement, self.ended, self.ended_since_snooze = None, [], True
             self.attended = fact.sequence if self.closed_by_person else self.attended
             if until := fact.payload.get("silenced_until"):
                 self._change_firing(fact, silenced_until=datetime.fromisoformat(str(until)))

@@ -40,23 +40,35 @@ _CLOSEST = 0.2
 """From this probability on, a cause that is too uncertain to be named is mentioned as the closest."""
 
 
-def subject_of(change: Change, record: IncidentRecord, severity: Severity, *, is_merged: bool = False) -> str:
+def subject_of(
+    change: Change,
+    record: IncidentRecord,
+    severity: Severity,
+    paged_for: Condition | None = None,
+    *,
+    is_merged: bool = False,
+) -> str:
     """The subject, for example `CRITICAL, needs you: HighErrorRatio on checkout`.
 
     Args:
+        paged_for: The alert whose route the message follows. It replaces a title that is about another alert.
         is_merged: Whether the incident ended because all its alerts were moved to another one.
     """
     state = _STATES[phase_of(record)]
+    if record.incident.taken_by and phase_of(record) == "needs_person":
+        state = "acknowledged"
     if is_merged:
         state = "now part of another incident"
     elif change == "back":
         state = f"back, {state}" if state else "back"
     elif change == "untaken":
         state = "not acknowledged"
+    elif change in ("cause", "service") and phase_of(record) not in ENDED:
+        state = "new diagnosis" if change == "cause" else "more services affected"
     elif change == "worse":
         state = f"now worse, {state}" if state else "now worse"
     told = f"{severity.upper()}, {state}" if state else severity.upper()
-    return f"{told}: {one_line(record.incident.title, 160)}"
+    return f"{told}: {one_line(_other_alert(record, paged_for) or record.incident.title, 160)}"
 
 
 def body_of(
@@ -69,8 +81,8 @@ def body_of(
         paged_for: The alert whose route the message follows. Its text and its links come first.
     """
     lines = (
-        _paged_for(record, paged_for),
         _alert_text(record, _own_first(alerts, paged_for)),
+        _part_of(record, paged_for),
         _since(record, now),
         _silence(record),
         _affected(record),
@@ -87,7 +99,7 @@ def body_of(
 
 def line_of(record: IncidentRecord, alerts: Sequence[Alert], paged_for: Condition | None = None) -> str:
     """The message in one line, for a list: the alert's own text, and the cause."""
-    parts = _paged_for(record, paged_for), _alert_text(record, _own_first(alerts, paged_for)), cause_line(record)
+    parts = _alert_text(record, _own_first(alerts, paged_for)), cause_line(record)
     return " ".join(part for part in parts if part)
 
 
@@ -127,12 +139,17 @@ def _own_first(alerts: Sequence[Alert], paged_for: Condition | None) -> list[Ale
     )
 
 
-def _paged_for(record: IncidentRecord, condition: Condition | None) -> str:
-    """Which alert the reader is notified of, if the title is about another."""
+def _other_alert(record: IncidentRecord, condition: Condition | None) -> str:
+    """The alert that the reader is paged for; empty if the title is about it."""
     if condition is None or is_about(record.incident.title, condition.name, condition.service):
         return ""
-    where = f" on {one_line(condition.service, 60)}" if condition.service else ""
-    return f"You are notified because of {one_line(condition.name, 120)}{where}."
+    return f"{condition.name} on {condition.service}" if condition.service else condition.name
+
+
+def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
+    return (
+        f"It is part of the incident: {one_line(record.incident.title, 160)}" if _other_alert(record, condition) else ""
+    )
 
 
 def _alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:

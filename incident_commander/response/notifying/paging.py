@@ -1,6 +1,6 @@
 """Decides who must have been paged by now: one pure function of an incident's events, the routes and the time."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
@@ -13,6 +13,9 @@ from ...notify.routing_file import Route
 from .decision import ASKS, ENDED, SETTLES, Change, due_at, phase_in
 from .escalation import Owed, Walk, walk
 from .history import Acknowledgement, Condition, Episode, History
+
+ALERTS_REMEMBERED = 20
+"""For so many alerts that flap in turn, an escalation goes on instead of starting again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +122,7 @@ def page(
         found.paged = Paged(sequence=history.sequence, escalations=escalations)
     if routes:
         found.holder = _holder(history.acknowledgement, routes.values())
+        found.audience += first_channels([routing.named[found.holder]] if found.holder in routing.named else [])
     elif not history.firing:
         _without_alerts(found, incident, history, routing, silences, now)
     if incident.silenced_until is not None and history.firing:
@@ -142,13 +146,11 @@ def _routed(
             found.wait_until(until)
     if incident.snoozed_until is not None and incident.snoozed_until > now:
         found.wait_until(incident.snoozed_until)
-        for condition in history.snoozed:
-            snoozed = routes.get(routing.route_for(condition.criteria, now).key)
-            if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
-                snoozed.active = []
+        _snooze(routes, history, routing, now)
         found.ends_snooze = any(each.active and _wakes_somebody(each) for each in routes.values())
+    seen = _seen(history, routing)
     for routed in routes.values():
-        covered = _covered(routed.episodes, history.acknowledgement)
+        covered = _covered(routed.episodes, seen)
         routed.unseen = [each for each in routed.active if each not in covered]
     found.active = sorted((each for routed in routes.values() for each in routed.active), key=_rank)
     found.is_quiet = bool(history.firing) and not found.active
@@ -156,18 +158,38 @@ def _routed(
     return {key: each for key, each in routes.items() if each.active}, quiet
 
 
-def _covered(episodes: Iterable[Episode], acknowledgement: Acknowledgement | None) -> set[Episode]:
-    """The episodes of one route that an acknowledgement covers.
+def _snooze(routes: Mapping[str, _Routed], history: History, routing: Routing, now: datetime) -> None:
+    """Quieten the routes that were snoozed and are no worse now; once the incident has ended, only the same alerts."""
+    if history.ended_since_snooze:
+        for routed in routes.values():
+            routed.active = [each for each in routed.active if each.condition not in history.snoozed]
+        return
+    for condition in history.snoozed:
+        snoozed = routes.get(routing.route_for(condition.criteria, now).key)
+        if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
+            snoozed.active = []
 
-    Those are the ones that the person saw, and each that began while a covered one of at least its severity fired.
-    """
-    if acknowledgement is None:
+
+def _seen(history: History, routing: Routing) -> set[Episode]:
+    """The episodes that were acknowledged. Silenced and muted ones count only if the incident had no others."""
+    if (by := history.acknowledgement) is None:
         return set()
+
+    def is_heard(condition: Condition) -> bool:
+        is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
+        return not is_muted and not _is_silenced(condition, by.silences, by.at)
+
+    firing = {each for each in (*history.firing.values(), *history.ended) if each.began <= by.seen}
+    return {each for each in firing if is_heard(each.condition)} or firing
+
+
+def _covered(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
+    """The episodes of one route that were seen, or began while a covered one of at least their severity fired."""
     covered: set[Episode] = set()
     until = dict.fromkeys(SEVERITIES, 0.0)
-    for episode in sorted(episodes, key=lambda each: each.began):
+    for episode in sorted(episodes, key=lambda each: each.began) if seen else ():
         severity = episode.condition.severity
-        if episode.began <= max(acknowledgement.seen, until[severity]):
+        if episode in seen or (episode.began <= until[severity] and not episode.was_escalating):
             covered.add(episode)
             for milder in SEVERITIES[SEVERITIES.index(severity) :]:
                 until[milder] = max(until[milder], episode.ended or float("inf"))
@@ -184,8 +206,10 @@ def _followed(escalation: Escalation, routed: _Routed | None, now: datetime) -> 
             return None
         escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
     severity = min(routed.active, key=_rank).condition.severity if routed else None
-    if severity is not None and not is_worse(escalation.severity, severity):
-        return escalation.updated({"milder_since": None, "remaining": None})
+    if routed and severity and not is_worse(escalation.severity, severity):
+        is_same = any(_identity(each) in escalation.alerts for each in routed.active)
+        # `_escalate` starts again for another alert, of which the first step has not heard.
+        return escalation.updated({"milder_since": None, "remaining": None}) if is_same else escalation
     return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
 
 
@@ -209,19 +233,25 @@ def _escalate(
         change = "worse"
     elif running is not None and routed.unseen and running.sequence <= history.attended:
         change = "back"
-    if running is not None and change == "new":
+    is_other = running is not None and running.milder_since is not None and running.severity == severity
+    if running is not None and change == "new" and not (is_other and routed.unseen):
         escalation = running
     elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
         # Somebody has these alerts, and only their route has changed.
         found.audience += first_channels(chain.steps[0])
         return None
     else:
-        waiting = Walk(now)
+        waiting, began_at = Walk(now), max(lead.began_at, history.returned_at or lead.began_at)
         delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
-        if not waiting.has_come(due_at(lead.began_at, severity, phase, history) + delay, delay + SETTLES):
+        if not waiting.has_come(due_at(began_at, severity, phase, history) + delay, delay + SETTLES):
             found.wait_until(waiting.next_at)
             return running
-        escalation = Escalation(started_at=now, sequence=history.sequence, severity=severity)
+        escalation = Escalation(
+            started_at=now,
+            sequence=max(history.sequence, history.attended + 1),
+            severity=severity,
+            alerts=(*(running.alerts if running else ()), _identity(lead))[-ALERTS_REMEMBERED:],
+        )
     owed = [Owed(0, 0, name) for name in (*first_channels(chain.steps[0]), *always)]
     if routed.unseen:
         asked_at = (history.asked_at or incident.opened_at) if phase in ASKS else None
@@ -244,14 +274,15 @@ def _queue(
     """Add the owed pages that were not queued before to `found`, and return the escalation with them."""
     queued = {(each.step, each.channel) for each in escalation.pages}
     new = [each for each in owed if (each.step, each.channel) not in queued]
-    if not new:
-        return escalation
+    # Whoever has gone off call is forgotten, so that they are paged again if they come back.
+    wanted, walked = {(each.step, each.channel) for each in owed}, {each.step for each in owed}
+    kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
     for each in new:
         of = PageOf(route=routed.route.key, started_at=escalation.started_at, step=each.step)
         why = "untaken" if each.step or each.contact else change
         found.due.append(Due(of, each.channel, why, routed.lead.condition, round=each.step // steps))
-    pages = (*escalation.pages, *(Page(step=each.step, channel=each.channel) for each in new))
-    current = max(each.step for each in pages) // steps
+    pages = (*kept, *(Page(step=each.step, channel=each.channel) for each in new))
+    current = max((each.step for each in pages), default=0) // steps
     return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})
 
 
@@ -299,6 +330,10 @@ def _inherited(known: Known, chain: Chain, always: Sequence[str], history: Histo
 def _is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
     closed = condition.silenced_until is not None and condition.silenced_until > now
     return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
+
+
+def _identity(episode: Episode) -> tuple[str, str]:
+    return episode.condition.name, episode.condition.service
 
 
 def _rank(episode: Episode) -> tuple[int, int]:

@@ -9,6 +9,7 @@ from ...domain.texts import wording as text
 from ...notify.routing import RouteCriteria, Routing
 
 NAME = "notifications"
+_MOST_EXPLAINED = 2
 LATE = timedelta(seconds=30)
 """A page that has waited this long makes the row degraded, even if no channel has failed."""
 
@@ -49,10 +50,12 @@ def _failing(waiting: Sequence[Notification]) -> list[str]:
         for delivery in notification.deliveries:
             if delivery.failure:
                 failures.setdefault(delivery.channel, []).append(delivery.failure)
-    return [
+    named = [
         f"{channel} has not accepted {text.counted(len(reasons), 'message')} and is being retried: {reasons[-1]}"
-        for channel, reasons in failures.items()
+        for channel, reasons in list(failures.items())[:_MOST_EXPLAINED]
     ]
+    others = list(failures)[_MOST_EXPLAINED:]
+    return [*named, f"also failing: {', '.join(others)}"] if others else named
 
 
 def _on_call(routing: Routing) -> HealthRow:

@@ -130,15 +130,25 @@ class Paging(RuleBasedStateMachine):
     def is_silenced(self, key):
         return any(service == SERVICES[key] and until > self.team.now for service, until in self.silences)
 
+    def is_closed(self, key):
+        return (self.firing[key].closed_until or self.team.now) > self.team.now
+
+    def is_covered(self, key, by):
+        """Whether one of some alerts has the same route as this one, and at least its severity."""
+        route, rank = self.chain(key, at_any_hour=True), RANK[self.firing[key].severity]
+        return any(
+            self.chain(each, at_any_hour=True) == route and RANK[self.firing[each].severity] >= rank for each in by
+        )
+
     def needing_attention(self):
         return {
             key: alert
             for key, alert in self.firing.items()
             if alert.severity != "low" and self.chain(key) and not self.is_silenced(key) and not alert.acknowledged
-            if alert.closed_until is None or alert.closed_until <= self.team.now
+            if not self.is_closed(key)
         }
 
-    def arrives(self, key, severity):
+    def arrives(self, key, severity, *, was_escalating=False):
         """Note that an alert has begun to fire in an incident, or has changed its severity."""
         incident, route = self.incident(key).id, self.chain(key, severity, at_any_hour=True)
         is_covered = any(
@@ -146,15 +156,12 @@ class Paging(RuleBasedStateMachine):
             for name, other in self.firing.items()
             if other.incident == incident and self.chain(name, at_any_hour=True) == route
         )
-        self.firing[key] = Firing(severity, incident, acknowledged=is_covered)
+        self.firing[key] = Firing(severity, incident, acknowledged=is_covered and not was_escalating)
 
     def some_open(self, data):
         """An alert that fires in an open incident; None if there is none."""
         found = [key for key in sorted(self.firing) if self.incident(key).ended_at is None]
         return data.draw(st.sampled_from(found)) if found else None
-
-    def with_it(self, key):
-        return [alert for alert in self.firing.values() if alert.incident == self.firing[key].incident]
 
     @initialize(minute=st.sampled_from([0, 25]), first=severities, second=severities, grouped=st.booleans())
     def two_teams_have_alerts(self, minute, first, second, grouped):
@@ -202,8 +209,13 @@ class Paging(RuleBasedStateMachine):
         if (key := self.some_open(data)) is None or (action == "release" and not self.incident(key).taken_by):
             return
         self.run(getattr(self.team, action)(key))
-        for alert in self.with_it(key):
-            alert.seen = alert.acknowledged = action == "acknowledge"
+        alerts = {name: alert for name, alert in self.firing.items() if alert.incident == self.firing[key].incident}
+        heard = [
+            name for name in alerts if self.chain(name) and not self.is_silenced(name) and not self.is_closed(name)
+        ]
+        for name, alert in alerts.items():
+            alert.seen = action == "acknowledge" and name in (heard or alerts)
+            alert.acknowledged = alert.seen or (action == "acknowledge" and self.is_covered(name, heard))
             if action == "close":
                 alert.closed_until = self.team.now + CLOSING_SILENCES
 
@@ -215,11 +227,12 @@ class Paging(RuleBasedStateMachine):
             self.regroup(one, other)
 
     def regroup(self, one, other):
+        was_escalating = not self.incident(other).taken_by
         is_split = self.firing[one].incident == self.firing[other].incident
         self.run(self.team.split(other) if is_split else self.team.merge(one, other))
         for key, alert in tuple(self.firing.items()):
             if self.incident(key).id != alert.incident:
-                self.arrives(key, alert.severity)
+                self.arrives(key, alert.severity, was_escalating=was_escalating)
 
     @rule(service=st.sampled_from(["shop", "db"]), minutes=st.sampled_from([2, 30]))
     def silence(self, service, minutes):

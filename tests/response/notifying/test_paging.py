@@ -63,7 +63,8 @@ async def test_two_teams_in_one_incident_are_both_paged_and_escalated(tmp_path):
         await shop.post("Locks", "critical", "db-orders")
         assert "dba: CRITICAL, needs you" in await shop.merge("Errors", "Locks")
         page = next(each.message for each in shop.attempts if each.to == "dba")
-        assert page.body.startswith("You are notified because of Locks on db-orders.")
+        assert page.subject == "CRITICAL, needs you: Locks on db-orders"
+        assert page.body.startswith("It is part of the incident: Errors on checkout")
         assert await shop.wait(60) == BEN + CY
 
 
@@ -174,10 +175,9 @@ async def test_a_flapping_alert_goes_on_up_the_chain(tmp_path):
 
 
 async def test_a_failed_page_brings_the_next_person_forward_and_is_retried_within_twenty_seconds(tmp_path):
-    async with team(tmp_path, CHAIN.replace('"ana"', '["ana", "chat"]')) as shop:
+    async with team(tmp_path, CHAIN.replace('"ana"', '["ana", "chat"]').replace("= 1", "= 10")) as shop:
         shop.down = {"ana"}
         assert await shop.fire("Errors") == [*BEN, "chat: CRITICAL, needs you"]
-        await shop.acknowledge("Errors", "ben")
         for _ in range(40):
             await shop.wait(5)
         assert await shop.notifications.oldest_page_seconds() == 200
@@ -198,15 +198,15 @@ async def test_a_person_gets_a_push_then_an_sms_then_a_call_and_updates_only_by_
         assert sent == [(0, "ana"), (2, "sms"), (5, "call"), (6, "ana"), (6, "ana")]
 
 
-async def test_a_failed_push_is_followed_by_the_sms_at_once_and_a_call_is_not_retried_once_acknowledged(tmp_path):
+async def test_a_failed_push_is_followed_by_the_sms_at_once_and_no_page_is_retried_once_acknowledged(tmp_path):
     async with team(tmp_path, CHAIN.replace("= 1", "= 10"), people=STEPS) as shop:
         shop.down = {"ana", "call"}
         assert await shop.fire("Errors") == ["sms: CRITICAL, not acknowledged"]
         await shop.wait(180)
         await shop.acknowledge("Errors")
-        await shop.wait(15)
         shop.down = set()
-        assert await shop.wait(15) == ANA
+        assert await shop.wait(15) == []
+        assert await shop.notifications.oldest_page_seconds() == 0
 
 
 async def test_a_warning_escalates_once_and_only_when_a_person_is_needed(tmp_path):
@@ -391,15 +391,63 @@ async def test_an_alert_that_gets_worse_after_each_closing_reopens_its_incident_
             assert await shop.fire("Slow", severity) == [f"ana: {severity.upper()}, back, needs you"]
 
 
-async def test_acknowledging_again_covers_an_alert_that_joined_while_it_was_silenced(tmp_path):
-    async with team(tmp_path, DATABASES + CHAIN) as shop:
+@pytest.mark.parametrize("held_by", ["silence", "hours"])
+async def test_an_acknowledgement_does_not_cover_an_alert_that_was_held_back_at_the_time(tmp_path, held_by):
+    quiet = '[[routes]]\nservices = "db-*"\nhours = "Mon 12:00-12:30 UTC"\nnotify = []\n' if held_by == "hours" else ""
+    async with team(tmp_path, quiet + DATABASES + CHAIN) as shop:
+        if held_by == "silence":
+            await shop.silence(30, service="db-orders")
+        await shop.fire("Locks", "critical", "db-orders")
+        await shop.post("Errors")
+        await shop.merge("Locks", "Errors")
+        await shop.acknowledge("Errors")
+        assert [await shop.wait(1800), await shop.wait(60)] == [["dba: CRITICAL, needs you"], CY]
+        assert await shop.acknowledge("Locks", "cy") == await shop.wait(600) == []
+
+
+async def test_after_a_snoozed_incident_has_ended_only_the_same_alert_stays_snoozed(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        incident = await shop.post("Errors")
+        await shop.settle()
+        await edits.snooze(
+            shop.database, incident, "ana", SnoozeAsked.model_construct(until=shop.now + timedelta(hours=1))
+        )
+        await shop.resolve("Errors")
+        assert await shop.fire("Errors") == await shop.resolve("Errors") == []
+        assert await shop.fire("DataLoss") == ["ana: CRITICAL, back, needs you"]
+
+
+async def test_a_person_who_comes_back_on_call_is_paged_again(tmp_path):
+    layers = """
+        schedules.shop.time_zone = "UTC"
+        schedules.shop.layers = [
+          { people = ["ana"], start = 2079-01-01 },
+          { people = ["ben"], start = 2079-01-01, hours = "Mon 12:01-12:02 UTC" },
+        ]
+    """
+    async with team(tmp_path, f'{layers}[[routes]]\nnotify = "shop"') as shop:
+        sent = [await shop.fire("Errors"), await shop.wait(60), await shop.wait(60)]
+        assert sent == [ANA, ["ben: CRITICAL, needs you"], ANA]
+
+
+@pytest.mark.parametrize(("both_acknowledged", "escalated"), [(False, BEN), (True, [])])
+async def test_merging_into_an_acknowledged_incident_does_not_end_an_escalation(tmp_path, both_acknowledged, escalated):
+    async with team(tmp_path, CHAIN) as shop:
         await shop.fire("Errors")
-        await shop.acknowledge("Errors")
-        await shop.post("Locks", "critical", "db-orders")
-        await shop.merge("Errors", "Locks")
-        await shop.silence(30, service="db-orders")
-        await shop.acknowledge("Errors")
-        assert await shop.wait(1800) == await shop.wait(600) == []
+        await shop.fire("DataLoss", "critical", "search")
+        for key in ("Errors", "DataLoss")[: 1 + both_acknowledged]:
+            await shop.acknowledge(key)
+        await shop.merge("Errors", "DataLoss")
+        assert await shop.wait(60) == escalated
+
+
+async def test_another_alert_soon_after_a_resolved_one_pages_the_first_step(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Slow", "low")
+        await shop.fire("Errors")
+        await shop.resolve("Errors")
+        await shop.wait(120)
+        assert await shop.fire("DataLoss") == ANA
 
 
 async def test_a_chain_that_repeats_for_hours_is_recorded_only_every_sixth_time(tmp_path):
