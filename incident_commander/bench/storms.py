@@ -71,7 +71,7 @@ async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGro
         Refusal: it refused an alert.
         StillBusy: it did not become idle in between.
     """
-    figures = []
+    figures: list[Figure] = []
     for size, connections in _LOADS:
         what = "one per request" if size == 1 else f"{size} per request"
         await _at_rest(url)
