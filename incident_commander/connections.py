@@ -62,8 +62,8 @@ def live_environment_of(
     Args:
         without_file: The policy if IC_POLICY_FILE is not set.
     """
-    live = sources.live(load_policy(settings.policy_file) if settings.policy_file else without_file)
-    live = replace(live, clock=WallClock(lambda: database.now()))
+    policy = load_policy(settings.policy_file) if settings.policy_file else without_file
+    live = sources.live(policy, WallClock(lambda: database.now()))
     executor = executor_of(settings, catalogue, database, live.clock)
     if executor is None:
         return live, None

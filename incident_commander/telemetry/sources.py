@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ..domain.ports import (
     ChangesPort,
+    Clock,
     Environment,
     LogsPort,
     MetricsPort,
@@ -43,7 +44,7 @@ class Sources:
     topology: tuple[TopologyPort, ...] = ()
     diffs: DeployDiffs | None = None
 
-    def live(self, policy: Policy) -> Environment:
+    def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """The environment of live alerts, read through these sources."""
         changes = MergedChanges(self.changes) if self.changes else None
         return live_environment(
@@ -53,6 +54,7 @@ class Sources:
             logs=MergedLogs(self.logs) if self.logs else None,
             traces=MergedTraces(self.traces) if self.traces else None,
             topology=MergedTopology(self.topology) if self.topology else None,
+            clock=clock,
         )
 
     def seen(self) -> tuple[SourceState, ...]:

@@ -10,6 +10,7 @@ from ..domain.findings import Impact
 from ..domain.incident import ClockKind
 from ..domain.ports import (
     ChangesPort,
+    Clock,
     Environment,
     LogsPort,
     MetricsPort,
@@ -95,15 +96,17 @@ def live_environment(
     logs: LogsPort | None = None,
     traces: TracesPort | None = None,
     topology: TopologyPort | None = None,
+    clock: Clock | None = None,
 ) -> Environment:
     """The environment of live alerts, without an executor, and with the policy that controls actions.
 
     Args:
         changes, metrics, logs, traces, topology: The source of each; None: there is none.
+        clock: None for the system's.
     """
     nothing = NoTelemetry()
     return Environment(
-        clock=WallClock(),
+        clock=clock or WallClock(),
         metrics=metrics or nothing,
         logs=logs or nothing,
         traces=traces or nothing,

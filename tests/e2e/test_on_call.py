@@ -71,7 +71,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
 
     page.get_by_role("link", name="What if").click()
     press(page, "Vote again")
-    expect(page.locator(".variants li")).to_have_count(12)
+    expect(page.locator("#left-out")).to_contain_text("no vote to repeat")
     do(page, ["Close"], {}, "Closed")
     page.get_by_role("link", name="Postmortem").click()
     expect(page.locator(".prose")).to_contain_text("false alarm")

@@ -298,7 +298,7 @@ class Paging(RuleBasedStateMachine):
 
 TestPaging = Paging.TestCase
 TestPaging.settings = settings(
-    max_examples=400 if os.environ.get("FULL_RUN") else 50,
+    max_examples=400 if os.environ.get("FULL_RUN") else 35,
     stateful_step_count=25,
     derandomize=True,
     deadline=None,

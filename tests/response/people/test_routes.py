@@ -1,11 +1,13 @@
 """What people do with a real incident through the API, and what the running response makes of it."""
 
+from copy import copy
 from datetime import UTC, datetime, timedelta
 
 import httpx
 import pytest
 from pydantic import SecretStr
 
+from incident_commander.response.notifying.watcher import Watcher
 from incident_commander.response.stage_context import load_record
 from tests.api.acting import ACTING, TOKEN
 from tests.response.serving import commander, ended, handed_over, post
@@ -78,9 +80,20 @@ async def test_a_hint_counts_until_it_is_withdrawn(serving):
     assert (await handed_over(serving, key, 3)).diagnosis.hypotheses == alone.hypotheses
 
 
+async def test_a_stored_vote_is_repeated_without_each_agent_and_each_signal(serving):
+    """Without telemetry the agents vote only while a fault is injected into one of them."""
+    await send(serving, "faults/prediction", method="PUT", fault="silent", reason="a drill")
+    (key,) = await post(serving, LABELS)
+    await handed_over(serving, key)
+    variants, _ = await serving.operations.stored_votes.repeat(key)
+    assert len({each.title for each in variants}) == 12
+
+
 async def test_a_silenced_or_snoozed_incident_notifies_nobody_until_that_ends(serving):
     async def notified(hours):
-        await serving.notifications._watcher.look(key, datetime.fromisoformat(soon(hours)))
+        later = copy(serving.database)
+        later.now = lambda: datetime.fromisoformat(soon(hours))
+        await Watcher(later, serving.notifications.routing, "", lambda: None).look()
         return len((await load_record(serving.database, key)).of_kind("update.published"))
 
     await send(serving, "silences", 422, ends_at=soon(), reason="everything")
