@@ -142,7 +142,7 @@ class Courier:
         return min(at for at in times if at > now) - now
 
     async def _stale(self, unit: Unit, outbox: Mapping[int, Notification]) -> list[tuple[int, str]]:
-        """The failed pages to people whose incident has been acknowledged or has ended since."""
+        """The failed urgent pages to people whose incident has been acknowledged or has ended since."""
         own = {
             name for name, channel in self._routing.channels.items() if channel.person and not channel.keeps_incidents
         }
@@ -150,7 +150,7 @@ class Courier:
             (number, delivery.channel)
             for number, each in outbox.items()
             for delivery in each.deliveries
-            if delivery.pages and delivery.attempts and delivery.channel in own
+            if each.urgent and delivery.pages and delivery.attempts and delivery.channel in own
         ]
         incidents = await unit.paging.states({outbox[number].incident_id for number, _ in failed}) if failed else []
         dealt_with = {incident.id for incident, _ in incidents if incident.taken_by or incident.ended_at}

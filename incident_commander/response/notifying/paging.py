@@ -1,18 +1,27 @@
 """Decides who must have been paged by now: one pure function of an incident's events, the routes and the time."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from ...domain.alert import SEVERITIES, URGENT, is_worse
+from ...domain.alert import URGENT, is_worse
 from ...domain.incident import Incident
 from ...domain.manual import Silence
 from ...domain.notification import Escalation, Known, Page, Paged, PageOf
 from ...notify.routing import Chain, Routing, first_channels
-from ...notify.routing_file import Route
+from .attention import (
+    Routed,
+    apply_snooze,
+    covered_episodes,
+    holder_of,
+    is_silenced,
+    rank,
+    seen_episodes,
+    wakes_somebody,
+)
 from .decision import ASKS, ENDED, SETTLES, Change, due_at, phase_in
 from .escalation import Owed, Walk, walk
-from .history import Acknowledgement, Condition, Episode, History
+from .history import Condition, Episode, History
 
 ALERTS_REMEMBERED = 20
 """For so many alerts that flap in turn, an escalation goes on instead of starting again."""
@@ -65,27 +74,6 @@ class Paging:
             self.look_again_at = min(deadline, self.look_again_at or deadline)
 
 
-@dataclass(slots=True)
-class _Routed:
-    """The alerts of an incident that have the same route.
-
-    Attributes:
-        episodes: All that an acknowledgement may cover, including silenced and recently ended ones.
-        active: Those that fire and are not silenced.
-        unseen: The active ones that no acknowledgement covers.
-    """
-
-    route: Route
-    episodes: list[Episode] = field(default_factory=list)
-    active: list[Episode] = field(default_factory=list)
-    unseen: list[Episode] = field(default_factory=list)
-
-    @property
-    def lead(self) -> Episode:
-        """The most severe alert that needs attention, and among those the oldest."""
-        return min(self.unseen or self.active, key=_rank)
-
-
 def page(
     incident: Incident,
     history: History,
@@ -111,7 +99,7 @@ def page(
         for key, each in before.escalations.items()
         if key not in quiet and (followed := _followed(each, routes.get(key), now))
     }
-    for key, routed in sorted(routes.items(), key=lambda item: _rank(item[1].lead)):
+    for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
         chain = routing.chain(routed.route, now)
         running = escalations.pop(key, None)
         if known is not None and known.paged is None and known.phase not in ENDED:
@@ -121,7 +109,7 @@ def page(
     if escalations != before.escalations or (known is not None and known.paged is None):
         found.paged = Paged(sequence=history.sequence, escalations=escalations)
     if routes:
-        found.holder = _holder(history.acknowledgement, routes.values())
+        found.holder = holder_of(history.acknowledgement, routes.values())
         found.audience += first_channels([routing.named[found.holder]] if found.holder in routing.named else [])
     elif not history.firing:
         _without_alerts(found, incident, history, routing, silences, now)
@@ -133,70 +121,32 @@ def page(
 
 def _routed(
     incident: Incident, history: History, routing: Routing, silences: Sequence[Silence], now: datetime, found: Paging
-) -> tuple[dict[str, _Routed], set[str]]:
+) -> tuple[dict[str, Routed], set[str]]:
     """The routes that have active alerts, by key, and the keys of those whose alerts are all silenced or snoozed."""
-    routes: dict[str, _Routed] = {}
-    for episode in sorted((*history.firing.values(), *history.ended), key=_rank):
+    routes: dict[str, Routed] = {}
+    for episode in sorted((*history.firing.values(), *history.ended), key=rank):
         route = routing.route_for(episode.condition.criteria, now)
-        routed = routes.setdefault(route.key, _Routed(route))
+        routed = routes.setdefault(route.key, Routed(route))
         routed.episodes.append(episode)
-        if episode.ended is None and not _is_silenced(episode.condition, silences, now):
+        if episode.ended is None and not is_silenced(episode.condition, silences, now):
             routed.active.append(episode)
         elif (until := episode.condition.silenced_until) and until > now:
             found.wait_until(until)
     if incident.snoozed_until is not None and incident.snoozed_until > now:
         found.wait_until(incident.snoozed_until)
-        _snooze(routes, history, routing, now)
-        found.ends_snooze = any(each.active and _wakes_somebody(each) for each in routes.values())
-    seen = _seen(history, routing)
+        apply_snooze(routes, history, routing, now)
+        found.ends_snooze = any(each.active and wakes_somebody(each) for each in routes.values())
+    seen = seen_episodes(history, routing)
     for routed in routes.values():
-        covered = _covered(routed.episodes, seen)
+        covered = covered_episodes(routed.episodes, seen)
         routed.unseen = [each for each in routed.active if each not in covered]
-    found.active = sorted((each for routed in routes.values() for each in routed.active), key=_rank)
+    found.active = sorted((each for routed in routes.values() for each in routed.active), key=rank)
     found.is_quiet = bool(history.firing) and not found.active
     quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
     return {key: each for key, each in routes.items() if each.active}, quiet
 
 
-def _snooze(routes: Mapping[str, _Routed], history: History, routing: Routing, now: datetime) -> None:
-    """Quieten the routes that were snoozed and are no worse now; once the incident has ended, only the same alerts."""
-    if history.ended_since_snooze:
-        for routed in routes.values():
-            routed.active = [each for each in routed.active if each.condition not in history.snoozed]
-        return
-    for condition in history.snoozed:
-        snoozed = routes.get(routing.route_for(condition.criteria, now).key)
-        if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
-            snoozed.active = []
-
-
-def _seen(history: History, routing: Routing) -> set[Episode]:
-    """The episodes that were acknowledged. Silenced and muted ones count only if the incident had no others."""
-    if (by := history.acknowledgement) is None:
-        return set()
-
-    def is_heard(condition: Condition) -> bool:
-        is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
-        return not is_muted and not _is_silenced(condition, by.silences, by.at)
-
-    firing = {each for each in (*history.firing.values(), *history.ended) if each.began <= by.seen}
-    return {each for each in firing if is_heard(each.condition)} or firing
-
-
-def _covered(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
-    """The episodes of one route that were seen, or began while a covered one of at least their severity fired."""
-    covered: set[Episode] = set()
-    until = dict.fromkeys(SEVERITIES, 0.0)
-    for episode in sorted(episodes, key=lambda each: each.began) if seen else ():
-        severity = episode.condition.severity
-        if episode in seen or (episode.began <= until[severity] and not episode.was_escalating):
-            covered.add(episode)
-            for milder in SEVERITIES[SEVERITIES.index(severity) :]:
-                until[milder] = max(until[milder], episode.ended or float("inf"))
-    return covered
-
-
-def _followed(escalation: Escalation, routed: _Routed | None, now: datetime) -> Escalation | None:
+def _followed(escalation: Escalation, routed: Routed | None, now: datetime) -> Escalation | None:
     """An escalation with what still fires of it; None once it is over.
 
     It outlasts its alerts for a while, so that a flapping alert goes on up the chain and does not start it again.
@@ -205,7 +155,7 @@ def _followed(escalation: Escalation, routed: _Routed | None, now: datetime) -> 
         if escalation.remaining is None:
             return None
         escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
-    severity = min(routed.active, key=_rank).condition.severity if routed else None
+    severity = min(routed.active, key=rank).condition.severity if routed else None
     if routed and severity and not is_worse(escalation.severity, severity):
         is_same = any(_identity(each) in escalation.alerts for each in routed.active)
         # `_escalate` starts again for another alert, of which the first step has not heard.
@@ -217,7 +167,7 @@ def _escalate(
     found: Paging,
     incident: Incident,
     history: History,
-    routed: _Routed,
+    routed: Routed,
     chain: Chain,
     always: Sequence[str],
     running: Escalation | None,
@@ -269,7 +219,7 @@ def _escalate(
 
 
 def _queue(
-    found: Paging, escalation: Escalation, owed: Sequence[Owed], routed: _Routed, steps: int, change: Change
+    found: Paging, escalation: Escalation, owed: Sequence[Owed], routed: Routed, steps: int, change: Change
 ) -> Escalation:
     """Add the owed pages that were not queued before to `found`, and return the escalation with them."""
     queued = {(each.step, each.channel) for each in escalation.pages}
@@ -286,29 +236,11 @@ def _queue(
     return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})
 
 
-def _holder(acknowledgement: Acknowledgement | None, routes: Iterable[_Routed]) -> str:
-    """Whose acknowledgement holds. A milder alert that only informs its route does not release it."""
-    routes = list(routes)
-    covered = [each.lead.condition.severity for each in routes if not each.unseen]
-    if acknowledgement is None or not covered:
-        return ""
-    for each in routes:
-        is_higher = all(is_worse(each.lead.condition.severity, severity) for severity in covered)
-        if each.unseen and (is_higher or _wakes_somebody(each)):
-            return ""
-    return acknowledgement.by
-
-
-def _wakes_somebody(routed: _Routed) -> bool:
-    severity = routed.lead.condition.severity
-    return bool(routed.route.then and severity != "low") or bool(routed.route.notify and severity in URGENT)
-
-
 def _without_alerts(
     found: Paging, incident: Incident, history: History, routing: Routing, silences: Sequence[Silence], now: datetime
 ) -> None:
     """Address the updates about an incident without firing alerts by the alerts that fired last."""
-    heard = [each for each in history.last_firing if not _is_silenced(each, silences, now)]
+    heard = [each for each in history.last_firing if not is_silenced(each, silences, now)]
     is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
     found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
     found.wait_until(incident.snoozed_until if is_snoozed else None)
@@ -327,14 +259,5 @@ def _inherited(known: Known, chain: Chain, always: Sequence[str], history: Histo
     )
 
 
-def _is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
-    closed = condition.silenced_until is not None and condition.silenced_until > now
-    return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
-
-
 def _identity(episode: Episode) -> tuple[str, str]:
     return episode.condition.name, episode.condition.service
-
-
-def _rank(episode: Episode) -> tuple[int, int]:
-    return SEVERITIES.index(episode.condition.severity), episode.began

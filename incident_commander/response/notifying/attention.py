@@ -1,0 +1,100 @@
+"""Works out which alerts need attention: those that no acknowledgement, snooze or silence covers."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from ...domain.alert import SEVERITIES, URGENT, is_worse
+from ...domain.manual import Silence
+from ...notify.routing import Routing
+from ...notify.routing_file import Route
+from .history import Acknowledgement, Condition, Episode, History
+
+
+@dataclass(slots=True)
+class Routed:
+    """The alerts of an incident that have the same route.
+
+    Attributes:
+        episodes: All that an acknowledgement may cover, including silenced and recently ended ones.
+        active: Those that fire and are not silenced.
+        unseen: The active ones that no acknowledgement covers.
+    """
+
+    route: Route
+    episodes: list[Episode] = field(default_factory=list)
+    active: list[Episode] = field(default_factory=list)
+    unseen: list[Episode] = field(default_factory=list)
+
+    @property
+    def lead(self) -> Episode:
+        """The most severe alert that needs attention, and among those the oldest."""
+        return min(self.unseen or self.active, key=rank)
+
+
+def apply_snooze(routes: Mapping[str, Routed], history: History, routing: Routing, now: datetime) -> None:
+    """Quieten the routes that were snoozed and are no worse now; once the incident has ended, only the same alerts."""
+    if history.ended_since_snooze:
+        for routed in routes.values():
+            routed.active = [each for each in routed.active if each.condition not in history.snoozed]
+        return
+    for condition in history.snoozed:
+        snoozed = routes.get(routing.route_for(condition.criteria, now).key)
+        if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
+            snoozed.active = []
+
+
+def seen_episodes(history: History, routing: Routing) -> set[Episode]:
+    """The episodes that were acknowledged. Silenced and muted ones count only if the incident had no others."""
+    if (by := history.acknowledgement) is None:
+        return set()
+
+    def is_heard(condition: Condition) -> bool:
+        is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
+        return not is_muted and not is_silenced(condition, by.silences, by.at)
+
+    firing = {each for each in (*history.firing.values(), *history.ended) if each.began <= by.seen}
+    return {each for each in firing if is_heard(each.condition)} or firing
+
+
+def covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
+    """The episodes of one route that were seen, or began while a covered one of at least their severity fired."""
+    covered: set[Episode] = set()
+    until = dict.fromkeys(SEVERITIES, 0.0)
+    for episode in sorted(episodes, key=lambda each: each.began) if seen else ():
+        severity = episode.condition.severity
+        if episode in seen or (episode.began <= until[severity] and not episode.was_escalating):
+            covered.add(episode)
+            for milder in SEVERITIES[SEVERITIES.index(severity) :]:
+                until[milder] = max(until[milder], episode.ended or float("inf"))
+    return covered
+
+
+def holder_of(acknowledgement: Acknowledgement | None, routes: Iterable[Routed]) -> str:
+    """Whose acknowledgement holds. A milder alert that only informs its route does not release it."""
+    routes = list(routes)
+    covered = [each.lead.condition.severity for each in routes if not each.unseen]
+    if acknowledgement is None or not covered:
+        return ""
+    for each in routes:
+        is_higher = all(is_worse(each.lead.condition.severity, severity) for severity in covered)
+        if each.unseen and (is_higher or wakes_somebody(each)):
+            return ""
+    return acknowledgement.by
+
+
+def wakes_somebody(routed: Routed) -> bool:
+    """Whether a route pages somebody for its alerts, and does not only inform them."""
+    severity = routed.lead.condition.severity
+    return bool(routed.route.then and severity != "low") or bool(routed.route.notify and severity in URGENT)
+
+
+def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
+    """Whether a silence, or the closing of their incident, holds back the alerts of a condition."""
+    closed = condition.silenced_until is not None and condition.silenced_until > now
+    return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
+
+
+def rank(episode: Episode) -> tuple[int, int]:
+    """The sort key that puts the most severe episode first, and among those the oldest."""
+    return SEVERITIES.index(episode.condition.severity), episode.began
