@@ -70,7 +70,7 @@ def dialogs() -> rx.Component:
         ("ignore_change", "Ignore this change"),
     )
     closures = [*((name, sentence(name)) for name in get_args(Closure)), ("", "Something else")]
-    firing = (("", "Silence them for now"), ("ended", "Mark them as ended"))
+    firing = (("", "Silence for now"), ("ended", "Mark as ended"))
     return rx.fragment(
         _dialog("hand-over", "Hand over", field("To (empty: nobody)", "to", max_length=64)),
         _dialog("note", "Add the note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE)),
