@@ -25,7 +25,8 @@ from .live import ReflexSockets
 from .on_call import state as on_call_state
 from .on_call.page import on_call
 from .operator import OperatorState
-from .ops.page import automation, one_incident, ops, practice, system
+from .ops.incident_page import one_incident
+from .ops.page import automation, ops, practice, system
 from .ops.state import LIVE_STATE, OpsState
 from .transparency import address as transparency_address
 from .transparency import state as transparency_state

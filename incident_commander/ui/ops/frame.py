@@ -1,0 +1,42 @@
+"""The frame of the live pages under /ops, which shows that a page is loading, stale or unreadable."""
+
+import reflex as rx
+
+from ..components.browser import IfCurrent
+from ..components.chrome import page
+from ..components.panels import placeholder
+from .connection import connection
+from .state import LiveState, OpsState
+
+
+def live_page(current: str, *content: object) -> rx.Component:
+    """A page that is loading, cannot be read, or shows its content; the bar says if that is stale."""
+    not_running = message(
+        rx.el.h1("The incident response is not running"),
+        rx.el.p(OpsState.waiting, class_name="problem", role="alert"),
+        rx.el.p(
+            "Until it runs, alerts are refused and their senders are asked to repeat them. This page "
+            "updates itself when it runs. The ",
+            rx.el.a("demo", href="/demo"),
+            " and the ",
+            rx.el.a("recordings", href="/transparency"),
+            " work without it.",
+        ),
+    )
+    unreadable = message(rx.el.h1("This page cannot be shown"), rx.el.p(LiveState.trouble, class_name="problem"))
+    shown = IfCurrent.create(
+        rx.el.div(rx.cond(LiveState.readable, rx.fragment(*content), unreadable), class_name="console", data_ready=""),
+        rx.el.div(rx.cond(OpsState.waiting != "", not_running, placeholder(8)), class_name="console"),
+        path=rx.cond(OpsState.waiting == "", LiveState.path, ""),
+    )
+    return page(shown, current=current, status=connection())
+
+
+def page_title(title: str, *aside: rx.Component) -> rx.Component:
+    """The heading of a page, with what is shown next to it."""
+    return rx.el.header(rx.el.h1(title), *aside, class_name="page-title")
+
+
+def message(*content: rx.Component) -> rx.Component:
+    """A message that is shown in place of a page's content."""
+    return rx.el.section(*content, id="nothing-shown", class_name="panel nothing")
