@@ -43,10 +43,10 @@ from datetime import datetime
 from functools import cached_property, reduce
 from typing import TypeVar
 
-from pydantic import TypeAdapter
+from pydantic import Field, TypeAdapter
 
 from .ballot import FIRST_ROUND, Round, SignedBallot, Tally
-from .base import Digest, Fingerprint, JsonObject, Value
+from .base import Digest, Fingerprint, JsonObject, UtcDatetime, Value
 from .event import Event, EventKind
 from .findings import Anomaly, Diagnosis, Evidence, Prediction, PredictionOutcome
 from .impact import Assessment
@@ -62,7 +62,11 @@ V = TypeVar("V", bound=Value)
 
 
 class Comparison(Value):
-    """Customer cost in USD of a practice incident with and without this system: payload of `impact.compared`."""
+    """Customer cost in USD of a practice incident with and without this system: payload of `impact.compared`.
+
+    Attributes:
+        recovered_at: When customers were no longer affected; None if they still were, or it was not recorded.
+    """
 
     ours_usd: float
     human_usd: float
@@ -71,6 +75,7 @@ class Comparison(Value):
     mttr_seconds: float | None
     baseline_mttr_seconds: float | None
     provenance: Provenance
+    recovered_at: UtcDatetime | None = Field(default=None, exclude_if=lambda moment: moment is None)
 
 
 @dataclass(frozen=True)

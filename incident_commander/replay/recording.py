@@ -18,6 +18,7 @@ from ..domain.practice import Answer, Baseline, Courses, PracticeRun
 from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricTrace
+from ..domain.times import IncidentTimes, incident_times
 from .run_report import RunReport
 
 RECORDING_FORMAT = 2
@@ -93,6 +94,16 @@ class Recording(Value):
         if incident is None:
             return None
         return IncidentRecord(incident, tuple(event for event in self.events if event.incident_id == incident.id))
+
+    @property
+    def times(self) -> IncidentTimes | None:
+        """The times of its incident; None if the run ended without an alert."""
+        record = self.record
+        if record is None:
+            return None
+        # The ledgers of older recordings lack the recovery.
+        recovered_at = self.courses.ours.well_at if self.answer.onset else None
+        return incident_times(record).updated({"recovered_at": recovered_at})
 
     def sealed(self) -> "Recording":
         """A copy with its digest."""

@@ -89,6 +89,7 @@ async def compare_run(
         mttr_seconds=(ended_at - onset).total_seconds() if ended_at and onset else None,
         baseline_mttr_seconds=baseline.mttr_seconds,
         provenance=SOURCE,
+        recovered_at=ours.course.well_at if answer.onset else None,
     )
 
 

@@ -1,0 +1,171 @@
+"""Defines when an incident started, was detected, recovered and was resolved, and the durations between these times.
+
+Every page and report takes its times from here; "Times and durations" in docs/impact.md has the definitions.
+"""
+
+from datetime import datetime, timedelta
+from typing import Literal, NamedTuple
+
+from .base import JsonObject, UtcDatetime, Value
+from .event import EventKind
+from .impact import Assessment
+from .incident import Incident
+from .record import Comparison, IncidentRecord
+from .texts import wording as text
+
+StartBasis = Literal["fault", "metrics", "alert"]
+
+START_KINDS: tuple[EventKind, ...] = ("impact.assessed", "impact.compared")
+"""The kinds of event that the start depends on. A record with only these gives the right start and duration."""
+TO_DETECT, TO_ACKNOWLEDGE = "Time to detect", "Time to acknowledge"
+TO_RECOVER, TO_RESOLVE, TO_HAND_OVER = "Time to recover", "Time to resolve", "Time to hand over"
+MEANINGS = {
+    TO_DETECT: "from the start until the incident was opened",
+    TO_ACKNOWLEDGE: "from detection until a person responded",
+    TO_RECOVER: "from the start until the symptoms ended",
+    TO_RESOLVE: "from the start until the incident was resolved or closed",
+    TO_HAND_OVER: "from the start until the agents handed the incident to a person",
+}
+_STARTS: dict[StartBasis, str] = {
+    "fault": "the simulated fault began",
+    "metrics": "requests began to fail",
+    "alert": "the first alert began to fire",
+}
+
+
+class NamedTime(NamedTuple):
+    """A time with its label (`Detected`) and what happened then (`the incident was opened`)."""
+
+    label: str
+    at: datetime
+    meaning: str
+
+
+class NamedDuration(NamedTuple):
+    """A duration with its label (`Time to detect`) and what it measures."""
+
+    label: str
+    seconds: float
+    meaning: str
+
+    @property
+    def text(self) -> str:
+        """`3 min 20 s`."""
+        return text.duration(self.seconds)
+
+
+class IncidentTimes(Value):
+    """The times of one incident, on its own clock. A time is None if it has not come, or is not known.
+
+    Attributes:
+        start_basis: What marks the start. It is `alert` until the incident has ended and an earlier start was found.
+        recovered_at: None also if the incident was closed while alerts were firing.
+        handed_over_at: When a practice incident ended because a person was called. It then has no resolution.
+    """
+
+    started_at: UtcDatetime
+    start_basis: StartBasis
+    detected_at: UtcDatetime
+    acknowledged_at: UtcDatetime | None = None
+    recovered_at: UtcDatetime | None = None
+    resolved_at: UtcDatetime | None = None
+    handed_over_at: UtcDatetime | None = None
+    practice: bool = False
+
+    @property
+    def duration(self) -> NamedDuration | None:
+        """How long the incident lasted: the time to resolve, or to hand over. None while it is open."""
+        return next((each for each in self.durations() if each.label in (TO_RESOLVE, TO_HAND_OVER)), None)
+
+    def seconds(self, label: str) -> float | None:
+        """The duration with this label, such as TO_DETECT; None if it is not known."""
+        return next((each.seconds for each in self.durations() if each.label == label), None)
+
+    def durations(self) -> tuple[NamedDuration, ...]:
+        """The durations that are known."""
+        spans = {
+            TO_DETECT: (self.started_at, self.detected_at),
+            TO_ACKNOWLEDGE: (self.detected_at, self.acknowledged_at),
+            TO_RECOVER: (self.started_at, self.recovered_at),
+            TO_RESOLVE: (self.started_at, self.resolved_at),
+            TO_HAND_OVER: (self.started_at, self.handed_over_at),
+        }
+        return tuple(
+            NamedDuration(label, seconds_between(since, until), MEANINGS[label])
+            for label, (since, until) in spans.items()
+            if until is not None
+        )
+
+    def moments(self) -> tuple[NamedTime, ...]:
+        """The times that are known, oldest first."""
+        recovery = "customers were no longer affected" if self.practice else "the last alert stopped firing"
+        named = (
+            ("Started", self.started_at, _STARTS[self.start_basis]),
+            ("Detected", self.detected_at, "the incident was opened"),
+            ("Acknowledged", self.acknowledged_at, "a person responded"),
+            ("Recovered", self.recovered_at, recovery),
+            ("Resolved", self.resolved_at, "the incident was resolved or closed"),
+            ("Handed over", self.handed_over_at, "the agents handed the incident to a person"),
+        )
+        known = (NamedTime(label, at, meaning) for label, at, meaning in named if at is not None)
+        return tuple(sorted(known, key=lambda each: each.at))
+
+
+def incident_times(record: IncidentRecord) -> IncidentTimes:
+    """Return the times of an incident. One that was reopened runs from its first start to its last resolution."""
+    incident, comparison = record.incident, record.comparison
+    started_at, basis = start_of(incident.began_at, incident.opened_at, comparison or record.assessment)
+    responses = (each.occurred_at for each in record.events if is_response(each.kind, each.payload))
+    handed_over = incident.status == "escalated"
+    return IncidentTimes(
+        started_at=started_at,
+        start_basis=basis,
+        detected_at=incident.opened_at,
+        acknowledged_at=next(responses, None),
+        recovered_at=comparison.recovered_at if comparison else _last_alert_stopped(incident, record),
+        resolved_at=None if handed_over else incident.ended_at,
+        handed_over_at=incident.ended_at if handed_over else None,
+        practice=incident.practice_run is not None,
+    )
+
+
+def start_of(
+    alerted_at: datetime, opened_at: datetime, impact: Comparison | Assessment | None = None
+) -> tuple[datetime, StartBasis]:
+    """Return an incident's start and what marks it. It is never after the detection, whatever a sender's clock says."""
+    alerted_at = min(alerted_at, opened_at)
+    if isinstance(impact, Comparison) and impact.mttd_seconds is not None:
+        return opened_at - timedelta(seconds=max(0.0, impact.mttd_seconds)), "fault"
+    if isinstance(impact, Assessment) and impact.began_at < alerted_at:
+        return impact.began_at, "metrics"
+    return alerted_at, "alert"
+
+
+def is_response(kind: EventKind, payload: JsonObject) -> bool:
+    """Whether an event shows that a person responded: an acknowledgement, an answer to an approval, or an order."""
+    if kind == "approval.answered":
+        return payload.get("answer") != "expired"
+    return kind in ("incident.taken", "alert.acknowledged", "order.accepted")
+
+
+def seconds_between(since: datetime, until: datetime) -> float:
+    """Return the seconds from one time to another; 0 if the second is earlier."""
+    return max(0.0, (until - since).total_seconds())
+
+
+def _last_alert_stopped(incident: Incident, record: IncidentRecord) -> datetime | None:
+    """When the last alert of a real incident stopped; None if one still fires, or a person marked it as ended."""
+    if incident.practice_run is not None:
+        return None
+    stopped: dict[str, datetime | None] = {}
+    for event in record.of_kind("alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved"):
+        alert, ends_at = str(event.payload.get("fingerprint")), event.payload.get("ends_at")
+        if event.kind == "alert.moved":
+            stopped.pop(alert, None)
+        elif event.kind in ("alert.resolved", "alert.expired") and event.actor == "ingest":
+            stated = datetime.fromisoformat(str(ends_at)) if ends_at else event.occurred_at
+            stopped[alert] = min(stated, event.occurred_at)
+        else:
+            stopped[alert] = None
+    times = [each for each in stopped.values() if each is not None]
+    return max(times) if times and len(times) == len(stopped) else None
