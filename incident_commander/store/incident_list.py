@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Literal, get_args
 
@@ -81,6 +81,14 @@ class IncidentList(Repository):
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
         rows = await self._session.scalars(query.limit(limit).offset(offset), execution_options=_options(filters))
         return [Incident.model_validate_json(document) for document in rows]
+
+    async def recent_practice(self, filters: Filters, since: datetime, limit: int) -> list[tuple[Incident, datetime]]:
+        """Open practice incidents, then ended ones that opened after `since`, each with its wall-clock opening time."""
+        where = (or_(_OPEN, _INCIDENT.recorded_at >= since), *_conditions(replace(filters, practice=True)))
+        query = select(_INCIDENT.document, _INCIDENT.recorded_at).where(*where)
+        query = query.order_by(_OPEN.desc(), _INCIDENT.recorded_at.desc()).limit(limit)
+        rows = await self._session.execute(query, execution_options=_options(filters))
+        return [(Incident.model_validate_json(document), opened_at) for document, opened_at in rows]
 
     async def group_of(self, incident_id: IncidentId, moment: Moment) -> Group:
         """The group of an incident that exists."""

@@ -119,6 +119,7 @@ def _row(row: IncidentRow) -> rx.Component:
         chip(row.severity, row.severity, "severity"),
         rx.el.a(row.title, href=f"{INCIDENTS}{row.id}", class_name="incident-title"),
         rx.el.p(
+            rx.cond(row.practice, chip("Practice", "simulated", "clock")),
             when(row),
             rx.cond(row.services != "", rx.el.span(row.services)),
             rx.cond(row.environment != "", rx.el.span(row.environment)),

@@ -1,5 +1,6 @@
 """The list of incidents, in groups by who has to act."""
 
+from datetime import datetime, timedelta
 from math import ceil
 from typing import cast
 
@@ -9,12 +10,14 @@ from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters, Group, Moment, Sorting
-from .address import PERIODS, Address
+from .address import PATHS, PERIODS, Address
 
 GROUP_NAMES: dict[Group, str] = {
     "needs_you": "Needs you", "taken": "Taken", "working": "Agents at work", "quiet": "Silenced", "over": "Over",
 }  # fmt: skip
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
+PRACTICE_ROWS, PRACTICE_LISTED_FOR = 3, timedelta(hours=1)
+"""How many practice incidents /ops lists, and for how long after it opened an ended one stays there."""
 ENDINGS = {"resolved": "Fixed", "escalated": "Handed to a person"}
 
 
@@ -24,6 +27,7 @@ class IncidentRow(Value):
     Attributes:
         since: ISO 8601, from which the browser counts; empty if it is over or its clock is simulated.
         when: Shown if `since` is empty.
+        practice: Whether it is simulated. On /ops its group is `practice`, so that no count of real ones includes it.
     """
 
     id: str = ""
@@ -37,6 +41,7 @@ class IncidentRow(Value):
     taken_by: str = ""
     since: str = ""
     when: str = ""
+    practice: bool = False
 
 
 class GroupRow(Value):
@@ -87,6 +92,12 @@ async def incident_list(
         rows += (incident_row(incident, group) for incident in found)
         href = address.changed(status=group).href
         groups.append(GroupRow(name=group, label=GROUP_NAMES[group], total=counts[group], shown=len(found), href=href))
+    if address.page == "list" and address.within is None and not only:
+        practice = await unit.incident_list.recent_practice(filters, moment.now - PRACTICE_LISTED_FOR, PRACTICE_ROWS)
+        rows += (_practice_row(incident, opened_at) for incident, opened_at in practice)
+        if shown := len(practice):
+            group_row = GroupRow(name="practice", label="Practice", total=shown, shown=shown, href=PATHS["practice"])
+            groups.insert(GROUPS.index("quiet"), group_row)
     view = ListView(
         filters={
             name: address.get(name) for name in ("q", "status", "severity", "service", "environment", "since", "sort")
@@ -105,6 +116,8 @@ def incident_row(incident: Incident, group: Group) -> IncidentRow:
     """One incident for a list, or for the top of its page."""
     lasted = f", {text.time_between(incident.began_at, incident.ended_at)}" if incident.ended_at else ""
     runs = incident.ended_at is None and incident.clock == "wall"
+    # The practice company has its own calendar, whose dates would only confuse.
+    began = "Simulated" if incident.clock == "simulated" else f"{incident.began_at:%d %b %H:%M} UTC"
     return IncidentRow(
         id=incident.id,
         title=incident.title,
@@ -116,8 +129,14 @@ def incident_row(incident: Incident, group: Group) -> IncidentRow:
         environment=incident.environment or "",
         taken_by=incident.taken_by,
         since=incident.began_at.isoformat(timespec="seconds") if runs else "",
-        when="" if runs else f"{incident.began_at:%d %b %H:%M} UTC{lasted}",
+        when="" if runs else f"{began}{lasted}",
+        practice=incident.practice_run is not None,
     )
+
+
+def _practice_row(incident: Incident, opened_at: datetime) -> IncidentRow:
+    row = incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else "working")
+    return row.updated({"group": "practice", "when": f"Started {opened_at:%d %b %H:%M} UTC"})
 
 
 def _state(incident: Incident, group: Group) -> str:

@@ -102,3 +102,18 @@ async def test_incidents_of_the_earlier_schema_are_found_with_their_holders(data
     await database.open()
     (row,) = (await listed(database, "q=grace&service=mailer&severity=critical&environment=production"))[2]
     assert (row.id, row.state) == ("bad", "On it: Grace")
+
+
+async def test_practice_incidents_are_a_group_of_their_own_and_ended_ones_leave_it(database):
+    before = (await listed(database))[1]
+    async with database.write() as unit:
+        for name, fields in {"drill": {"status": "awaiting_approval"}, "done": {"ended_at": NOW}}.items():
+            await unit.incidents.add(incident(name).updated({"practice_run": "run-1", "clock": "simulated", **fields}))
+    _, groups, rows = await listed(database)
+    assert [(row.id, row.group) for row in rows if row.practice] == [("drill", "practice"), ("done", "practice")]
+    assert tuple(group for group in groups if group.name != "practice") == before
+    async with database.read() as unit:
+        later = await incident_list(unit, Address("list"), Moment(NOW + timedelta(1)))
+        limited = await incident_list(unit, Address("list", within=incident("drill").services), Moment(NOW))
+    assert [row.id for row in later[2] if row.practice] == ["drill"]
+    assert not any(row.practice for row in limited[2])
