@@ -17,8 +17,9 @@ function open(button) {
 }
 
 async function copy(button, say) {
+  const snippet = button.closest(".snippet")?.querySelector("code");
   try {
-    await navigator.clipboard.writeText(button.dataset.copy || location.href);
+    await navigator.clipboard.writeText(button.dataset.copy || snippet?.textContent || location.href);
     say("Copied.");
   } catch {
     say("The browser did not allow copying.");

@@ -9,12 +9,19 @@ from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Shell
 from .dialogs import dialog, opener
+from .icons import Typeface, icon
 from .operator import closed, in_bar, operator
 
 _PAGES = {
-    "On call": "/ops/on-call", "Automation": "/ops/automation", "Practice": "/ops/practice", "System": "/ops/system",
-    "Demo": "/demo", "Transparency": "/transparency",
-}  # fmt: skip
+    "/ops/on-call": ("On call", "phone-call"),
+    "/ops/automation": ("Automation", "bot"),
+    "/ops/practice": ("Practice", "flask-conical"),
+    "/ops/setup": ("Setup", "list-checks"),
+    "/ops/system": ("System", "server"),
+    "/demo": ("Demo", "presentation"),
+    "/transparency": ("Transparency", "scan-search"),
+}
+"""The name and icon of each page after the first."""
 
 THEME_SCRIPT = """
 (() => {
@@ -28,6 +35,7 @@ THEME_SCRIPT = """
 def page(*children: rx.Component, current: str, status: rx.Component | None = None) -> rx.Component:
     """A page with bar and content. `status` is shown in the bar."""
     return rx.fragment(
+        Typeface.create(),
         rx.el.a("Skip to content", href="#content", class_name="skip"),
         rx.el.header(
             rx.el.a(
@@ -39,23 +47,21 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
             ),
             rx.el.nav(
                 _way(_incidents(), "/ops", current),
-                *(_way(label, href, current) for label, href in _PAGES.items()),
+                *(_way(label, href, current) for href, (label, _) in _PAGES.items()),
                 aria_label="Pages",
             ),
             status if status is not None else rx.fragment(),
-            opener(
-                rx.cond(LiveState.kill_switch.on, "Actions stopped", "Stop all actions"), "kill-switch", "danger stop"
-            ),
+            _stop(),
             in_bar(),
             rx.el.button(
-                rx.el.span(class_name="theme-sign", aria_hidden="true"),
+                icon("sun-moon"),
                 type="button",
-                class_name="theme",
+                class_name="icon-button theme",
                 aria_label="Switch between light and dark",
                 title="Switch between light and dark",
                 on_click=rx.toggle_color_mode,
             ),
-            opener("Menu", "menu", "quiet-button menu-button"),
+            opener(rx.fragment(icon("menu"), _unseen("Menu")), "menu", "icon-button menu-button"),
             class_name="bar",
         ),
         rx.el.main(
@@ -67,9 +73,9 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         dialog(
             "menu",
             "Menu",
-            *(_way(label, href, current) for label, href in _PAGES.items()),
+            *(_way(rx.fragment(icon(sign), label), href, current) for href, (label, sign) in _PAGES.items()),
             in_bar(),
-            rx.el.button("Light or dark", type="button", on_click=rx.toggle_color_mode),
+            rx.el.button(icon("sun-moon"), "Light or dark", type="button", on_click=rx.toggle_color_mode),
             kind="menu",
         ),
         controls.kill_switch(),
@@ -88,9 +94,19 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
     )
 
 
+def _stop() -> rx.Component:
+    stop = rx.el.span("Stop", rx.el.span(" all actions", class_name="when-wide"))
+    label = rx.cond(LiveState.kill_switch.on, rx.el.span("Actions stopped", data_stopped=""), stop)
+    return opener(rx.fragment(icon("octagon-pause"), label), "kill-switch", "quiet-button stop")
+
+
+def _unseen(text: str) -> rx.Component:
+    return rx.el.span(text, class_name="sr-only")
+
+
 def _incidents() -> rx.Component:
-    count = rx.el.span(LiveState.needs_you, rx.el.span(" need you", class_name="sr-only"), class_name="count")
-    return rx.fragment("Incidents", rx.cond(LiveState.needs_you > 0, count))
+    count = rx.el.span(LiveState.needs_you, _unseen(" need you"), class_name="count")
+    return rx.fragment("Operations", rx.cond(LiveState.needs_you > 0, count))
 
 
 def _result() -> rx.Component:

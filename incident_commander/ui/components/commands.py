@@ -2,6 +2,8 @@
 
 import reflex as rx
 
+from .icons import icon
+
 FIRST_ALERT = """/api/alerts/alertmanager \\
   -H 'Content-Type: application/json' \\
   -d '{"version":"4","status":"firing","alerts":[{"status":"firing",
@@ -22,8 +24,14 @@ PROMETHEUS = """alerting:
 
 
 def command(*parts: rx.Var[str] | str, label: str) -> rx.Component:
-    """A block of text to copy, which can be scrolled with the keyboard."""
-    return rx.el.pre(rx.el.code(*parts), class_name="command", tab_index=0, role="region", aria_label=label)
+    """A block of text with a button that copies it. The block can be scrolled with the keyboard."""
+    return rx.el.div(
+        rx.el.pre(rx.el.code(*parts), class_name="command", tab_index=0, role="region", aria_label=label),
+        rx.el.button(
+            icon("copy"), "Copy", type="button", class_name="secondary", aria_label=f"Copy: {label}", data_copy=""
+        ),
+        class_name="snippet",
+    )
 
 
 def first_alert(origin: rx.Var[str] | str) -> rx.Component:

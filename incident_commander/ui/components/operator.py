@@ -10,13 +10,18 @@ from ...access.rights import Right, lowest_role
 from ..operator import REFUSED, OperatorState
 from .browser import SignIn, SignOut
 from .dialogs import dialog, opener
+from .icons import icon
 
 SIGNED_IN = OperatorState.operator != ""
 
 
 def in_bar() -> rx.Component:
     """The name of the signed-in operator, or the button to sign in."""
-    return opener(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"), "operator", "who")
+    return opener(
+        rx.fragment(icon("circle-user-round"), rx.el.span(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"))),
+        "operator",
+        "quiet-button who",
+    )
 
 
 def operator() -> rx.Component:
@@ -49,7 +54,7 @@ def for_operators(*controls: rx.Component, to: str, right: Right = "respond") ->
         rx.cond(
             may(right),
             rx.fragment(*controls),
-            rx.el.p(f"You need the role {lowest_role(right)} to {to}.", class_name="muted"),
+            rx.el.p(f"You need the {lowest_role(right)} role to {to}.", class_name="muted"),
         ),
         rx.el.p(opener("Sign in", "operator", "link-button"), f" to {to}.", class_name="muted"),
     )
@@ -66,8 +71,8 @@ def closed() -> rx.Component:
         rx.cond(
             SIGNED_IN,
             rx.fragment(
-                rx.el.h1("This page is closed to you"),
-                rx.el.p("It needs the role viewer for all services. An admin can give it."),
+                rx.el.h1("You do not have access to this page"),
+                rx.el.p("It requires the viewer role for all services. Ask an admin to give you that role."),
                 rx.el.a("Your incidents", href="/ops"),
             ),
             rx.fragment(rx.el.h1("Sign in to see this page"), opener("Sign in", "operator", "primary")),

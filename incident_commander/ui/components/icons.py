@@ -1,0 +1,19 @@
+"""The typeface and the icons. Both are built into the pages, so a browser loads them from no other site."""
+
+import reflex as rx
+from reflex_base.utils.imports import ImportDict
+
+
+class Typeface(rx.Fragment):
+    """Loads Inter for the page that contains it. A browser fetches only the alphabets that the page uses."""
+
+    lib_dependencies: list[str] = ["@fontsource-variable/inter@5.3.2"]
+
+    def add_imports(self) -> ImportDict:
+        """The stylesheet that declares the font."""
+        return {"": "@fontsource-variable/inter/index.css"}
+
+
+def icon(name: str) -> rx.Component:
+    """A Lucide icon in the size and colour of its text. Screen readers skip it, so it needs a text next to it."""
+    return rx.icon(name, class_name="icon", aria_hidden="true")
