@@ -2,6 +2,8 @@
 import { createElement as h, useEffect, useRef, useState } from "react";
 import { Link, useLocation } from "react-router";
 
+const CONFIRMATION_SECONDS = 10; // long enough to read it and reach Undo
+const NEWS_SECONDS = 15;
 const dialogs = (selector = "") => [...document.querySelectorAll(`dialog[open]${selector}`)];
 let announced = null; // the newest news that this tab has seen, on any page
 
@@ -43,6 +45,55 @@ function clicked(event, say) {
   if ("closes" in button.dataset || button.closest("dialog.menu")) button.closest("dialog").close();
   if ("copy" in button.dataset) copy(button, say);
   if ("notify" in button.dataset) allowNotifications(say);
+  if (button.matches(".tabs a")) scrollToStart(button.closest(".tabs"));
+}
+
+// Tabs stick to the top of the window. The next tab is shown from its start, with the tabs still in their place.
+function scrollToStart(tabs) {
+  const hidden = tabs.getBoundingClientRect().bottom - tabs.nextElementSibling?.getBoundingClientRect().top;
+  if (hidden > 0) window.scrollBy({ top: -hidden - 12, behavior: "instant" });
+}
+
+// Calls `expire` when `what` has been shown for so long. Time stands still while the reader is on it, or elsewhere.
+function useExpiry(what, seconds, expire) {
+  const element = useRef(null);
+  useEffect(() => {
+    if (!what) return;
+    let left = seconds;
+    const timer = setInterval(() => {
+      if (!document.hidden && !element.current?.matches(":hover, :focus-within") && --left === 0) expire();
+    }, 1000);
+    return () => clearInterval(timer);
+  }, [what]);
+  return element;
+}
+
+const dismissButton = (onClick) =>
+  h("button", { type: "button", className: "quiet-button dismiss", "aria-label": "Dismiss", onClick }, "×");
+
+export function Confirmation({ shown, lasting, number, onDismiss, children }) {
+  const [expired, setExpired] = useState(null);
+  const visible = shown && (lasting || expired !== number);
+  const ref = useExpiry(visible && !lasting && number, CONFIRMATION_SECONDS, () => setExpired(number));
+  return h(
+    "div",
+    { ref, id: "notice", role: "status", className: "toast" },
+    visible && children,
+    visible && dismissButton(() => onDismiss()),
+  );
+}
+
+const COUNT = /^\(\d+\) /;
+
+export function TabTitle({ text }) {
+  useEffect(() => {
+    const title = `${text} · Incident Commander`;
+    const set = (to) => (document.title = (document.title.match(COUNT)?.[0] ?? "") + to);
+    const before = document.title.replace(COUNT, "");
+    set(title);
+    return () => void (document.title.endsWith(title) && set(before));
+  }, [text]);
+  return null;
 }
 
 // A control often disappears with its effect. The focus then goes to the content instead of nowhere.
@@ -64,7 +115,10 @@ export function Shell({ loaded, count, news, done, operator }) {
   const { pathname } = useLocation();
   const doneBefore = useRef(done);
 
+  const ref = useExpiry(shown, shown?.href ? NEWS_SECONDS : CONFIRMATION_SECONDS / 2, () => show(null));
+
   useEffect(keepFocus, []);
+  useEffect(() => show(null), [pathname]);
   useEffect(() => {
     const listen = (event) => clicked(event, (text) => show({ text }));
     document.addEventListener("click", listen, true);
@@ -83,7 +137,7 @@ export function Shell({ loaded, count, news, done, operator }) {
     if (operator) dialogs('[data-dialog="operator"]').forEach((dialog) => dialog.close());
   }, [operator]);
   useEffect(() => {
-    document.title = (count ? `(${count}) ` : "") + document.title.replace(/^\(\d+\) /, "");
+    document.title = (count ? `(${count}) ` : "") + document.title.replace(COUNT, "");
   }, [count, pathname]);
   useEffect(() => {
     if (!loaded) return;
@@ -97,9 +151,9 @@ export function Shell({ loaded, count, news, done, operator }) {
   const here = shown?.href === pathname;
   return h(
     "div",
-    { id: "news", "aria-live": "assertive", className: here ? "sr-only" : "toast" },
+    { ref, id: "news", "aria-live": "assertive", className: here ? "sr-only" : "toast" },
     shown && (shown.href && !here ? h(Link, { to: shown.href }, shown.text) : h("span", null, shown.text)),
-    shown && !here && h("button", { type: "button", className: "quiet-button", onClick: () => show(null) }, "Dismiss"),
+    shown && !here && dismissButton(() => show(null)),
   );
 }
 

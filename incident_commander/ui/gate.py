@@ -63,7 +63,7 @@ class EventGate(rx.Middleware):
         if name.endswith((".enter", ".look")):  # the page itself says what it needs
             return StateUpdate()
         shown = await state.get_state(OperatorState)
-        shown.told_by, shown.notice, shown.problem = REFUSED, "", problem
+        shown.told_by, shown.notice, shown.problem, shown.about = REFUSED, "", problem, ""
         return StateUpdate(delta=shown.get_delta())
 
 

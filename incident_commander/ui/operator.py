@@ -35,7 +35,7 @@ REFUSED = f"{TOAST}refused"
 CALLER: ContextVar[Operator] = ContextVar("caller")
 """Who has sent the event that is being handled."""
 
-SIGN_IN = "This needs an operator: sign in first."
+SIGN_IN = "Sign in to do this."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
     Unauthenticated, TooManyAttempts, NotRunning,
@@ -52,6 +52,7 @@ class OperatorState(rx.State):
         ways: How people sign in here in addition to the operator token: `password`, `oidc`.
         busy: The control that is working; empty if none is.
         told_by: The control that `notice` and `problem` belong to.
+        about: The title of the incident that they are about; empty if they are about none, or several.
         done: Counts the controls that have succeeded, so that the browser closes their dialogs.
     """
 
@@ -63,13 +64,14 @@ class OperatorState(rx.State):
     told_by: str = ""
     notice: str = ""
     problem: str = ""
+    about: str = ""
     done: int = 0
 
     @rx.event()
     async def resume(self) -> None:
-        """Show who is signed in, on load and after a reconnect."""
+        """Show who is signed in and remove the last confirmation: on load, after navigation and after a reconnect."""
         who, path = CALLER.get(), self.router.url.path
-        if who.name and who.name != self.operator:
+        if self.told_by.startswith(TOAST) or (who.name and who.name != self.operator):
             self.told_by = self.notice = self.problem = ""
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
@@ -107,12 +109,13 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
 
     Args:
         state: The state of a background handler, outside `async with`.
-        work: Raises an exception with a message for the viewer if it fails.
+        work: Sets `state.about` if it concerns one incident. If it fails, it raises with a message for the viewer.
     """
     async with state:
         if state.busy:
             return
-        state.told_by, state.notice, state.problem = control, "", ""
+        state.told_by, state.notice, state.problem, state.about = control, "", "", ""
+        page = state.router.url.path
         if not (by := CALLER.get().name):
             state.problem = SIGN_IN
             return
@@ -130,6 +133,8 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         log.exception("control=<%s>, operator=<%s> | it could not be done", control, by)
         problem = sentence(str(error) or type(error).__name__)
     async with state:
+        if control.startswith(TOAST) and state.router.url.path != page:
+            notice = ""  # the viewer has moved on, so only a failure is still worth showing
         state.busy, state.told_by, state.notice, state.problem = "", control, notice, problem
         state.done += control.startswith(TOAST) and not problem
 

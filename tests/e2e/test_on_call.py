@@ -46,11 +46,11 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     state = page.locator("#incident .status")
     expect(state).to_have_text("On it: Ada Lovelace")
 
-    do(page, ["More", "Hand over"], {"To": "Grace"}, "Grace has it")
+    do(page, ["More", "Hand over"], {"To": "Grace"}, "Handed over to Grace")
     expect(state).to_have_text("On it: Grace")
     press(page, "Undo")
     expect(state).to_have_text("On it: Ada Lovelace")
-    do(page, ["Write a note"], {"Note": "<b>the provider</b> is down"}, "on the timeline")
+    do(page, ["Write a note"], {"Note": "<b>the provider</b> is down"}, "to the timeline")
     expect(page.locator("#latest")).to_contain_text("<b>the provider</b> is down")
     page.get_by_label("Question").fill("what about the provider?")
     press(page, "Ask")

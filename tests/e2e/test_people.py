@@ -78,7 +78,7 @@ def test_a_visitor_is_sent_nothing_until_a_single_sign_on_leads_back_to_the_page
     for path in ("/transparency?fail=live", "/ops?q=down"):
         page.goto(server.url + path)
         expect(page.locator("#closed")).to_be_visible()
-    assert "sign in first" in page.evaluate(BY_NAME, handlers()["ControlState.throw_kill_switch"])
+    assert "Sign in to do this" in page.evaluate(BY_NAME, handlers()["ControlState.throw_kill_switch"])
     assert "billing" not in "".join(frames)
     httpx.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
     press(page, "Sign in", "Continue with single sign-on")

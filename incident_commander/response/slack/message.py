@@ -200,7 +200,7 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
 
 def _take_and_close(value: str) -> list[JsonValue]:
     return [
-        {"type": "button", "action_id": "take", "value": value, "text": _plain("I have it")},
+        {"type": "button", "action_id": "take", "value": value, "text": _plain("Acknowledge")},
         {"type": "button", "action_id": "close", "value": value, "text": _plain("Close")},
     ]
 

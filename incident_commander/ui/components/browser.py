@@ -22,6 +22,25 @@ class Shell(_InBrowser):
     operator: rx.Var[str]
 
 
+class Confirmation(_InBrowser):
+    """The result of a control. It disappears by itself unless it is `lasting`; another `number` shows it anew."""
+
+    tag = "Confirmation"
+
+    shown: rx.Var[bool]
+    lasting: rx.Var[bool]
+    number: rx.Var[int]
+    on_dismiss: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
+class TabTitle(_InBrowser):
+    """Puts `text` in the title of the browser's tab."""
+
+    tag = "TabTitle"
+
+    text: rx.Var[str]
+
+
 class IfCurrent(_InBrowser):
     """Shows its first child if the browser is at `path`, and otherwise its second."""
 

@@ -3,14 +3,13 @@
 import reflex as rx
 
 from ..hosting.links import asset_url
-from ..operator import TOAST, OperatorState
+from ..operator import OperatorState
 from ..ops import controls
-from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
-from .browser import Shell
 from .dialogs import dialog, opener
 from .icons import Typeface, icon
 from .operator import closed, in_bar, operator
+from .toasts import toasts
 
 _PAGES = {
     "/ops/on-call": ("On call", "phone-call"),
@@ -80,17 +79,7 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         ),
         controls.kill_switch(),
         operator(),
-        rx.el.div(
-            Shell.create(
-                loaded=LiveState.loaded,
-                count=LiveState.needs_you,
-                news=LiveState.news,
-                done=OperatorState.done,
-                operator=OperatorState.operator,
-            ),
-            _result(),
-            class_name="toasts",
-        ),
+        toasts(),
     )
 
 
@@ -107,27 +96,6 @@ def _unseen(text: str) -> rx.Component:
 def _incidents() -> rx.Component:
     count = rx.el.span(LiveState.needs_you, _unseen(" need you"), class_name="count")
     return rx.fragment("Operations", rx.cond(LiveState.needs_you > 0, count))
-
-
-def _result() -> rx.Component:
-    """The result of a control whose dialog or button is gone by now, with its undo."""
-    said = OperatorState.notice + OperatorState.problem
-    return rx.el.div(
-        rx.cond(
-            OperatorState.told_by.startswith(TOAST) & (said != ""),
-            rx.fragment(
-                rx.el.span(said, class_name=rx.cond(OperatorState.problem != "", "problem", "")),
-                rx.cond(
-                    PeopleState.undoable == OperatorState.told_by,
-                    rx.el.button("Undo", type="button", class_name="quiet-button", on_click=PeopleState.undo),
-                ),
-                rx.el.button("Dismiss", type="button", class_name="quiet-button", on_click=OperatorState.dismiss),
-            ),
-        ),
-        id="notice",
-        role="status",
-        class_name="toast",
-    )
 
 
 def _way(label: rx.Component | str, href: str, current: str) -> rx.Component:

@@ -48,7 +48,7 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             return await _assign(operations, key, by, by if form["do"] == "take" else form["to"])
         case "note":
             await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
-            return Done("The note is on the timeline.")
+            return Done("Added the note to the timeline.")
         case "edit":
             asked = requests.EditAsked.model_validate(
                 {name: form.get(name) for name in ("title", "severity", "public")}
@@ -56,23 +56,25 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             async with database.read() as unit:
                 before = await unit.incidents.get(key)
             await edits.edit(database, key, by, asked)
-            return Done("Saved.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)})
+            return Done(
+                "Saved the changes.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)}
+            )
         case "snooze":
             until = _after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
             await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
-            return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("No longer snoozed.")
+            return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("Ended the snooze.")
         case "close":
             return await _close(operations, key, by, form)
         case "reopen":
             await operations.manual.reopen(key, by, reason_of(form["reason"]))
-            return Done("Open again.", {"do": "close", "reason": "it was reopened by mistake"})
+            return Done("Reopened.", {"do": "close", "reason": "it was reopened by mistake"})
         case "investigate":
             await operations.manual.investigate(key, by, "on the incident's page")
-            return Done("The agents investigate again.")
+            return Done("The agents are investigating again.")
         case "hint":
             given = {"kind": form["kind"], "subject": form["subject"], "withdraw": bool(form["withdraw"])}
             await hint(database, key, by, requests.HintAsked.model_validate(given))
-            return Done("The agents investigate again.", {"withdraw": "" if form["withdraw"] else "yes"})
+            return Done("The agents are investigating again.", {"withdraw": "" if form["withdraw"] else "yes"})
         case "postmortem":
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
             await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
@@ -106,10 +108,10 @@ async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> 
         undo = {"do": "hand-over", "to": (await unit.incidents.get(key)).taken_by}
     if not (name := TypeAdapter(requests.Line).validate_python(to)):
         await release(operations.database, key, by)
-        return Done("Nobody has it now.", undo)
+        return Done("Removed the acknowledgement.", undo)
     name = await operations.assignees.find(name, key, by)
     await take(operations.database, key, name, by)
-    return Done("You have it." if name == by else f"{name} has it.", undo)
+    return Done("Acknowledged." if name == by else f"Handed over to {name}.", undo)
 
 
 async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:

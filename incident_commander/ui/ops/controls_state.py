@@ -37,8 +37,7 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             incident, plan = IncidentId(_field(form, "incident")), Digest(_field(form, "plan"))
             reason = reason_of(_field(form, "reason"), required=False)
-            pending = await operations.approvals.pending()
-            asked = next((each for each in pending if (each.incident_id, each.plan) == (incident, plan)), None)
+            asked = await _request(self, operations, incident, plan)
             arguments = changed(asked, form) if asked else {}
             scope: Literal["plan", "class"] = "class" if _field(form, "class") else "plan"
             await operations.approvals.answer(incident, plan, "approved", by, reason, scope, arguments or None)
@@ -53,10 +52,11 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             reason = reason_of(_field(form, "reason"))
             incident, plan = IncidentId(_field(form, "incident")), Digest(_field(form, "plan"))
+            await _request(self, operations, incident, plan)
             await operations.approvals.answer(incident, plan, "denied", by, reason)
             if _field(form, "take"):
                 await take(operations.database, incident, by, by)
-            return f"Denied by {by}. The agents leave it to a person."
+            return f"Denied by {by}. The agents will not run this plan."
 
         await act(self, APPROVALS, work)
 
@@ -126,6 +126,17 @@ class ControlState(OperatorState):
             return "All practice runs are ended. Their events stay in the ledger."
 
         await act(self, "practice", work)
+
+
+async def _request(
+    state: OperatorState, operations: Operations, incident: IncidentId, plan: Digest
+) -> PendingApproval | None:
+    """The request that is being answered, if it is still waiting. The confirmation then names its incident."""
+    pending = await operations.approvals.pending()
+    asked = next((each for each in pending if (each.incident_id, each.plan) == (incident, plan)), None)
+    async with state:
+        state.about = asked.title if asked else ""
+    return asked
 
 
 def changed(asked: PendingApproval, form: Form) -> dict[str, Argument]:

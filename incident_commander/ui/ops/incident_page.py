@@ -4,6 +4,7 @@ import reflex as rx
 
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
+from ..components.browser import TabTitle
 from ..components.dialogs import opener
 from ..components.operator import SIGNED_IN
 from ..components.panels import columns, question, tabs
@@ -22,6 +23,7 @@ _NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest: nothing wa
 def one_incident() -> rx.Component:
     """One live, practice or recorded incident."""
     shown = rx.el.div(
+        TabTitle.create(text=LiveState.head.title),
         _head(),
         approvals(),
         tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident"),
@@ -60,7 +62,7 @@ def _head() -> rx.Component:
                 rx.cond(
                     SIGNED_IN & (head.taken_by == OperatorState.operator),
                     opener("Close", "close", "primary"),
-                    people.command("I have it", "take", "primary"),
+                    people.command("Acknowledge", "take", "primary"),
                 ),
             ),
             class_name="buttons",

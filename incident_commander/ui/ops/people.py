@@ -39,7 +39,7 @@ def menu() -> rx.Component:
         rx.cond(
             IS_OPEN,
             rx.fragment(
-                rx.cond(head.taken_by == "", command("I have it", "take", "")),
+                rx.cond(head.taken_by == "", command("Acknowledge", "take", "")),
                 opener("Hand over", "hand-over", ""),
                 command("Investigate again", "investigate", ""),
                 opener("Give the agents a hint", "hint", ""),

@@ -1,5 +1,7 @@
 """The event handlers of what people do with an incident, and of their questions about it."""
 
+import contextlib
+
 import reflex as rx
 from reflex_base.event import EventSpec
 
@@ -15,31 +17,43 @@ from .commands import Form, carry_out
 
 
 class PeopleState(OperatorState):
-    """An operator's commands. `undoable` names the last control if it can be undone."""
+    """An operator's commands. `undoable` is the value of `done` while the confirmation with an Undo is shown."""
 
-    undoable: str = ""
+    undoable: int = 0
     _undo: Form = {}
 
     @rx.event(background=True)
     async def command(self, form: Form) -> None:
         """Run the command that the form names."""
-        control = TOAST + str(form.get("do"))[:40]
 
         async def work(operations: Operations, by: str) -> str:
+            title = await _title(operations, str(form.get("incident") or "")[:200])
             async with self:
-                self.undoable = ""
+                self.undoable, self.about = 0, title
             done = await carry_out(operations, by, form)
             if done.undo is not None:
                 async with self:
-                    self.undoable, self._undo = control, {**form, **done.undo}
+                    self.undoable, self._undo = self.done + 1, {**form, **done.undo}
             return done.notice
 
-        await act(self, control, work)
+        await act(self, TOAST + str(form.get("do"))[:40], work)
 
     @rx.event()
-    def undo(self) -> EventSpec | None:
-        """Send the command that takes the last one back."""
-        return PeopleState.event_handlers["command"]({**self._undo}) if self.undoable else None
+    def undo(self, number: int) -> EventSpec | None:
+        """Send the command that reverses the confirmation with this number, if that is still the one shown."""
+        if not (self.notice and self.undoable and number == self.undoable == self.done):
+            return None
+        self.undoable = 0
+        return PeopleState.event_handlers["command"]({**self._undo})
+
+
+async def _title(operations: Operations, name: str) -> str:
+    """The title of an incident; empty if there is none with this name that the caller may read."""
+    with contextlib.suppress(UnknownIncident):
+        async with operations.database.read() as unit:
+            incident = await unit.incidents.get(IncidentId(name if name.isprintable() else ""))
+        return incident.title if CALLER.get().rights.has("read", incident.services) else ""
+    return ""
 
 
 class VariantRow(Value):

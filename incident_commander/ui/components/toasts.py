@@ -1,0 +1,41 @@
+"""The notices at the edge of every page: news, and the result of the viewer's last control."""
+
+import reflex as rx
+
+from ..operator import TOAST, OperatorState
+from ..ops.people_state import PeopleState
+from ..ops.state import LiveState
+from .browser import Confirmation, Shell
+
+
+def toasts() -> rx.Component:
+    """News and results. They lie over the page, so that nothing moves under the reader."""
+    shell = Shell.create(
+        loaded=LiveState.loaded,
+        count=LiveState.needs_you,
+        news=LiveState.news,
+        done=OperatorState.done,
+        operator=OperatorState.operator,
+    )
+    return rx.el.div(shell, _result(), class_name="toasts")
+
+
+def _result() -> rx.Component:
+    """The result of a control whose dialog or button is gone by now, with its incident and its Undo."""
+    said, failed = OperatorState.notice + OperatorState.problem, OperatorState.problem != ""
+    undo = PeopleState.undo(OperatorState.done)  # type: ignore[misc]
+    return Confirmation.create(
+        rx.el.p(
+            rx.el.span(said, class_name=rx.cond(failed, "problem", "")),
+            rx.cond(OperatorState.about != "", rx.el.small(OperatorState.about, title=OperatorState.about)),
+        ),
+        rx.cond(
+            ~failed & (PeopleState.undoable == OperatorState.done),
+            rx.el.button("Undo", type="button", class_name="secondary", on_click=undo),
+        ),
+        # While a page loads, the state still holds the result of the page before.
+        shown=rx.State.is_hydrated & OperatorState.told_by.startswith(TOAST) & (said != ""),
+        lasting=failed,
+        number=OperatorState.done,
+        on_dismiss=OperatorState.dismiss,
+    )

@@ -1,0 +1,73 @@
+"""A confirmation names its incident, does not follow the viewer to another page, and undoes only its own command."""
+
+import pytest
+from reflex.istate.data import RouterData
+
+from incident_commander.access import Operator
+from incident_commander.access.rights import Rights
+from incident_commander.ui import services
+from incident_commander.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.ui.ops.people_state import PeopleState
+from tests.access.team import team_in
+from tests.ui.test_operator import Session
+from tests.ui.test_states import entered
+
+pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path) as team:
+        services.provide(services.Services(team.commander.operations, None))
+        services.provide_access(team.commander.permission)
+        yield team
+        services.provide(None)
+
+
+async def signed_in(role="admin"):
+    CALLER.set(Operator("Ada", "", Rights.of([role], {})))
+    state = await entered(PeopleState, "/ops")
+    state.operator = "Ada"
+    return state
+
+
+async def run(state, **form):
+    await PeopleState.event_handlers["command"].fn(Session(state), form)
+
+
+def undo(state, number):
+    return PeopleState.event_handlers["undo"].fn(state, number)
+
+
+async def test_an_undo_reverses_only_the_confirmation_that_it_was_shown_with(team):
+    first, second, state = await team.incident("checkout"), await team.incident("cart"), await signed_in()
+    await run(state, do="take", incident=first)
+    assert (state.notice, state.about, seen := state.done) == ("Acknowledged.", "checkoutDown on checkout", 1)
+    await run(state, do="take", incident=second)
+    assert undo(state, seen) is None
+    assert second in str(undo(state, state.done).args)
+    assert undo(state, state.done) is None, "a double click undoes once"
+
+
+async def test_navigation_removes_the_confirmation_and_its_undo(team):
+    state = await signed_in()
+    await run(state, do="take", incident=await team.incident("checkout"))
+    await OperatorState.event_handlers["resume"].fn(state)
+    assert (state.notice, undo(state, state.done)) == ("", None)
+
+
+async def test_a_command_that_ends_after_navigation_is_not_confirmed_on_the_new_page(team):
+    state = await signed_in()
+
+    async def slow(operations, by):
+        state.router = RouterData.from_router_data({"pathname": "/ops/incidents/b", "asPath": "/ops/incidents/b"})
+        return "Closed."
+
+    await act(Session(state), f"{TOAST}close", slow)
+    assert (state.notice, state.busy) == ("", "")
+
+
+async def test_a_confirmation_does_not_name_an_incident_of_another_service(team):
+    other, state = await team.incident("billing"), await signed_in("responder:checkout")
+    await run(state, do="silence", incident=other, service="checkout", lasts="1 hour", reason="work")
+    assert (state.problem, state.about) == ("", "")
