@@ -12,6 +12,7 @@ from ..domain.event import Event
 from ..domain.incident import Incident, IncidentStatus
 from ..domain.record import grouping_reasons
 from ..store import EndpointReport
+from ..store.search.finding import LONGEST_SEARCH
 from .problems import Problem, Refused
 from .services import ApiServices
 
@@ -25,6 +26,7 @@ MAX_EVENTS = 5000
 MAX_SEQUENCE = 2**53
 ID_PATTERN = r"^[A-Za-z0-9_.:-]{1,128}$"
 """The format of all ids."""
+SEARCH = "Words in the id, title, services, alerts or notes; name=value matches a label"
 
 IncidentKey = Annotated[str, Path(pattern=ID_PATTERN, description="An incident's id")]
 
@@ -91,14 +93,23 @@ def incidents_router(services: ApiServices) -> APIRouter:
             bool | None, Query(description="true: only practice incidents; false: only real ones")
         ] = None,
         practice_run: Annotated[str | None, Query(pattern=ID_PATTERN, description="Only those of this run")] = None,
+        q: Annotated[str, Query(max_length=LONGEST_SEARCH, description=SEARCH)] = "",
     ) -> IncidentPage:
         within = request.user.rights.within("read")
         run = RunId(practice_run) if practice_run else None
         async with services.database.read() as unit:
             page = await unit.incidents.page(
-                limit=limit, offset=offset, statuses=status, practice=practice, practice_run=run, within=within
+                limit=limit,
+                offset=offset,
+                statuses=status,
+                practice=practice,
+                practice_run=run,
+                within=within,
+                search=q,
             )
-            total = await unit.incidents.count(statuses=status, practice=practice, practice_run=run, within=within)
+            total = await unit.incidents.count(
+                statuses=status, practice=practice, practice_run=run, within=within, search=q
+            )
         return IncidentPage(incidents=page, total=total, limit=limit, offset=offset)
 
     @router.get("/api/incidents/{incident_id}", responses=missing, summary="One incident")

@@ -1,5 +1,6 @@
 """An alert: one notification about one condition, the same type for every alert source."""
 
+import re
 from typing import Annotated, Literal
 
 from pydantic import StringConstraints
@@ -19,6 +20,8 @@ URGENT: tuple[Severity, ...] = ("critical", "high")
 
 PRACTICE_RUN_LABEL = "practice_run"
 """The label in which an alert of the practice company carries its run's id."""
+
+_NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
 
 class Alert(Value):
@@ -57,6 +60,11 @@ class Alert(Value):
         """The practice run that this alert claims to belong to. The caller must check that the run exists."""
         run = self.labels.get(PRACTICE_RUN_LABEL)
         return RunId(run) if run else None
+
+    @property
+    def wording(self) -> dict[str, str]:
+        """The annotations without their numbers: rules put the current value there, which changes every minute."""
+        return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items()}
 
 
 def is_worse(one: Severity, other: Severity) -> bool:

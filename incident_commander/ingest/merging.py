@@ -1,13 +1,10 @@
 """Merges a delivery with the stored alert of the same condition, sent again or by another sender."""
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ..domain.alert import Alert
 from ..store import EndpointReport, StoredAlert
-
-_NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,11 +89,6 @@ def _changes(known: StoredAlert, delivery: Alert, *, again: bool) -> tuple[str, 
         changes.append(f"fires again after it was {known.alert.status}")
     if delivery.severity != known.alert.severity:
         changes.append(f"severity {known.alert.severity} became {delivery.severity}")
-    if _wording(known.alert) != _wording(delivery):
+    if known.alert.annotations != delivery.annotations and known.alert.wording != delivery.wording:
         changes.append("its text changed")
     return tuple(changes)
-
-
-def _wording(alert: Alert) -> dict[str, str]:
-    """The annotations without their numbers: rules put the current value there, which changes every minute."""
-    return {name: _NUMBERS.sub("#", text) for name, text in alert.annotations.items()}

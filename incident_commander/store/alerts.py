@@ -24,6 +24,7 @@ from sqlmodel import col
 from ..domain.alert import Alert, AlertSource, AlertStatus
 from ..domain.base import Fingerprint, IncidentId, UtcDatetime, Value
 from .dialect import insert_all
+from .search import writing as search
 from .sqlite import SCANS
 from .tables import AlertRow, IncidentRow
 
@@ -137,6 +138,7 @@ class Alerts:
         self._known: dict[Fingerprint, dict[IncidentId | None, StoredAlert]] = {}
         self._stored: set[_Key] = set()
         self._unsaved: dict[_Key, StoredAlert] = {}
+        self._reworded: set[_Key] = set()
 
     async def save(self, alert: Alert, incident_id: IncidentId | None, doors: tuple[EndpointReport, ...] = ()) -> None:
         """Store an alert's current state within an incident, replacing the earlier one.
@@ -148,6 +150,9 @@ class Alerts:
         if alert.fingerprint not in self._known:
             await self.prefetch([alert.fingerprint])
         stored = StoredAlert(alert, incident_id, doors or (EndpointReport.of(alert),))
+        before = self._known[alert.fingerprint].get(incident_id)
+        if before and search.reads_differently(before.alert, alert):
+            self._reworded.add((alert.fingerprint, incident_id))
         self._known[alert.fingerprint][incident_id] = self._unsaved[alert.fingerprint, incident_id] = stored
         if incident_id is not None:
             self._touch(incident_id)
@@ -157,13 +162,16 @@ class Alerts:
         await self._flush_all()
         removed = col(AlertRow.fingerprint) == fingerprint, col(AlertRow.incident_id) == incident_id
         await self._session.execute(delete(AlertRow).where(*removed))
+        await search.remove_alert(self._session, incident_id, fingerprint)
         self._known.pop(fingerprint, None)
         self._stored.discard((fingerprint, incident_id))
         self._touch(incident_id)
 
     async def flush(self) -> None:
         """Write the saved alerts to the database."""
-        unsaved, self._unsaved = self._unsaved, {}
+        if not self._unsaved:
+            return
+        (unsaved, self._unsaved), (reworded, self._reworded) = (self._unsaved, {}), (self._reworded, set())
         new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
         if new:
@@ -171,6 +179,10 @@ class Alerts:
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
             await self._session.execute(_UPDATE, rows)
+        await search.add_alerts(
+            self._session, _in_incidents(unsaved[key] for key in unsaved if key not in self._stored)
+        )
+        await search.replace_alerts(self._session, _in_incidents(unsaved[key] for key in reworded & self._stored))
         self._stored |= unsaved.keys()
 
     async def prefetch(self, fingerprints: Iterable[Fingerprint]) -> None:
@@ -252,6 +264,10 @@ def _stored(document: str, incident_id: str | None, doors: str) -> StoredAlert:
     """The alert with these columns. An investigation reads the same alerts at each of its stages."""
     incident = None if incident_id is None else IncidentId(incident_id)
     return StoredAlert(Alert.model_validate_json(document), incident, _REPORTS.validate_json(doors))
+
+
+def _in_incidents(alerts: Iterable[StoredAlert]) -> list[tuple[IncidentId, Alert]]:
+    return [(each.incident_id, each.alert) for each in alerts if each.incident_id is not None]
 
 
 def _row(stored: StoredAlert) -> dict[str, object]:

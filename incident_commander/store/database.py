@@ -45,6 +45,7 @@ from .outcomes import Outcomes
 from .paging import PagingFacts
 from .passages import Passages
 from .practice import PracticeRuns
+from .search.finding import Matches
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
@@ -98,6 +99,7 @@ class Unit:
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touch_alerts, self.flush)
         self.incident_list = IncidentList(session)
+        self.matches = Matches(session)
         self.backlog = Backlog(session)
         self.accounts = StoredAccounts(session)
         self.practice = PracticeRuns(session)

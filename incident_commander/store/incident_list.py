@@ -1,18 +1,18 @@
 """Searches, filters and sorts incidents in the database, in groups by who has to act."""
 
-import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Literal, get_args
 
-from sqlalchemy import ColumnElement, and_, case, exists, false, func, or_, select, true
+from sqlalchemy import ColumnElement, Select, and_, case, exists, false, func, or_, select, true
 
 from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Silence
 from .repository import Repository
+from .search.finding import matching
 from .sqlite import SCANS
 from .tables import IncidentRow
 
@@ -20,7 +20,6 @@ Group = Literal["needs_you", "taken", "working", "quiet", "over"]
 GROUPS: tuple[Group, ...] = get_args(Group)
 Sorting = Literal["urgent", "newest", "oldest"]
 
-MOST_WORDS = 8
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _ALERT = IncidentRow.metadata.tables["alerts"].c
 _OPEN = _INCIDENT.ended_at.is_(None)
@@ -32,7 +31,7 @@ class Filters:
     """Which incidents are listed. Empty fields allow all.
 
     Attributes:
-        text: Words that must all be in the id, title, services, environment or holder; `name=value` is a label.
+        text: A search, as `search.finding.matching` reads it.
         within: The services that the reader may see; None for all.
     """
 
@@ -59,14 +58,13 @@ class IncidentList(Repository):
 
     async def counts(self, filters: Filters, moment: Moment, *, over: bool = True) -> dict[Group, int]:
         """How many incidents each group has; with `over` False the ended ones are not counted."""
-        where = list(_conditions(filters))
-        grouped = select(_group(moment).label("name")).where(_OPEN, *where).subquery()
+        grouped = select(_group(moment).label("name")).where(*self._conditions(filters, _OPEN)).subquery()
         query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
         options = _options(filters)
         found = dict.fromkeys(GROUPS, 0)
         found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
         if over:
-            ended = select(func.count()).where(~_OPEN, *where)
+            ended = select(func.count()).where(*self._conditions(filters, ~_OPEN))
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
@@ -74,17 +72,18 @@ class IncidentList(Repository):
         self, filters: Filters, moment: Moment, group: Group, sorting: Sorting, limit: int, offset: int = 0
     ) -> list[Incident]:
         """Some incidents of a group. `urgent` sorts by severity and then by age, and ended ones by their end."""
-        chosen = ~_OPEN if group == "over" else and_(_OPEN, _group(moment) == group)
-        query = select(_INCIDENT.document).where(chosen, *_conditions(filters))
+        query = select(_INCIDENT.document).where(*self._conditions(filters, ~_OPEN if group == "over" else _OPEN))
+        if group != "over":
+            query = query.where(_group(moment) == group)
         if sorting == "urgent":
             query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _SEVERITY)
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
-        rows = await self._session.scalars(query.limit(limit).offset(offset), execution_options=_options(filters))
-        return [Incident.model_validate_json(document) for document in rows]
+        query = query.limit(limit).offset(offset)
+        return list(await self._documents(Incident, scanned(query) if filters.text else query))
 
     async def recent_practice(self, filters: Filters, since: datetime, limit: int) -> list[tuple[Incident, datetime]]:
         """Open practice incidents, then ended ones that opened after `since`, each with its wall-clock opening time."""
-        where = (or_(_OPEN, _INCIDENT.recorded_at >= since), *_conditions(replace(filters, practice=True)))
+        where = self._conditions(replace(filters, practice=True), or_(_OPEN, _INCIDENT.recorded_at >= since))
         query = select(_INCIDENT.document, _INCIDENT.recorded_at).where(*where)
         query = query.order_by(_OPEN.desc(), _INCIDENT.recorded_at.desc()).limit(limit)
         rows = await self._session.execute(query, execution_options=_options(filters))
@@ -103,6 +102,15 @@ class IncidentList(Repository):
         query = select(_INCIDENT.id).where(_INCIDENT.id == incident_id, _silenced(moment.silences))
         return (await self._session.execute(query)).first() is not None
 
+    def _conditions(self, filters: Filters, among: ColumnElement[bool]) -> list[ColumnElement[bool]]:
+        conditions = [among, *_filtered(filters)]
+        return [*conditions, *matching(self._dialect, filters.text, *conditions)]
+
+
+def scanned(query: Select[str]) -> Select[str]:
+    """The query for a search. SQLite finds all its rows in a thread, and not one by one in the event loop."""
+    return select(query.cte().prefix_with("MATERIALIZED")).execution_options(**{SCANS: True})
+
 
 def of_services(names: Sequence[str] | None) -> ColumnElement[bool]:
     """The condition that an incident has one of these services; None allows all."""
@@ -112,7 +120,7 @@ def of_services(names: Sequence[str] | None) -> ColumnElement[bool]:
 
 
 def _options(filters: Filters) -> dict[str, bool]:
-    return {SCANS: "=" in filters.text}
+    return {SCANS: bool(filters.text)}
 
 
 def _group(moment: Moment) -> ColumnElement[Group]:
@@ -144,15 +152,8 @@ def _matches(silence: Silence) -> ColumnElement[bool]:
     return and_(*(func.lower(column) == func.lower(wanted) for column, wanted in pairs if wanted))
 
 
-def _conditions(filters: Filters) -> Iterator[ColumnElement[bool]]:
+def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
     yield _INCIDENT.practice_run.is_not(None) if filters.practice else _INCIDENT.practice_run.is_(None)
-    for word in filters.text.split()[:MOST_WORDS]:
-        name, is_label, value = word.partition("=")
-        if is_label:
-            label = json.dumps({name: value.strip('"')}, ensure_ascii=False, separators=(",", ":"))[1:-1]
-            yield _INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.document.icontains(label, autoescape=True)))
-        else:
-            yield _INCIDENT.words.contains(word.lower(), autoescape=True)
     if filters.severity:
         yield _INCIDENT.severity == filters.severity
     if filters.service:

@@ -11,7 +11,10 @@ from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident, IncidentStatus
 from ..domain.telemetry import Window
 from .dialect import insert_all
-from .incident_list import of_services
+from .incident_list import of_services, scanned
+from .search.finding import matching
+from .search.words import folded
+from .sqlite import SCANS
 from .tables import IncidentRow
 
 _TABLE = IncidentRow.metadata.tables["incidents"]
@@ -151,6 +154,7 @@ class Incidents:
         practice: bool | None = None,
         practice_run: RunId | None = None,
         within: Sequence[str] | None = None,
+        search: str = "",
     ) -> tuple[Incident, ...]:
         """A page of incidents, the last recorded first.
 
@@ -159,10 +163,11 @@ class Incidents:
             practice: True for practice incidents only, False for real ones only.
             practice_run: Only those of this run.
             within: Only those with one of these services; None for all.
+            search: Only those that match this text, as in the list's search.
         """
         query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run), of_services(within))
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
-        return await self._read(query)
+        return await self._read(scanned(query.where(*self._matching(search))) if search else query)
 
     async def count(
         self,
@@ -171,15 +176,16 @@ class Incidents:
         practice: bool | None = None,
         practice_run: RunId | None = None,
         within: Sequence[str] | None = None,
+        search: str = "",
     ) -> int:
         """How many incidents match the filters of `page`."""
         await self._flush_all()
         query = (
             select(func.count())
             .select_from(IncidentRow)
-            .where(*_filters(statuses, practice, practice_run), of_services(within))
+            .where(*_filters(statuses, practice, practice_run), of_services(within), *self._matching(search))
         )
-        return (await self._session.execute(query)).scalar_one()
+        return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
 
     async def real_between(self, window: Window) -> tuple[Incident, ...]:
         """The real incidents that were open at some time in a window."""
@@ -193,6 +199,9 @@ class Incidents:
         query = query.order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
         return await self._read(query)
 
+    def _matching(self, search: str) -> Iterable[ColumnElement[bool]]:
+        return matching(self._session.get_bind().dialect.name, search)
+
     async def _read(self, query: Select[str]) -> tuple[Incident, ...]:
         await self._flush_all()
         return tuple(map(Incident.model_validate_json, await self._session.scalars(query)))
@@ -204,7 +213,7 @@ def _columns(incident: Incident) -> dict[str, object]:
         **{name: getattr(incident, name) for name in _AS_THEY_ARE},
         "environment": environment,
         "services": "\n".join(("", *incident.services, "")).lower(),
-        "words": " ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services)).lower(),
+        "words": folded(" ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services))),
         "document": incident.model_dump_json(),
     }
 

@@ -38,6 +38,7 @@ from .chain import (
 )
 from .dialect import insert_all, integrity_problem
 from .ledger_key import LedgerKey
+from .search.writing import add_notes
 from .tables import EventRow, IncidentRow
 
 _HEAD = 1
@@ -326,6 +327,8 @@ class Ledger:
         if rows:
             sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
             await insert_all(self._session, _TABLE, sealed)
+            notes = {each.key: each for each in new if each.kind == "incident.noted" and each.key in rows}
+            await add_notes(self._session, [appended(each, rows[key]) for key, each in notes.items()])
             self._head = head
         return known, rows
 

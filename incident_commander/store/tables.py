@@ -37,6 +37,7 @@ class IncidentRow(SQLModel, table=True):
     """An incident. `ended_at` None means unfinished.
 
     `environment`, `services` and `words` are for searches: in lower case, each service between two line breaks.
+    `words` also has no accents.
     """
 
     __tablename__ = "incidents"
@@ -80,6 +81,18 @@ class AlertRow(SQLModel, table=True):
     ends_at: datetime | None = Field(default=None, sa_column=Column(UtcTime, nullable=True))
     document: str = Field(sa_column=Column(Text, nullable=False))
     doors: str = Field(sa_column=Column(Text, nullable=False))
+
+
+class SearchTextRow(SQLModel, table=True):
+    """The words of one alert or note of an incident, as `search.words` writes them. A full-text index covers them."""
+
+    __tablename__ = "search_texts"
+    __table_args__ = (Index("ix_search_texts_source", "incident_id", "source"),)
+
+    id: int | None = Field(default=None, sa_column=Column(_BigInteger, primary_key=True, autoincrement=True))
+    incident_id: str = Field(sa_column=Column(Text, nullable=False))
+    source: str = Field(sa_column=Column(Text, nullable=False))
+    words: str = Field(sa_column=Column(Text, nullable=False))
 
 
 class IncidentTieRow(SQLModel, table=True):

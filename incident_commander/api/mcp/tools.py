@@ -24,7 +24,8 @@ from ...response.people.permission import Fields, Permission
 from ...response.people.requests import Name, Reason
 from ...response.stage_context import load_record
 from ...store import UnknownIncident
-from ..incidents import ID_PATTERN, MAX_OFFSET, MAX_PAGE, IncidentPage
+from ...store.search.finding import LONGEST_SEARCH
+from ..incidents import ID_PATTERN, MAX_OFFSET, MAX_PAGE, SEARCH, IncidentPage
 from .answers import Explanation, Findings, explanation_of
 
 Id = Annotated[IncidentId, Field(pattern=ID_PATTERN, description="An id from list_incidents")]
@@ -44,14 +45,15 @@ class Tools:
         practice: bool | None = None,
         limit: Annotated[int, Field(ge=1, le=MAX_PAGE)] = 20,
         offset: Annotated[int, Field(ge=0, le=MAX_OFFSET)] = 0,
+        q: Annotated[str, Field(max_length=LONGEST_SEARCH, description=SEARCH)] = "",
     ) -> IncidentPage:
         """List incidents, the newest first. Those with a practice_run are simulated; practice=false leaves them out."""
         async with self._allowed(context, "GET /api/incidents") as who, self._database.read() as unit:
             within = who.rights.within("read")
             page = await unit.incidents.page(
-                limit=limit, offset=offset, statuses=status, practice=practice, within=within
+                limit=limit, offset=offset, statuses=status, practice=practice, within=within, search=q
             )
-            total = await unit.incidents.count(statuses=status, practice=practice, within=within)
+            total = await unit.incidents.count(statuses=status, practice=practice, within=within, search=q)
         return IncidentPage(incidents=page, total=total, limit=limit, offset=offset)
 
     async def explain_incident(self, context: Context, incident_id: Id) -> Explanation:

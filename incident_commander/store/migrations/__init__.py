@@ -11,6 +11,7 @@ from sqlalchemy.exc import DatabaseError
 
 from .. import tables
 from ..dialect import DatabaseUnusable, migration_engine, unusable
+from ..search.index import is_part_of_index
 from ..url import make_folder
 
 _HERE = Path(__file__).parent
@@ -86,4 +87,9 @@ def _require_known(script: ScriptDirectory, revisions: Sequence[str]) -> None:
 
 
 def _configure(environment: EnvironmentContext, connection: Connection) -> None:
-    environment.configure(connection=connection, target_metadata=METADATA, transactional_ddl=True)
+    environment.configure(
+        connection=connection,
+        target_metadata=METADATA,
+        transactional_ddl=True,
+        include_name=lambda name, *_: not is_part_of_index(name),
+    )

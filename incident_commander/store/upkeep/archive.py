@@ -11,6 +11,7 @@ from ...domain.event import EventKind
 from ..chain import Gap
 from ..dialect import allow_deletes, snapshot
 from ..repository import Repository
+from ..search.index import TEXTS
 from ..tables import EventRow
 from .rows import to_line
 
@@ -43,10 +44,11 @@ class Archive(Repository):
         return tuple(await self._session.scalars(query.order_by(incident.recorded_at, incident.id).limit(limit)))
 
     async def remove(self, incidents: Sequence[IncidentId]) -> None:
-        """Delete what `export` writes. The caller must record the gaps in the same transaction."""
+        """Delete what `export` writes, and its index. The caller must record the gaps in the same transaction."""
         await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, True))
         await self._session.execute(delete(_EVENTS).where(_events_of(incidents), _EVENTS.c.kind.not_in(_LASTING)))
         await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, False))
+        await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
         for table, condition in _other_rows(incidents):
             await self._session.execute(delete(table).where(condition))
 

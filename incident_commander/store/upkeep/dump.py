@@ -11,6 +11,7 @@ from sqlalchemy import Connection, MetaData, Table, func, inspect, select, text
 from ...domain.base import Value
 from ..dialect import migration_engine, snapshot
 from ..migrations import migrate_within
+from ..search.index import is_part_of_index
 from ..url import make_folder, sqlite_file
 from .rows import from_values, to_line
 
@@ -65,9 +66,9 @@ def is_unused(url: str) -> bool:
 
 
 def _tables(connection: Connection) -> dict[str, Table]:
-    """All tables, each after those that it refers to."""
+    """All tables, each after those that it refers to. The full-text index is filled with its table's rows."""
     metadata = MetaData()
-    metadata.reflect(connection)
+    metadata.reflect(connection, only=lambda name, _: not is_part_of_index(name))
     return {str(table.name): table for table in metadata.sorted_tables if table.name != "alembic_version"}
 
 

@@ -1,0 +1,55 @@
+"""The full-text index over the table `search_texts`: FTS5 on SQLite, and a GIN index on PostgreSQL.
+
+The database keeps it up to date, so whatever copies or deletes rows of that table needs to know nothing about it.
+"""
+
+from collections.abc import Sequence
+
+from sqlalchemy import ColumnElement, Connection, cast, column, func, literal_column, select, table
+from sqlalchemy.dialects.postgresql import TSQUERY
+
+from ..tables import SearchTextRow
+from .words import Term
+
+TEXTS = SearchTextRow.metadata.tables["search_texts"]
+_NAME = "search_index"
+_FTS5 = table(_NAME, column("rowid"), column(_NAME))
+_ADD = f"INSERT INTO {_NAME} (rowid, words) VALUES (NEW.id, NEW.words);"
+_REMOVE = f"INSERT INTO {_NAME} ({_NAME}, rowid, words) VALUES ('delete', OLD.id, OLD.words);"
+_CREATE = {
+    "sqlite": (
+        f"CREATE VIRTUAL TABLE {_NAME} USING fts5"
+        "(words, content=search_texts, content_rowid=id, tokenize=ascii, detail=none, columnsize=0)",
+        f"INSERT INTO {_NAME} ({_NAME}) VALUES ('rebuild')",
+        f"CREATE TRIGGER {_NAME}_insert AFTER INSERT ON search_texts BEGIN {_ADD} END",
+        f"CREATE TRIGGER {_NAME}_update AFTER UPDATE ON search_texts BEGIN {_REMOVE} {_ADD} END",
+        f"CREATE TRIGGER {_NAME}_delete AFTER DELETE ON search_texts BEGIN {_REMOVE} END",
+    ),
+    "postgresql": (f"CREATE INDEX {_NAME} ON search_texts USING gin (array_to_tsvector(string_to_array(words, ' ')))",),
+}
+
+
+def has_terms(dialect: str, terms: Sequence[Term]) -> ColumnElement[bool]:
+    """The condition that a row of `search_texts` has all these terms, which contain no ASCII punctuation."""
+    if dialect == "sqlite":
+        query = " ".join(f'"{term.word}"{"*" * term.is_prefix}' for term in terms)
+        return TEXTS.c.id.in_(select(_FTS5.c.rowid).where(_FTS5.c[_NAME].match(query)))
+    query = " & ".join(f"'{term.word}'{':*' * term.is_prefix}" for term in terms)
+    words = func.array_to_tsvector(func.string_to_array(TEXTS.c.words, literal_column("' '")))
+    return words.bool_op("@@")(cast(query, TSQUERY))
+
+
+def create_index(connection: Connection) -> None:
+    """Create the index, with the rows that the table has."""
+    for statement in _CREATE[connection.dialect.name]:
+        connection.exec_driver_sql(statement)
+
+
+def drop_index(connection: Connection) -> None:
+    """Drop the index, before its table is dropped."""
+    connection.exec_driver_sql(f"DROP {'TABLE' if connection.dialect.name == 'sqlite' else 'INDEX'} {_NAME}")
+
+
+def is_part_of_index(name: str | None) -> bool:
+    """Whether a table or an index belongs to the full-text index, which backups and schema comparisons leave out."""
+    return (name or "").startswith(_NAME)

@@ -1,0 +1,110 @@
+"""Splits texts into the words that the index stores, and searches into the words to look up."""
+
+import re
+import unicodedata
+from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
+from typing import NamedTuple
+
+MOST_CHARACTERS = 8_000
+"""How much of one alert is indexed. Its name and summary come first, then its labels, then its description."""
+_LONGEST_WORD = 48
+"""Longer words are cut, in the index and in a search alike."""
+
+_ACCENTS = dict.fromkeys(range(0x300, 0x370))
+_STROKES = str.maketrans("øłđħ\N{LATIN SMALL LETTER DOTLESS I}", "oldhi")
+_DOT = "\N{MIDDLE DOT}"
+"""Replaces a dot between digits, so that an IP address or a version is one word. SQLite splits only at ASCII."""
+_SYMBOLS = "\N{SECTION SIGN}"
+"""Precedes the bytes, in hex, of a word whose punctuation counts: it has no letter or digit, or it is a pair."""
+_DOT_IN_NUMBER = re.compile(r"\.(?<=\d\.)(?=\d)")
+_ASCII_WORD = re.compile(f"[a-z0-9{_DOT}]+")
+_PART_OF_NAME = re.compile(r"(?<=[a-z0-9])[A-Z]|(?<=[A-Z])[A-Z](?=[a-z]{2})|(?<=[A-Za-z])\d(?=\d\d+\b|\d*\.\d)")
+_UNSPACED = re.compile("([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af]+)")
+"""Thai, Lao, Burmese, Khmer, Japanese, Chinese and Korean, whose words are not separated by spaces."""
+
+
+class Term(NamedTuple):
+    """A word to look up: as the beginning of a word if `is_prefix`, otherwise as a whole word."""
+
+    word: str
+    is_prefix: bool
+
+
+def folded(text: str) -> str:
+    """The text in lower case and without accents."""
+    if text.isascii():
+        return text.lower()
+    plain = unicodedata.normalize("NFKD", text).casefold().translate(_ACCENTS).translate(_STROKES)
+    return unicodedata.normalize("NFC", plain)
+
+
+def alert_texts(name: str, service: str | None, labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[str]:
+    """The texts of an alert that a search covers."""
+    summary, *details = (annotations.get(each, "") for each in ("summary", "description", "message"))
+    return [name, service or "", summary, *labels.values(), *details]
+
+
+def indexed(texts: Iterable[str]) -> str:
+    """The distinct words of some texts, separated by spaces.
+
+    A name is also indexed from each of its parts on, so that "crash", "loop" and "crashloop" all begin a word of
+    KubePodCrashLooping. Scripts without spaces are indexed as overlapping pairs of characters.
+    """
+    words: list[str] = []
+    left = MOST_CHARACTERS
+    for text in texts:
+        for chunk in text[:left].split():
+            words += _indexed(chunk) if len(chunk) > 4 * _LONGEST_WORD else _remembered(chunk)
+        if (left := left - len(text)) <= 0:
+            break
+    return " ".join(dict.fromkeys(words))
+
+
+def terms(word: str) -> list[Term]:
+    """What one text must contain to match a word of a search. A number is a prefix only at the end of the word."""
+    parts = list(_split(word)) or [_symbols(word)]
+    return [
+        Term(part, not part.startswith(_SYMBOLS) and (number == len(parts) or not part.isdigit()))
+        for number, part in enumerate(parts, 1)
+    ]
+
+
+def pair_term(word: str) -> Term:
+    """What a text must contain to have `name=value` in it, as a note about a setting does."""
+    return Term(_symbols(folded(word).strip(".,;()")), is_prefix=False)
+
+
+def _indexed(chunk: str) -> tuple[str, ...]:
+    words = list(_split(chunk)) or [_symbols(chunk)]
+    for part in _PART_OF_NAME.finditer(chunk):
+        words.append(next(_split(chunk[part.start() : part.start() + _LONGEST_WORD + 1])))
+    if "=" in chunk:
+        words.append(pair_term(chunk).word)
+    if not chunk.isascii():
+        words += (run[-1] for run in _UNSPACED.findall(folded(chunk)))
+    return tuple(words)
+
+
+_remembered = lru_cache(maxsize=8192)(_indexed)
+"""Alerts repeat most of their words."""
+
+
+def _split(chunk: str) -> Iterator[str]:
+    text = _DOT_IN_NUMBER.sub(_DOT, folded(chunk).replace(_DOT, " "))
+    if chunk.isascii():
+        return (word[:_LONGEST_WORD] for word in _ASCII_WORD.findall(text))
+    return _split_any_script(text)
+
+
+def _split_any_script(text: str) -> Iterator[str]:
+    letters = "".join(each if each == _DOT or unicodedata.category(each)[0] in "LMN" else " " for each in text)
+    for word in _UNSPACED.sub(r" \1 ", letters).split():
+        if _UNSPACED.match(word):
+            yield from (word[start : start + 2] for start in range(max(1, len(word) - 1)))
+        else:
+            yield word[:_LONGEST_WORD]
+
+
+def _symbols(chunk: str) -> str:
+    return _SYMBOLS + chunk.encode(errors="replace")[:_LONGEST_WORD].hex()

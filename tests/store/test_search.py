@@ -1,0 +1,118 @@
+"""The full-text search, with the same results on both databases."""
+
+import asyncio
+import io
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from sqlalchemy import Engine, event
+
+from incident_commander.response.people.edits import note
+from incident_commander.response.people.requests import NoteAsked
+from incident_commander.store.migrations import downgrade, migrate
+from incident_commander.store.search.words import indexed, terms
+from incident_commander.store.upkeep.dump import dump, load
+
+from .databases import Home, alert, incident, opened, url_of
+
+ALERTS = {
+    "queue": {
+        "name": "RabbitmqNodeDown",
+        "annotations": {"summary": "RabbitMQ has no running node", "description": "Requests fail → 5 % are lost."},
+    },
+    "pods": {"name": "KubePodCrashLooping", "labels": {"pod": "payments-api-7d9f", "instance": "10.0.3.7:9100"}},
+    "world": {"annotations": {"summary": "Le café: Straße gesperrt, ОЧЕРЕДЬ полна, 数据库连接失败, डेटाबेस बंद"}},
+}
+FOUND = {
+    "queue": (
+        "rabbitmq", "RabbitmqNodeDown", "node down", "NODEDOWN", "runn", '"no running node"', "fail → 5 % are", "%",
+        "4812", "inc-4812", "rabbitmq 4812", "pool_size=20", "ueu", "rabbitmq\0",
+    ),
+    "pods": ("crash loop", "crashloop", "payments-api", "10.0.3", "10.0.3.7:9100", "pod=payments-api-7d9f", "Zurich"),
+    "world": ("CAFE", "café", "strasse", "очередь", "连接", "数据库", "败", "डेटा"),
+    "": (
+        "abbitmq", "rabbitmq crash", "10.0.7.3", "rabbitmq OR crash", "rabbitmq NOT x", "NEAR(a", "_", "*", '"', "'",
+        "\\", "z:*&!q", "连库", "pool_size=2", "\N{COMBINING ACUTE ACCENT}",
+    ),
+}  # fmt: skip
+
+
+@pytest.fixture
+async def database(database):
+    async with database.write() as unit:
+        for name, fields in ALERTS.items():
+            await unit.incidents.add(incident(name, title="Zürich" if name == "pods" else "Outage", services=(name,)))
+            await unit.alerts.save(alert(name).updated(fields), name)
+    await note(database, "queue", "Ada", NoteAsked(text="See INC-4812, and try pool_size=20."))
+    return database
+
+
+async def found(database, search, **filters):
+    async with database.read() as unit:
+        ids = sorted(each.id for each in await unit.incidents.page(limit=10, search=search, **filters))
+        assert await unit.incidents.count(search=search, **filters) == len(ids)
+    return " ".join(ids)
+
+
+async def finds_everything(database):
+    expected = {search: key for key, searches in FOUND.items() for search in searches}
+    assert {search: await found(database, search) for search in expected} == expected
+
+
+async def test_alerts_and_notes_are_found_also_in_earlier_data_and_after_a_restore(database, home, tmp_path):
+    await finds_everything(database)
+    assert await found(database, "rabbitmq", within=("pods",)) == ""
+
+    await database.close()
+    await asyncio.to_thread(downgrade, home.url, "0016")
+    await asyncio.to_thread(migrate, home.url)
+    await database.open()
+    await finds_everything(database)
+
+    rows, copy = io.BytesIO(), Home(url_of(tmp_path / "copy.db"), home.key)
+    load(copy.url, dump(home.url, rows).revision, rows.getvalue().splitlines())
+    async with opened(copy) as restored:
+        await finds_everything(restored)
+
+
+async def test_the_index_follows_moved_reworded_and_archived_alerts(database):
+    moved = alert("queue").updated(ALERTS["queue"])
+    async with database.write() as unit:
+        await unit.alerts.remove("queue", "queue")
+        await unit.alerts.save(moved, "pods")
+    assert await found(database, "rabbitmq running") == "pods"
+    async with database.write() as unit:
+        await unit.alerts.save(moved.updated({"annotations": {"summary": "Partitioned"}}), "pods")
+    assert (await found(database, "running"), await found(database, "partition")) == ("", "pods")
+    async with database.write() as unit:
+        await unit.archive.remove(["pods"])
+        await unit.incidents.add(incident("pods"))
+    assert await found(database, "partition") == ""
+
+
+async def test_a_repeated_alert_does_not_write_to_the_index(database):
+    statements = []
+
+    def record(connection, cursor, statement, *_):
+        statements.append(statement)
+
+    annotations = ALERTS["queue"]["annotations"] | {"description": "Requests fail → 7.5 % are lost."}
+    event.listen(Engine, "before_cursor_execute", record)
+    try:
+        async with database.write() as unit:
+            again = alert("queue", status="resolved").updated(ALERTS["queue"] | {"annotations": annotations})
+            await unit.alerts.save(again, "queue")
+    finally:
+        event.remove(Engine, "before_cursor_execute", record)
+    assert any(each.startswith("UPDATE alerts") for each in statements)
+    assert not any("search" in each for each in statements)
+
+
+@given(st.text())
+def test_every_word_of_a_text_finds_it_and_is_never_query_syntax(text):
+    words = indexed([text]).split(" ")
+    for term in (term for word in text.split() for term in terms(word)):
+        assert term.word in words
+        assert term.word
+        assert all(each.isalnum() or not each.isascii() for each in term.word)
