@@ -69,7 +69,8 @@ def probes_router(services: ApiServices) -> APIRouter:
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 gauges += await _stored_gauges(services)
-                gauges += result_gauges({name: await services.operations.results.of(p) for name, p in periods.items()})
+                results = services.operations.results
+                gauges += result_gauges({name: await results.of(p, amounts="all") for name, p in periods.items()})
         except (SQLAlchemyError, DatabaseClosed, TimeoutError) as error:
             _log.warning("error=<%s> | the metrics from the database are left out", brief(error))
         return Response(generate_latest() + generate_latest(_Collected(gauges)), media_type=EXPOSITION)

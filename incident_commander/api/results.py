@@ -22,7 +22,7 @@ def results_router(services: ApiServices) -> APIRouter:
 
     @router.get("/api/results", summary="MTTD, MTTA, MTTR, MTBF, alert noise, costs and error budgets of a period")
     async def results(window: WindowQuery = ALL) -> Results:
-        return await services.operations.results.of(period(window))
+        return await services.operations.results.of(period(window), amounts="all")
 
     return router
 

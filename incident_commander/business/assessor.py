@@ -21,7 +21,7 @@ from ..sandbox.assumptions import load_assumptions
 from ..store import Database, Unit
 from .cost_file import CostFileError, load_costs
 from .facts import ending_of
-from .impact import LONGEST_LEAD, Fix, Outage, assess
+from .impact import LONGEST_LEAD, Concurrent, Fix, Outage, assess
 
 ROW = "costs"
 """The name of the cost file's row in /health and `doctor`."""
@@ -98,7 +98,9 @@ class Assessor:
         async with self._lock:  # of two incidents that end together, the second must see what the first counted
             async with self._database.read() as unit:
                 costs, others = await _prices(unit), await unit.ledger.recent("impact.assessed", _OVERLAPPING)
-            outage = Outage(spans, alerting, callers, metrics, _fix(record), tuple(_counted(record, spans, others)))
+                concurrent = await _concurrent(unit, incident.id, spans)
+            earlier = tuple(_counted(record, spans, others))
+            outage = Outage(spans, alerting, callers, metrics, _fix(record), earlier, incident.severity, concurrent)
             found = await asyncio.to_thread(assess, outage, costs)
             await self._write(key, incident.id, found.updated({"notes": (*found.notes, *unread)}))
 
@@ -175,6 +177,25 @@ def _spans(record: IncidentRecord) -> tuple[Window, ...]:
             stated = event.payload.get("began_at")
             began = max(spans[-1].end, datetime.fromisoformat(str(stated))) if stated else event.occurred_at
     return () if began else tuple(spans)
+
+
+async def _concurrent(unit: Unit, own: IncidentId, spans: Sequence[Window]) -> tuple[Concurrent, ...]:
+    """The other production incidents of the same time, except false alarms, duplicates and merged ones."""
+    during = Window(start=spans[0].start - LONGEST_LEAD, end=spans[-1].end)
+    found = await unit.incidents.real_between(during)
+    others = [each for each in found if each.id != own and each.services and each.environment not in NOT_PRODUCTION]
+    others = others[-_OVERLAPPING:]
+    changes = await unit.ledger.of_incidents([each.id for each in others], ("incident.status_changed",))
+    endings = {event.incident_id: ending_of(event.key, event.payload) for event in changes}
+    return tuple(
+        Concurrent(
+            Window(start=min(each.began_at, each.opened_at), end=max(each.opened_at, each.ended_at or during.end)),
+            frozenset(name.lower() for name in each.services),
+            each.severity,
+        )
+        for each in others
+        if endings.get(each.id, "outage") == "outage"
+    )
 
 
 def _counted(record: IncidentRecord, spans: Sequence[Window], assessed: Sequence[Event]) -> Iterator[Assessment]:

@@ -1,21 +1,25 @@
 """Reduces the ledger to what metrics need to know of each incident, one event after the other."""
 
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import datetime
 from decimal import Decimal
 from typing import Literal, NamedTuple
 
 from pydantic import TypeAdapter
 
+from ..domain.alert import URGENT
 from ..domain.base import Digest, IncidentId, JsonObject
 from ..domain.findings import Prediction, PredictionOutcome
-from ..domain.impact import Assessment, Costs
+from ..domain.impact import Assessment, Costs, Range
 from ..domain.record import Comparison
+from ..domain.times import is_response, seconds_between, start_of
 from ..store.chain import Archived
-from ..store.milestones import Milestone
-from .impact import DEFAULT_PRICES
+from ..store.milestones import Milestone, Scope
 
 Ending = Literal["outage", "no_outage", "merged"]
+Amounts = Literal["measured", "estimated", "all"]
+"""Which costs of real incidents count: measured impact at the cost file's prices; that and measured impact at default
+prices; or also the upper bounds of what was not measured, which only the API reports."""
 
 _OUTCOMES = TypeAdapter(list[PredictionOutcome])
 _PREDICTIONS = TypeAdapter(list[Prediction])
@@ -35,9 +39,11 @@ class Facts:
 
     Attributes:
         counted_at: When it was opened, on the wall clock. It belongs to the windows that contain this time.
-        began_at: The onset of the trouble where that is known, else the start of the first alert.
+        began_at: Its start, as `domain/times.py` defines it.
         onset_known: False for a practice incident without a fault, which has no time to detect.
-        worked_at: When the agents began.
+        acknowledged_at: When a person first responded.
+        handed_over: A practice incident that ended because a person was called.
+        measured_usd: The part of a real incident's `cost_usd` that metrics show.
         asked_at, answered_at: When a person was first needed, and when one took it or answered after that.
         resolved: A verified action ended it.
         by_people: A person approved or ordered an action.
@@ -51,27 +57,47 @@ class Facts:
     opened_at: datetime
     began_at: datetime
     onset_known: bool = True
-    worked_at: datetime | None = None
+    severity: str = "high"
+    services: tuple[str, ...] = ()
+    acknowledged_at: datetime | None = None
     asked_at: datetime | None = None
     answered_at: datetime | None = None
-    taken: bool = False
     ended_at: datetime | None = None
     ending: Ending = "outage"
     resolved: bool = False
+    handed_over: bool = False
     by_people: bool = False
     alerts: int = 0
     predicted: dict[Digest, datetime] | None = None
     scored: int = 0
     averted: tuple[datetime, ...] = ()
     cost_usd: Bounds | None = None
+    measured_usd: Bounds | None = None
     avoided_usd: Bounds | None = None
-    ai_usd: float = 0
+    ai_usd: float | None = None
     default_prices: bool = False
     lost_minutes: tuple[tuple[str, Bounds], ...] = ()
 
+    @property
+    def is_outage(self) -> bool:
+        """Whether it was a real problem of high or critical severity, and not a warning."""
+        return self.ending == "outage" and self.severity in URGENT
+
     def seconds_until(self, moment: datetime) -> float:
-        """The time from its beginning, which a sender's clock may have put too late."""
-        return max(0.0, (moment - self.began_at).total_seconds())
+        """The time from its start."""
+        return seconds_between(self.began_at, moment)
+
+    def cost(self, amounts: Amounts) -> Bounds | None:
+        """What it cost; None if that is not among these amounts."""
+        if self.practice or amounts == "all":
+            return self.cost_usd
+        if not (self.services or self.is_outage):  # earlier releases charged such a warning with the losses of others
+            return None
+        return self.measured_usd if amounts == "estimated" or not self.default_prices else None
+
+    def saving(self, amounts: Amounts) -> Bounds | None:
+        """What the automatic fix saved; None if there was none, or its cost is not among these amounts."""
+        return self.avoided_usd if self.cost(amounts) else None
 
 
 @dataclass(slots=True)
@@ -104,6 +130,14 @@ class History:
         elif facts := self.incidents.get(event.incident_id):
             _add(facts, event)
 
+    def rescope(self, scope: Scope) -> bool:
+        """Take in an incident's current severity and services, and return whether they changed."""
+        facts = self.incidents.get(scope.incident_id)
+        if facts is None or (facts.severity, facts.services) == (scope.severity, scope.services):
+            return False
+        facts.severity, facts.services = scope.severity, scope.services
+        return True
+
 
 def ending_of(key: str, change: JsonObject) -> Ending:
     """What the event that ends an incident, given by its key and payload, says that it was."""
@@ -114,14 +148,17 @@ def ending_of(key: str, change: JsonObject) -> Ending:
 
 def _opened(event: Milestone) -> Facts:
     practice = event.payload.get("practice_run") is not None
-    began_at = event.payload.get("began_at")
+    stated, service = event.payload.get("began_at"), str(event.payload.get("service") or "")
+    alerted_at = datetime.fromisoformat(str(stated)) if stated else event.occurred_at
     return Facts(
         id=event.incident_id,
         title=str(event.payload.get("title", "")),
         practice=practice,
         counted_at=event.recorded_at if practice else event.occurred_at,
         opened_at=event.occurred_at,
-        began_at=min(event.occurred_at, datetime.fromisoformat(str(began_at))) if began_at else event.occurred_at,
+        began_at=start_of(alerted_at, event.occurred_at)[0],
+        severity=str(event.payload.get("severity", "high")),
+        services=(service.lower(),) if service else (),
     )
 
 
@@ -132,16 +169,11 @@ def _add(facts: Facts, event: Milestone) -> None:
             facts.alerts += 1
         case "alert.moved":
             facts.alerts -= 1
-        case "stage.started":
-            facts.worked_at = event.occurred_at
         case "incident.edited" if payload.get("field") == "title":
             facts.title = str(payload["to"])
         case "incident.status_changed":
             _status_changed(facts, event)
-        case "incident.taken" | "alert.acknowledged":
-            _person_came(facts, event)
-        case "approval.answered" | "order.accepted" if payload.get("answer") != "expired":
-            facts.by_people = True
+        case kind if is_response(kind, payload):
             _person_came(facts, event)
         case "predictions.made":
             facts.predicted = {
@@ -157,21 +189,23 @@ def _add(facts: Facts, event: Milestone) -> None:
 
 def _status_changed(facts: Facts, event: Milestone) -> None:
     status = event.payload.get("to")
-    if status in ("escalated", "awaiting_approval") and not facts.taken:
+    if status in ("escalated", "awaiting_approval") and not facts.acknowledged_at:
         facts.asked_at = facts.asked_at or event.occurred_at
     if status == "closed" and facts.resolved:
         return
-    ended = status in ("resolved", "closed") or (status == "escalated" and facts.practice)
+    facts.handed_over = status == "escalated" and facts.practice
+    ended = status in ("resolved", "closed") or facts.handed_over
     facts.ended_at, facts.resolved = event.occurred_at if ended else None, status == "resolved"
     facts.ending = ending_of(event.key, event.payload)
     if facts.ending != "outage":
-        facts.cost_usd, facts.avoided_usd, facts.lost_minutes = None, None, ()
+        facts.cost_usd, facts.measured_usd, facts.avoided_usd, facts.lost_minutes = None, None, None, ()
 
 
 def _person_came(facts: Facts, event: Milestone) -> None:
-    if facts.asked_at and not facts.taken:
+    if facts.asked_at and not facts.acknowledged_at:
         facts.answered_at = event.occurred_at
-    facts.taken = True
+    facts.acknowledged_at = facts.acknowledged_at or event.occurred_at
+    facts.by_people |= event.kind in ("approval.answered", "order.accepted")
 
 
 def _scored(facts: Facts, payload: JsonObject) -> None:
@@ -185,13 +219,15 @@ def _compared(facts: Facts, comparison: Comparison) -> None:
     ours, human = Decimal(str(comparison.ours_usd)), Decimal(str(comparison.human_usd))
     facts.cost_usd, facts.avoided_usd = Bounds(ours, ours), Bounds(human - ours, human - ours)
     facts.onset_known = comparison.mttd_seconds is not None
-    if comparison.mttd_seconds is not None:
-        facts.began_at = facts.opened_at - timedelta(seconds=comparison.mttd_seconds)
+    facts.began_at, _ = start_of(facts.began_at, facts.opened_at, comparison)
 
 
 def _assessed(facts: Facts, found: Assessment) -> None:
-    facts.began_at = min(facts.opened_at, found.began_at)
-    facts.cost_usd = Bounds(found.cost_usd.low, found.cost_usd.high)
-    facts.avoided_usd = Bounds(found.avoided_usd.low, found.avoided_usd.high) if found.avoided_usd else None
-    facts.ai_usd, facts.default_prices = found.ai_usd, found.provenance.source == DEFAULT_PRICES.source
+    def bounds(amount: Range | None) -> Bounds | None:
+        return Bounds(amount.low, amount.high) if amount else None
+
+    facts.began_at, _ = start_of(found.began_at, facts.opened_at)
+    facts.cost_usd, facts.measured_usd = bounds(found.cost_usd), bounds(found.measured_usd)
+    facts.avoided_usd, facts.ai_usd = bounds(found.avoided_usd), found.ai_usd
+    facts.default_prices = found.has_default_prices
     facts.lost_minutes = tuple((s.service, Bounds(s.lost_minutes.low, s.lost_minutes.high)) for s in found.services)

@@ -1,6 +1,6 @@
 """Computes the metrics of some incidents. Pages, the API, /metrics, CloudWatch and reports all show these figures.
 
-Durations run from the beginning of an incident: the onset of the trouble where that is known, else its first alert.
+`domain/times.py` defines the times that the durations run between.
 """
 
 from collections.abc import Iterable, Sequence
@@ -8,9 +8,11 @@ from datetime import datetime
 from decimal import Decimal
 from statistics import fmean
 
+from ..domain.impact import DEFAULT_SOURCE
 from ..domain.provenance import Figure, Provenance
 from ..domain.texts.wording import counted
-from .facts import Bounds, Facts
+from ..domain.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, seconds_between
+from .facts import Amounts, Bounds, Facts
 
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 SIMULATED = Provenance(
@@ -18,15 +20,15 @@ SIMULATED = Provenance(
 )
 
 
-def figures(incidents: Sequence[Facts], *, practice: bool) -> dict[str, Figure]:
-    """Return the figures by their keys, of only real or only practice incidents."""
+def figures(incidents: Sequence[Facts], *, practice: bool, amounts: Amounts = "measured") -> dict[str, Figure]:
+    """Return the figures by their keys, of only real or only practice incidents. The default amounts may be shown."""
     provenance = SIMULATED if practice else LIVE
-    outages = [each for each in incidents if each.ending == "outage"]
-    found = _durations(outages, provenance) | _counts(incidents, provenance)
+    genuine = [each for each in incidents if each.ending == "outage"]
+    found = _durations(genuine, provenance) | _counts(incidents, provenance)
     if practice:
         del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
-        return found | _practice_money(outages)
-    return found | _real_money(incidents)
+        return found | _practice_money(genuine)
+    return found | _real_money(genuine, amounts)
 
 
 def total(amounts: Iterable[Bounds | None]) -> Bounds | None:
@@ -41,38 +43,43 @@ def money(name: str, amount: Bounds | None, provenance: Provenance, detail: str)
     return Figure(name=name, value=low, high=high, unit="USD", provenance=provenance, detail=detail)
 
 
-def _durations(outages: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
-    def mean(name: str, seconds: Sequence[float], meaning: str, missing: str) -> Figure:
-        detail = f"{meaning}; mean of {len(seconds):,}" if seconds else missing
+def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
+    def mean(name: str, seconds: Sequence[float], meaning: str, missing: str, of: str = "incident") -> Figure:
+        detail = f"Mean time {meaning} ({counted(len(seconds), of)})." if seconds else missing
         value = round(fmean(seconds), 3) if seconds else None
         return Figure(name=name, value=value, unit="seconds", provenance=provenance, detail=detail)
 
-    detected = [each.seconds_until(each.opened_at) for each in outages if each.onset_known]
-    worked = [each.seconds_until(each.worked_at) for each in outages if each.worked_at and each.onset_known]
-    ended = [(each, each.seconds_until(each.ended_at)) for each in outages if each.ended_at]
-    asked = [(each.asked_at, each.answered_at) for each in outages if each.asked_at]
-    waited = [max(0.0, (answered - since).total_seconds()) for since, answered in asked if answered]
-    unanswered = f", without {len(asked) - len(waited):,} that nobody answered" if len(waited) < len(asked) else ""
+    detected = [each.seconds_until(each.opened_at) for each in incidents if each.onset_known]
+    taken = [seconds_between(each.opened_at, each.acknowledged_at) for each in incidents if each.acknowledged_at]
+    ended = [(each, each.seconds_until(each.ended_at)) for each in incidents if each.ended_at and not each.handed_over]
+    waited = [
+        seconds_between(each.asked_at, each.answered_at) for each in incidents if each.asked_at and each.answered_at
+    ]
     return {
-        "mttd": mean("MTTD", detected, "from the beginning until the incident was opened", "no outage"),
-        "mtta": mean("MTTA", worked, "from the beginning until the agents worked on it", "no outage"),
-        "mttr": mean(
-            "MTTR",
-            [seconds for each, seconds in ended if each.resolved],
-            "from the beginning to the end of those that a verified action resolved",
-            "no incident is resolved yet",
-        ),
+        "mttd": mean("MTTD", detected, MEANINGS[TO_DETECT], "No problem has been detected."),
+        "mtta": mean("MTTA", taken, MEANINGS[TO_ACKNOWLEDGE], "No incident has been acknowledged."),
+        "mttr": mean("MTTR", [seconds for _, seconds in ended], MEANINGS[TO_RESOLVE], "No incident has been resolved."),
         "mttr_all": mean(
-            "MTTR of all outages", [seconds for _, seconds in ended], "however they ended", "no outage has ended"
+            "MTTR of outages",
+            [seconds for each, seconds in ended if each.is_outage],
+            "to resolve incidents of high or critical severity",
+            "No incident of high or critical severity has been resolved.",
+            "outage",
         ),
         "time_to_person": mean(
             "time to a person",
             waited,
-            f"from asking until somebody took it or answered{unanswered}",
-            f"nobody answered, {len(asked):,} asked" if asked else "no person was asked",
+            "from the agents' request for help until a person responded",
+            "Nobody has responded to a request from the agents."
+            if any(each.asked_at for each in incidents)
+            else "The agents have not asked for help.",
         ),
         "mtbf": mean(
-            "MTBF", _pauses(outages), "from the end of an outage to the next", "it needs a pause between two outages"
+            "MTBF",
+            _pauses([each for each in incidents if each.is_outage]),
+            "from the end of one outage to the start of the next",
+            "This needs two outages that do not overlap.",
+            "interval",
         ),
     }
 
@@ -100,58 +107,64 @@ def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Fig
     averted = sum(each.ended_at <= by for each in incidents if each.resolved and each.ended_at for by in each.averted)
     alerts = sum(max(1, each.alerts) for each in incidents)
     return {
-        "handled": figure("incidents handled", ended, "count", f"{len(incidents) - ended:,} still open"),
+        "handled": figure("incidents handled", ended, "count", f"Still open: {len(incidents) - ended:,}."),
         "efficiency": figure(
             "efficiency",
             alone / ended if ended else None,
             "ratio",
-            f"{alone:,} of {ended:,} ended were closed verified without a person",
+            f"Fixed automatically: {alone:,} of {ended:,}." if ended else "No incident has ended.",
         ),
         "prevented": figure(
             "prevented",
             averted if scored else None,
             "count",
-            f"of {counted(scored, 'scored prediction')}, those that came true without a response, but not here"
+            f"Predicted problems that were avoided: {averted:,} of {scored:,}."
             if scored
-            else "no prediction was compared with a simulation without a response",
+            else "Avoided problems can be counted only for predictions in practice incidents.",
         ),
         "noise_reduction": figure(
             "alert noise reduction",
             1 - len(incidents) / alerts if alerts else None,
             "ratio",
-            f"{counted(alerts, 'alert')} became {counted(len(incidents), 'incident')}",
+            f"{counted(alerts, 'alert')} became {counted(len(incidents), 'incident')}."
+            if alerts
+            else "No alert has been received.",
         ),
     }
 
 
 def _practice_money(incidents: Sequence[Facts]) -> dict[str, Figure]:
-    compared = counted(sum(each.cost_usd is not None for each in incidents), "incident")
-    against = f"{compared} against the modelled human on the same seed"
+    compared = counted(sum(each.cost_usd is not None for each in incidents), "practice incident")
+    cost, saved = f"Simulated cost of {compared}.", f"Compared with a simulated engineer in {compared}."
     return {
-        "cost": money("cost of incidents", total(each.cost_usd for each in incidents), SIMULATED, compared),
-        "cost_avoided": money("cost avoided", total(each.avoided_usd for each in incidents), SIMULATED, against),
+        "cost": money("cost of incidents", total(each.cost_usd for each in incidents), SIMULATED, cost),
+        "cost_avoided": money("cost saved", total(each.avoided_usd for each in incidents), SIMULATED, saved),
     }
 
 
-def _real_money(incidents: Sequence[Facts]) -> dict[str, Figure]:
-    outages = sum(each.ending == "outage" for each in incidents)
-    priced = [each for each in incidents if each.cost_usd is not None]
+def _real_money(incidents: Sequence[Facts], amounts: Amounts) -> dict[str, Figure]:
+    priced = [each for each in incidents if each.cost(amounts)]
     by_default = sum(each.default_prices for each in priced)
-    sources = ("cost file",) * (by_default < len(priced)) + ("industry default",) * (by_default > 0)
+    sources = ("cost file",) * (by_default < len(priced)) + (DEFAULT_SOURCE,) * (by_default > 0)
     assumed = Provenance(kind="assumed", source=" and ".join(sources) or "no prices used")
-    cost = f"{len(priced):,} of {counted(outages, 'outage')} priced"
-    if by_default:
-        cost += f", {by_default:,} of them at an industry default, because no cost file was set"
+    cost = saved = _why_no_cost(incidents)
     fixed = sum(each.avoided_usd is not None for each in priced)
-    avoided = f"{counted(fixed, 'resolved incident')} against an engineer's assumed times"
-    ai = Decimal(str(round(sum(each.ai_usd for each in priced), 6)))
+    if priced:
+        caveat = f" This is an estimate: industry default prices were used for {by_default:,}." if by_default else ""
+        cost = f"Covers {len(priced):,} of {counted(len(incidents), 'incident')}.{caveat}"
+        saved = f"Estimated for {counted(fixed, 'incident')}, compared with an engineer's assumed response time."
+        saved = saved if fixed else "No incident with a known cost was fixed automatically."
+    spent = [each.ai_usd for each in incidents if each.ai_usd is not None]
+    ai = Decimal(str(round(sum(spent), 6)))
+    on = f"Spent on AI services for {counted(len(spent), 'incident')}." if spent else "No incident has ended."
     return {
-        "cost": money("cost of incidents", total(each.cost_usd for each in priced), assumed, cost),
-        "cost_avoided": money(
-            "cost avoided",
-            total(each.avoided_usd for each in priced),
-            assumed,
-            avoided if fixed else "the agents resolved no priced incident",
-        ),
-        "ai_spend": money("AI spend", Bounds(ai, ai) if priced else None, LIVE, "on the priced outages"),
+        "cost": money("cost of incidents", total(each.cost(amounts) for each in priced), assumed, cost),
+        "cost_avoided": money("cost saved", total(each.avoided_usd for each in priced), assumed, saved),
+        "ai_spend": money("AI spend", Bounds(ai, ai) if spent else None, LIVE, on),
     }
+
+
+def _why_no_cost(incidents: Sequence[Facts]) -> str:
+    if not any(each.ended_at for each in incidents):
+        return "No incident has ended."
+    return "No prices are set." if any(each.cost("estimated") for each in incidents) else "Impact was not measured."

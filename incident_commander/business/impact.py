@@ -6,15 +6,28 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 import numpy as np
+import numpy.typing as npt
 
-from ..domain.impact import ANY_SERVICE, NOTHING, PER_MINUTE, Assessment, Costs, Price, Range, ServiceImpact
+from ..domain.alert import SEVERITIES, URGENT, Severity
+from ..domain.impact import (
+    ANY_SERVICE,
+    BUSINESS,
+    DEFAULT_SOURCE,
+    MEASURED_SHARE,
+    NOTHING,
+    PER_MINUTE,
+    Assessment,
+    Costs,
+    Price,
+    Range,
+    ServiceImpact,
+)
 from ..domain.provenance import Provenance
 from ..domain.telemetry import FloatArray, MetricSeries, Window
 from ..domain.texts import wording as text
 from ..domain.texts.messages import some_of
 from .degradation import NOTICEABLE_SHARE, Curve, curve_of, worst_of
 
-BUSINESS = "the business"
 INDUSTRY_DEFAULT = Price(
     service=BUSINESS,
     item="revenue",
@@ -22,13 +35,14 @@ INDUSTRY_DEFAULT = Price(
     source="IDC's survey of small businesses, as reported at "
     "ibsre.com/downtime-is-money-and-smbs-cant-always-pay-the-bill",
 )
-"""What a minute of total outage is taken to cost without a cost file. It applies once, to the worst service."""
-DEFAULT_PRICES = Provenance(kind="assumed", source="industry default", reason=INDUSTRY_DEFAULT.source)
+"""What a minute of total outage is taken to cost without a cost file. It applies to an incident's worst service."""
+DEFAULT_PRICES = Provenance(kind="assumed", source=DEFAULT_SOURCE, reason=INDUSTRY_DEFAULT.source)
 
 LONGEST_LEAD = timedelta(minutes=30)
 """How long before its first alert an incident may be found to have begun."""
 SERIOUS_SHARE = 0.05
 """A service that is not known to depend on the incident counts only if so many of its requests failed."""
+BoolArray = npt.NDArray[np.bool_]
 _STEP_SECONDS, _MOST_STEPS = 5.0, 2000
 
 
@@ -45,6 +59,15 @@ class Fix:
 
 
 @dataclass(frozen=True, slots=True)
+class Concurrent:
+    """Another incident that was open during `window`, with alerts for these services in lower case."""
+
+    window: Window
+    alerting: frozenset[str]
+    severity: Severity
+
+
+@dataclass(frozen=True, slots=True)
 class Outage:
     """What is known of an ended incident. Service names are in lower case.
 
@@ -52,6 +75,7 @@ class Outage:
         spans: From its first alert to its end; one more for each reopening.
         callers: The services that depend on the alerting ones.
         earlier: The assessments of other incidents. What they have counted of a service is not counted again.
+        concurrent: The other incidents of the same time, whether or not they have ended.
     """
 
     spans: Sequence[Window]
@@ -60,6 +84,13 @@ class Outage:
     metrics: Sequence[MetricSeries] = ()
     fix: Fix | None = None
     earlier: Sequence[Assessment] = ()
+    severity: Severity = "high"
+    concurrent: Sequence[Concurrent] = ()
+
+    @property
+    def is_warning(self) -> bool:
+        """Whether it is of medium or low severity. It is then charged only with failed requests of its own services."""
+        return self.severity not in URGENT
 
 
 def assess(outage: Outage, costs: Costs) -> Assessment:
@@ -71,16 +102,24 @@ def assess(outage: Outage, costs: Costs) -> Assessment:
     times, minutes = _steps(spans)
     prices = _prices(costs, outage.alerting)
     whole = _curves(outage, series, times, {price.service for price in costs.prices})
-    if not costs.of_items(*PER_MINUTE):
-        whole[BUSINESS] = worst_of(list(whole.values()) or [curve_of((), times, 0)])
-    curves = {name: curve.within(_uncounted(name, times, outage.earlier)) for name, curve in sorted(whole.items())}
-    services = tuple(_service(name, curve, minutes, prices.get(name, ())) for name, curve in curves.items())
+    ceded = {name: tuple(_claimed_by_others(name, outage)) for name in whole}
+    counted = {name: _uncounted(name, times, outage.earlier) & ~_during(ceded[name], times) for name in whole}
+    curves = {name: curve.within(counted[name].astype(float)) for name, curve in sorted(whole.items())}
+    has_prices = bool(costs.of_items(*PER_MINUTE))
+    if not has_prices and (curves or not outage.is_warning):
+        measured = [each for each in curves.values() if each.measured.mean() >= MEASURED_SHARE]
+        curves[BUSINESS] = worst_of(measured or list(curves.values()) or [curve_of((), times, 0)])
+    services = tuple(
+        _service(name, curve, minutes, prices.get(name, ())).updated({"left_to_others": ceded.get(name, ())})
+        for name, curve in curves.items()
+    )
 
     # The same people answer for all services. They certainly work while requests fail, and at most all the time.
     rates = [price.amount for each in services for price in each.prices if price.item == "people"]
     people = max(rates, key=lambda rate: rate.high, default=NOTHING)
     failing = np.max([np.zeros(times.shape), *(each.low for each in curves.values())], axis=0) >= NOTICEABLE_SHARE
-    people_usd = people.times(Range.of(float(minutes[failing].sum()), float(minutes.sum()), 4))
+    most = minutes[failing] if outage.is_warning else minutes
+    people_usd = people.times(Range.of(float(minutes[failing].sum()), float(most.sum()), 4))
 
     return Assessment(
         spans=spans,
@@ -88,8 +127,8 @@ def assess(outage: Outage, costs: Costs) -> Assessment:
         people_usd=people_usd,
         cost_usd=Range.total((people_usd, *(each.cost_usd for each in services))),
         avoided_usd=_avoided(outage, outage.fix, services, curves, times) if outage.fix else None,
-        provenance=DEFAULT_PRICES if BUSINESS in curves else Provenance(kind="assumed", source="cost file"),
-        notes=tuple(_notes(outage, services, times)),
+        provenance=Provenance(kind="assumed", source="cost file") if has_prices else DEFAULT_PRICES,
+        notes=tuple(_notes(outage, services, [name for name, own in counted.items() if not own.all()])),
     )
 
 
@@ -109,8 +148,9 @@ def _onset(outage: Outage, series: Mapping[str, Sequence[MetricSeries]]) -> date
     alerted = outage.spans[0].start
     before = alerted.timestamp() - np.arange(_STEP_SECONDS / 2, LONGEST_LEAD.total_seconds(), _STEP_SECONDS)
     failing = np.zeros(before.shape, dtype=bool)
-    for name in (outage.alerting | outage.callers) & series.keys():
-        failing |= curve_of(series[name], before, alerted.timestamp()).low >= NOTICEABLE_SHARE
+    for name in (outage.alerting if outage.is_warning else outage.alerting | outage.callers) & series.keys():
+        own = ~_during(tuple(_claimed_by_others(name, outage)), before)
+        failing |= own & (curve_of(series[name], before, alerted.timestamp()).low >= NOTICEABLE_SHARE)
     steps = failing.size if failing.all() else int(np.argmin(failing))
     return alerted - timedelta(seconds=steps * _STEP_SECONDS)
 
@@ -128,26 +168,46 @@ def _steps(spans: Sequence[Window]) -> tuple[FloatArray, FloatArray]:
 def _curves(
     outage: Outage, series: Mapping[str, Sequence[MetricSeries]], times: FloatArray, listed: set[str]
 ) -> dict[str, Curve]:
-    """The curves of the alerting services, and of those of the cost file that depend on them or visibly failed."""
+    """The curves of the alerting services and, for an outage, of priced ones that depend on them or visibly failed."""
     found = {}
-    for name in outage.alerting | listed - {ANY_SERVICE}:
+    for name in outage.alerting if outage.is_warning else outage.alerting | listed - {ANY_SERVICE}:
         curve = curve_of(series.get(name, ()), times, outage.spans[0].start.timestamp())
-        # An alert that names no service may be about any.
-        if name in outage.alerting or name in outage.callers or not outage.alerting:
+        if outage.is_warning:
+            found[name] = Curve(curve.low, curve.low, curve.low, curve.measured)
+        elif name in outage.alerting or name in outage.callers:
             found[name] = curve
         elif curve.low.max() >= SERIOUS_SHARE:
             found[name] = Curve(curve.low, curve.seen, curve.seen, curve.measured)
     return found
 
 
-def _uncounted(service: str, times: FloatArray, earlier: Sequence[Assessment]) -> FloatArray:
-    """0 at the times for which another incident has counted the service, else 1."""
-    free = np.ones(times.shape)
+def _claimed_by_others(service: str, outage: Outage) -> Iterator[Window]:
+    """The times in which another incident has the better claim to a service's loss.
+
+    Outages come before warnings, then an incident with an alert for the service, then the more severe one.
+    """
+
+    def claim(each: Outage | Concurrent) -> tuple[bool, bool, int]:
+        return each.severity in URGENT, service in each.alerting, -SEVERITIES.index(each.severity)
+
+    return (each.window for each in outage.concurrent if service in each.alerting and claim(each) > claim(outage))
+
+
+def _uncounted(service: str, times: FloatArray, earlier: Sequence[Assessment]) -> BoolArray:
+    """False at the times for which another incident has counted the service."""
+    free = np.ones(times.shape, dtype=bool)
     for other in earlier:
-        if any(each.service == service for each in other.services):
-            for span in other.spans:
-                free[(times >= span.start.timestamp()) & (times < span.end.timestamp())] = 0
+        for each in other.services:
+            if each.service == service:
+                free &= ~_during(other.spans, times) | _during(each.left_to_others, times)
     return free
+
+
+def _during(windows: Sequence[Window], times: FloatArray) -> BoolArray:
+    inside = np.zeros(times.shape, dtype=bool)
+    for window in windows:
+        inside |= (times >= window.start.timestamp()) & (times < window.end.timestamp())
+    return inside
 
 
 def _service(name: str, curve: Curve, minutes: FloatArray, prices: tuple[Price, ...]) -> ServiceImpact:
@@ -188,15 +248,16 @@ def _avoided(
     return Range.total(map(of_service, services))
 
 
-def _notes(outage: Outage, services: Sequence[ServiceImpact], times: FloatArray) -> Iterator[str]:
+def _notes(outage: Outage, services: Sequence[ServiceImpact], shared: Sequence[str]) -> Iterator[str]:
     if any(each.service == BUSINESS for each in services):
-        yield f"No prices are set, so a minute of total outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}."
+        rate = text.whole_usd(INDUSTRY_DEFAULT.amount.low, INDUSTRY_DEFAULT.amount.high)
+        yield f"No prices are set, so a minute of total outage is assumed to cost {rate}."
     elif unpriced := [each.service for each in services if not each.prices]:
         yield f"The cost file has no price for {some_of(unpriced, 5)}."
-    if any(each.measured_share < 1 for each in services):
+    if not outage.is_warning and any(each.measured_share < 1 for each in services):
         yield "Where nothing was measured, the range runs from no loss to a total outage."
-    if shared := [each.service for each in services if not _uncounted(each.service, times, outage.earlier).all()]:
-        yield f"Part of the loss of {some_of(shared, 5)} is counted in another incident of the same time."
+    if shared:
+        yield f"Part of the impact on {some_of(sorted(shared), 5)} belongs to another incident at the same time."
     if outage.fix is not None:
         soonest, latest = (text.duration(seconds) for seconds in outage.fix.engineer_seconds)
         yield f"An engineer is assumed to apply the same fix {soonest} to {latest} after the alert."

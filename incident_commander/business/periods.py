@@ -50,6 +50,14 @@ class Period(Value):
                 return period_of(kind, self.start - _DAY)
         return _between(self.start - (self.end - self.start), self.start)
 
+    def comparable(self, now: datetime) -> "Period | None":
+        """The period before it. While this one is running, only as many days of that one as have begun of this."""
+        earlier = self.before()
+        if earlier is None or earlier.start is None or self.start is None or not self.holds(now):
+            return earlier
+        end = earlier.start + ((now - self.start) // _DAY + 1) * _DAY
+        return earlier if end >= earlier.end else _between(earlier.start, end)
+
 
 def period_of(written: str, now: datetime) -> Period:
     """Return the period that a text names at `now`. `7d` is today and the six days before. Raises BadPeriod."""

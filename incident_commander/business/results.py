@@ -15,12 +15,14 @@ from ..domain.impact import Costs, Range
 from ..domain.provenance import Figure, Provenance
 from ..store import Database
 from ..store.milestones import Milestone
-from .facts import Bounds, Facts, History
+from .facts import Amounts, Bounds, Facts, History
 from .figures import figures, money, total
 from .periods import Period
+from .trends import Step, steps_of
 
 LISTED = 10
 """How many of the most expensive incidents are listed, and how many of the open ones."""
+Within = tuple[str, ...] | None
 _EVENTS_AT_ONCE = 5000
 _MONTH = timedelta(days=30)
 _log = structlog.get_logger(__name__)
@@ -51,6 +53,7 @@ class ListedIncident(Value):
     resolved: bool
     cost_usd: tuple[float, float] | None
     avoided_usd: tuple[float, float] | None
+    severity: str
 
 
 class EnvironmentResults(Value):
@@ -58,6 +61,10 @@ class EnvironmentResults(Value):
 
     Attributes:
         open: How many have not ended. They have no duration and no cost yet.
+        outages: How many were of high or critical severity, and no false alarms.
+        estimable: How many have measured impact but only default prices.
+        longest_outages: Of those that have ended.
+        oldest_open: Outages come before warnings.
     """
 
     incidents: int
@@ -65,6 +72,9 @@ class EnvironmentResults(Value):
     figures: dict[str, Figure]
     most_expensive: tuple[ListedIncident, ...]
     oldest_open: tuple[ListedIncident, ...]
+    outages: int
+    estimable: int
+    longest_outages: tuple[ListedIncident, ...]
 
 
 class Results(Value):
@@ -83,72 +93,135 @@ class Results(Value):
     archived: bool
 
 
+class Trend(Value):
+    """The results of a period, with those of the period before and of each day, or other step, within it.
+
+    Attributes:
+        to_date: The period is not over. `before` then covers only as many days as have begun.
+        before: None for all time.
+    """
+
+    results: Results
+    before: Results | None
+    to_date: bool
+    live: tuple[Step, ...]
+    practice: tuple[Step, ...]
+
+
 class LedgerResults:
-    """Computes results. It reads each event once, and keeps a few hundred bytes of each incident."""
+    """Computes results. It reads each event once, and keeps a few hundred bytes of each incident.
+
+    In its methods, `within` limits the results to the incidents of some services, named in lower case. The default
+    `amounts` are those that pages and reports may show without being asked.
+    """
 
     def __init__(self, database: Database) -> None:
         self._database = database
         self._history = History()
         self._read = 0
-        self._known = LRUCache[Period, Results](32)
+        self._known = LRUCache[tuple[Period, Within, Amounts], Results](64)
+        self._trends = LRUCache[tuple[Period, Within, Amounts, datetime], Trend](32)
         self._lock = asyncio.Lock()
 
-    async def of(self, period: Period) -> Results:
+    async def of(self, period: Period, *, within: Within = None, amounts: Amounts = "measured") -> Results:
         """Return the results of a period as the ledger is now."""
         async with self._lock:
+            await self._catch_up()
+            return self._results(period, within, amounts)
+
+    async def trend(
+        self, period: Period, now: datetime, *, within: Within = None, amounts: Amounts = "measured"
+    ) -> Trend:
+        """Return the results of a period with their history up to `now`."""
+        key = period, within, amounts, now.replace(minute=0, second=0, microsecond=0)
+        async with self._lock:
+            await self._catch_up()
+            if key not in self._trends:
+                earlier, inside = period.comparable(now), _inside(self._history, period, within)
+                self._trends[key] = Trend(
+                    results=self._results(period, within, amounts),
+                    before=self._results(earlier, within, amounts) if earlier else None,
+                    to_date=period.holds(now),
+                    live=steps_of([each for each in inside if not each.practice], period, now, amounts, practice=False),
+                    practice=steps_of([each for each in inside if each.practice], period, now, amounts, practice=True),
+                )
+            return self._trends[key]
+
+    def _results(self, period: Period, within: Within, amounts: Amounts) -> Results:
+        key = period, within, amounts
+        if key not in self._known:
+            self._known[key] = results_of(self._history, period, within, amounts)
+        return self._known[key]
+
+    async def _catch_up(self) -> None:
+        async with self._database.read() as unit:
+            newest = await unit.milestones.newest()
+        while self._read < newest:
+            last = min(newest, self._read + _EVENTS_AT_ONCE)
             async with self._database.read() as unit:
-                newest = await unit.milestones.newest()
-            while self._read < newest:
-                last = min(newest, self._read + _EVENTS_AT_ONCE)
-                async with self._database.read() as unit:
-                    events = await unit.milestones.between(self._read, last)
-                for event in events:
-                    self._add(event)
-                self._read = last
-                await asyncio.sleep(0)  # SQLite is read in the event loop
-            if period not in self._known:
-                self._known[period] = results_of(self._history, period)
-            return self._known[period]
+                events = await unit.milestones.between(self._read, last)
+                scopes = await unit.milestones.scopes(self._read, last)
+            for event in events:
+                self._add(event)
+            if sum(map(self._history.rescope, scopes)) or events:
+                self._known.clear()
+                self._trends.clear()
+            self._read = last
+            await asyncio.sleep(0)  # SQLite is read in the event loop
 
     def _add(self, event: Milestone) -> None:
-        self._known.clear()
         try:
             self._history.add(event)
         except (ValueError, KeyError, AttributeError) as error:  # one damaged event must not stop /metrics for good
             _log.error(f"sequence=<{event.sequence}> | left out of the results; run `ledger verify`: {error!r}")
 
 
-def results_of(history: History, period: Period) -> Results:
+def results_of(history: History, period: Period, within: Within = None, amounts: Amounts = "measured") -> Results:
     """Return the results of the incidents that were opened in a period. Merged ones count where they went."""
-    inside = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.ending != "merged"]
-    real = [each for each in inside if not each.practice]
+    inside = _inside(history, period, within)
+    real, drills = [each for each in inside if not each.practice], [each for each in inside if each.practice]
     costs = [(since, each) for since, each in history.costs if since < period.end]
-    spend = {"infrastructure_spend": _infrastructure(costs, period)}
+    spend = {"infrastructure_spend": _infrastructure(costs if within is None else (), period)}
     return Results(
         period=period,
-        live=_environment(real, figures(real, practice=False) | spend),
-        practice=_environment(drills := [each for each in inside if each.practice], figures(drills, practice=True)),
-        error_budgets=tuple(_budgets(real, costs, period)),
+        live=_environment(real, figures(real, practice=False, amounts=amounts) | spend, amounts),
+        practice=_environment(drills, figures(drills, practice=True), amounts),
+        error_budgets=tuple(each for each in _budgets(real, costs, period) if within is None or each.service in within),
         passed=history.last_at is not None and history.last_at >= period.end,
         archived=history.archived_at is not None and (period.start is None or period.start < history.archived_at),
     )
 
 
-def _environment(incidents: Sequence[Facts], found: dict[str, Figure]) -> EnvironmentResults:
+def _inside(history: History, period: Period, within: Within) -> list[Facts]:
+    found = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.ending != "merged"]
+    return found if within is None else [each for each in found if any(name in within for name in each.services)]
+
+
+def _environment(incidents: Sequence[Facts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
+    def listed(some: Sequence[Facts]) -> tuple[ListedIncident, ...]:
+        return tuple(_listed(each, amounts) for each in some[:LISTED])
+
     unfinished = [each for each in incidents if each.ended_at is None]
-    priced = (each for each in incidents if each.cost_usd and each.ended_at)
+    priced = (each for each in incidents if each.cost(amounts) and each.ended_at)
+    outages = [each for each in incidents if each.is_outage]
+    ended = (each for each in outages if each.ended_at)
     return EnvironmentResults(
         incidents=len(incidents),
         open=len(unfinished),
         figures=found,
-        most_expensive=tuple(map(_listed, nlargest(LISTED, priced, key=lambda each: each.cost_usd or ()))),
-        oldest_open=tuple(map(_listed, unfinished[:LISTED])),
+        most_expensive=listed(nlargest(LISTED, priced, key=lambda each: each.cost(amounts) or ())),
+        oldest_open=listed(sorted(unfinished, key=lambda each: not each.is_outage)),
+        outages=len(outages),
+        estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),
+        longest_outages=listed(
+            nlargest(LISTED, ended, key=lambda each: (each.ended_at or each.began_at) - each.began_at)
+        ),
     )
 
 
-def _listed(facts: Facts) -> ListedIncident:
+def _listed(facts: Facts, amounts: Amounts) -> ListedIncident:
     cost, avoided = (
-        (float(each.low), float(each.high)) if each else None for each in (facts.cost_usd, facts.avoided_usd)
+        (float(each.low), float(each.high)) if each else None for each in (facts.cost(amounts), facts.saving(amounts))
     )
     return ListedIncident(
         id=facts.id,
@@ -158,6 +231,7 @@ def _listed(facts: Facts) -> ListedIncident:
         resolved=facts.resolved,
         cost_usd=cost,
         avoided_usd=avoided,
+        severity=facts.severity,
     )
 
 
@@ -169,9 +243,9 @@ def _infrastructure(costs: Sequence[tuple[datetime, Costs]], period: Period) -> 
         if start < until and (prices := each.of_items("infrastructure")):
             monthly, months = Range.total(price.amount for price in prices), Decimal((until - start) / _MONTH)
             parts.append((start, Bounds(monthly.low * months, monthly.high * months)))
-    detail = "the cost file names none"
+    detail = "The cost file lists no infrastructure cost."
     if parts:
-        detail = f"from {parts[0][0]:%Y-%m-%d %H:%M} to {period.end:%Y-%m-%d %H:%M} UTC"
+        detail = f"The cost of running Incident Commander from {parts[0][0]:%Y-%m-%d} to the end of the period."
     assumed = Provenance(kind="assumed", source="cost file")
     return money("infrastructure spend", total(amount for _, amount in parts), assumed, detail)
 

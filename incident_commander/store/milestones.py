@@ -7,10 +7,11 @@ import structlog
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, union_all
 
+from ..domain.alert import Severity
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
 from .repository import Repository
-from .tables import EventRow
+from .tables import EventRow, IncidentRow
 
 
 class Milestone(NamedTuple):
@@ -25,8 +26,17 @@ class Milestone(NamedTuple):
     payload: JsonObject
 
 
+class Scope(NamedTuple):
+    """An incident's current severity, and its services in lower case."""
+
+    incident_id: IncidentId
+    severity: Severity
+    services: tuple[str, ...]
+
+
 _log = structlog.get_logger(__name__)
 _EVENT = EventRow.metadata.tables["ledger_events"].c
+_INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _Query = Select[int, str, IncidentId, EventKind, str, str, str]
 
 
@@ -44,7 +54,6 @@ _BETWEEN = union_all(
         "impact.assessed", "costs.set", "incidents.archived",
     ),
     _of_kinds("alert.grouped", "alert.moved", "alert.acknowledged", "incident.taken", "order.accepted", payload=False),
-    _of_kinds("stage.started", payload=False, where=_EVENT.key.endswith("/detect/stage.started/1")),
     _of_kinds("predictions.made", "predictions.scored", where=_EVENT.clock == "simulated"),
 )  # fmt: skip
 
@@ -55,6 +64,13 @@ class Milestones(Repository):
     async def newest(self) -> int:
         """The sequence number of the ledger's last event of any kind; 0 if it is empty."""
         return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
+
+    async def scopes(self, after: int, last: int) -> list[Scope]:
+        """The scopes of the incidents that have an event of any kind after one sequence number and up to another."""
+        changed = select(_EVENT.incident_id).where(_EVENT.sequence > after, _EVENT.sequence <= last)
+        query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services).where(_INCIDENT.id.in_(changed))
+        rows = await self._session.execute(query)
+        return [Scope(key, severity, tuple(filter(None, names.split("\n")))) for key, severity, names in rows]
 
     async def between(self, after: int, last: int) -> list[Milestone]:
         """The milestones after one sequence number and up to another, oldest first.

@@ -62,9 +62,7 @@ def figure_row(figure: Figure) -> FigureRow:
     known = figure.value is not None and figure.provenance.available
     return FigureRow(
         name=figure.name[:1].upper() + figure.name[1:],
-        text=text.between(figure.value, figure.high, figure.unit)
-        if figure.value is not None and known
-        else "not known yet",
+        text=_figure_text(figure.value, figure) if figure.value is not None and known else "No data",
         known=known,
         value=figure.value if known else None,
         unit=figure.unit,
@@ -72,6 +70,10 @@ def figure_row(figure: Figure) -> FigureRow:
         source=figure.provenance.source,
         note=figure.detail or figure.provenance.reason,
     )
+
+
+def _figure_text(value: float, figure: Figure) -> str:
+    return text.whole_usd(value, figure.high) if figure.unit == "USD" else text.between(value, figure.high, figure.unit)
 
 
 def agent_row(name: AgentName, agent_runs: Sequence[AgentRun], incidents: Sequence[Incident]) -> AgentRow:

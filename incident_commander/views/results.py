@@ -1,13 +1,33 @@
-"""The error budgets of a period as rows, and the choice of the period."""
+"""The figures of a period with their trends, its error budgets, and the choice of the period, as rows."""
 
 from typing import Literal
 
-from ..business.results import ErrorBudget
+from ..business.results import ErrorBudget, Trend
 from ..domain.base import Value
+from ..domain.provenance import Figure
 from ..domain.texts import wording as text
+from .board import FigureRow, figure_row
 
-ARCHIVED = "Incidents have been archived since this period began. Those are not counted."
-BUDGETS_COUNT = "Minutes of total outage. Only incidents that have ended and were priced are counted."
+ARCHIVED = "Archived incidents are not included."
+BUDGETS_COUNT = "Budgets are in minutes of total outage. Open incidents are not included."
+_BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
+_NEITHER_BETTER = frozenset(("handled", "ai_spend", "infrastructure_spend"))
+
+
+class TrendRow(FigureRow):
+    """A figure with its change against the period before.
+
+    Attributes:
+        before: Its text in the period before; empty if it was not known then.
+        change: `Down 25%`, `Up 4 points` or `No change`; empty if there is nothing to compare.
+        history: Its value in each step of the period, oldest first.
+    """
+
+    key: str
+    before: str = ""
+    change: str = ""
+    tone: Literal["better", "worse", "neutral"] = "neutral"
+    history: tuple[float | None, ...] = ()
 
 
 class BudgetRow(Value):
@@ -57,6 +77,40 @@ class ExecutiveView(Value):
     versions: tuple[VersionLink, ...] = ()
 
 
+def trend_rows(trend: Trend, *, practice: bool = False) -> dict[str, TrendRow]:
+    """Return the figures of the real incidents, or of the practice ones, by their keys."""
+    now, steps = (trend.results.practice, trend.practice) if practice else (trend.results.live, trend.live)
+    before = trend.before and (trend.before.practice if practice else trend.before.live)
+    rows = {}
+    for key, figure in now.figures.items():
+        row = TrendRow(**dict(figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
+        # A period without any incident may be one from before the installation.
+        earlier = before.figures[key] if before and before.incidents else None
+        rows[key] = _compared(row, figure, earlier) if earlier else row
+    return rows
+
+
+def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
+    """The row with its change. Ranges are compared by their lower bounds, which are what was measured."""
+    if earlier.value is None:
+        return row
+    row = row.updated({"before": figure_row(earlier).text})
+    if figure.value is None:
+        return row
+    difference = figure.value - earlier.value
+    if row.text == row.before or not difference:
+        return row.updated({"change": "No change"})
+    if figure.unit == "ratio":
+        size = text.counted(max(1, round(abs(difference) * 100)), "point")
+    elif figure.unit == "count" or earlier.value <= 0:
+        size = text.whole_usd(abs(difference)) if figure.unit == "USD" else text.quantity(abs(difference), figure.unit)
+    else:
+        size = f"{max(0.01, abs(difference) / earlier.value):,.0%}"
+    better = (difference > 0) == (row.key in _BETTER_IF_HIGHER)
+    tone = "neutral" if row.key in _NEITHER_BETTER else "better" if better else "worse"
+    return row.updated({"change": f"{'Up' if difference > 0 else 'Down'} {size}", "tone": tone})
+
+
 def budget_row(budget: ErrorBudget) -> BudgetRow:
     """Convert an error budget to a row."""
     state: Literal["met", "unmet", "unknown"] = (
@@ -69,5 +123,5 @@ def budget_row(budget: ErrorBudget) -> BudgetRow:
         lost=budget.lost_minutes.text("min"),
         used=budget.used.text("ratio"),
         state=state,
-        state_text={"met": "Within", "unmet": "Used up", "unknown": "May be used up"}[state],
+        state_text={"met": "Within budget", "unmet": "Used up", "unknown": "May be used up"}[state],
     )

@@ -6,7 +6,7 @@ from itertools import count
 import numpy as np
 
 from incident_commander.business.cost_file import read_costs
-from incident_commander.business.facts import History
+from incident_commander.business.facts import Amounts, History
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import Results, results_of
 from incident_commander.domain.base import IncidentId, JsonObject, ServiceName, Value
@@ -51,10 +51,13 @@ def status(name: str, to: str, minutes: float, key: str = "", **more: str) -> Ne
     return event(name, "incident.status_changed", minutes, {"from": "open", "to": to, "reason": "", **more}, key)
 
 
-def incident(name: str, began: float, lasts: float | None, ends="resolved", alerts=1, title="") -> list[NewEvent]:
+def incident(
+    name: str, began: float, lasts: float | None, ends="resolved", alerts=1, title="", **more
+) -> list[NewEvent]:
     """One that is opened a minute after it began. Its name begins with `drill` if it is a practice incident."""
     run = "run-1" if name.startswith("drill") else None
     opened = {"title": title or name, "practice_run": run, "began_at": at(began).isoformat()}
+    opened |= {"severity": "high", "service": "checkout"} | more
     return [
         event(name, "incident.opened", began + 1, opened),
         *(event(name, "alert.grouped", began + 1) for _ in range(alerts)),
@@ -63,18 +66,27 @@ def incident(name: str, began: float, lasts: float | None, ends="resolved", aler
     ]
 
 
-def priced(name: str, began: float, low: float, high: float, avoided: Range | None = None) -> NewEvent:
+def priced(
+    name: str, began: float, low: float, high: float, avoided: Range | None = None, source="cost file", measured=1
+) -> NewEvent:
     """An assessment in which checkout loses a minute for each 100 USD."""
     cost, lost = Range.of(low, high), Range.of(low / 100, high / 100)
     found = Assessment(
         spans=(Window(start=at(began), end=at(began + 5)),),
         services=(
-            ServiceImpact(service="checkout", lost_minutes=lost, worst_share=1, measured_share=1, cost_usd=cost),
+            ServiceImpact(
+                service="checkout",
+                lost_minutes=lost,
+                worst_share=1,
+                measured_share=measured,
+                cost_usd=cost,
+                prices=COSTS.prices[:1],
+            ),
         ),
         cost_usd=cost,
         avoided_usd=avoided,
         ai_usd=0.25,
-        provenance=Provenance(kind="assumed", source="cost file"),
+        provenance=Provenance(kind="assumed", source=source),
     )
     return event(name, "impact.assessed", began + 5, found)
 
@@ -91,11 +103,11 @@ def costs_set(minutes: float = -60 * 24 * 40) -> NewEvent:
     return event(INSTALLATION, "costs.set", minutes, COSTS)
 
 
-def results(*events: NewEvent, window: str = "2026-11") -> Results:
+def results(*events: NewEvent, window: str = "2026-11", amounts: Amounts = "measured") -> Results:
     history = History()
     for number, e in enumerate(events):
         history.add(Milestone(number, e.key, e.incident_id, e.kind, e.occurred_at, e.occurred_at, e.payload))
-    return results_of(history, period_of(window, START))
+    return results_of(history, period_of(window, START), amounts=amounts)
 
 
 async def write(database: Database, *events: NewEvent) -> None:

@@ -94,7 +94,7 @@ async def test_false_alarms_and_other_environments_cost_nothing(tmp_path: Path) 
 
 async def test_a_server_prices_an_incident_when_its_alert_ends(tmp_path: Path) -> None:
     (tmp_path / "costs.csv").write_text(COST_FILE)
-    labels = {"alertname": "HighErrorRatio", "service": "checkout"}
+    labels = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
     async with commander(sqlite_home(tmp_path), cost_file=tmp_path / "costs.csv") as serving:
 
         async def prices() -> list[Costs] | None:

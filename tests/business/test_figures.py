@@ -1,15 +1,20 @@
 """The metrics: from ledger events alone, practice never added to real, nothing invented."""
 
+from typing import get_args
+
 import pytest
 
+from incident_commander.business.facts import Amounts
 from incident_commander.business.periods import BadPeriod, period_of
-from incident_commander.business.results import EnvironmentResults
+from incident_commander.business.results import EnvironmentResults, LedgerResults
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.event import INSTALLATION, NewEvent
 from incident_commander.domain.findings import Prediction
 from incident_commander.domain.impact import Costs, Range
+from incident_commander.views.results import trend_rows
 
-from .ledgers import START, at, compared, costs_set, event, incident, priced, results, status
+from ..store.databases import Home, opened
+from .ledgers import START, at, compared, costs_set, event, incident, priced, results, status, write
 
 DAY = 24 * 60
 
@@ -51,7 +56,7 @@ def test_durations_and_counts_of_real_incidents() -> None:
         event("d", "incident.taken", 274),
     )
     assert found == {
-        "mttd": 60, "mtta": 90, "mttr": 900, "mttr_all": 1800, "time_to_person": 240, "mtbf": 5400, "handled": 3,
+        "mttd": 60, "mtta": 480, "mttr": 1800, "mttr_all": 1800, "time_to_person": 240, "mtbf": 5400, "handled": 3,
         "efficiency": 2 / 3, "prevented": None, "noise_reduction": 0.6, "cost": None, "cost_avoided": None,
         "ai_spend": None, "infrastructure_spend": None,
     }  # fmt: skip
@@ -136,6 +141,47 @@ def test_costs_add_up_as_ranges_next_to_the_spend() -> None:
     assert [each.id for each in found.live.most_expensive] == ["a", "b"]
     (budget,) = found.error_budgets
     assert (budget.allowed_minutes, budget.used) == (43.2, Range.of(10 / 43.2, 50 / 43.2, 4))
+
+
+def test_amounts_need_measured_impact_and_default_prices_are_an_estimate_on_request() -> None:
+    events = [
+        *(each for name in "abc" for each in incident(name, 0, 10)),
+        priced("a", 0, 1, 2),
+        priced("b", 0, 10, 20, source="industry default"),
+        priced("c", 0, 0, 500_000, measured=0),
+        *incident("warning", 0, 10, severity="medium", service=""),
+        priced("warning", 0, 0, 3000),
+    ]
+    costs = {amounts: results(*events, amounts=amounts).live.figures["cost"] for amounts in get_args(Amounts)}
+
+    assert {amounts: each.high for amounts, each in costs.items()} == {"measured": 2, "estimated": 22, "all": 503_022}
+    assert "This is an estimate" in costs["estimated"].detail
+    assert [each.id for each in results(*events).live.most_expensive] == ["a"]
+
+
+def test_warnings_count_as_incidents_but_not_as_outages() -> None:
+    found = results(*incident("a", 0, 10), *incident("warning", 20, 50, "closed", severity="low")).live
+    assert (found.outages, [each.id for each in found.longest_outages]) == (1, ["a"])
+    assert [values(found)[key] for key in ("mttr", "mttr_all", "mtbf")] == [1800, 600, None]
+
+
+async def test_a_running_period_is_compared_with_as_many_days_of_the_one_before(home: Home) -> None:
+    async with opened(home) as database:
+        await write(
+            database,
+            *incident("1 October", -32 * DAY, 40),
+            *incident("30 October", -3 * DAY, 500),
+            *incident("2 November", 0, 10),
+            *incident("search", 0, 50, service="search"),
+        )
+        ledger, month = LedgerResults(database), period_of("month", START)
+        rows = trend_rows(await ledger.trend(month, at(DAY)))
+        own = trend_rows(await ledger.trend(month, at(DAY), within=("search",)))
+
+    mttr = rows["mttr"]
+    assert (mttr.text, mttr.before, mttr.change, mttr.tone) == ("30 min", "40 min", "Down 25%", "better")
+    assert (mttr.history, rows["handled"].change) == ((None, 1800, None), "Up 1")
+    assert (own["mttr"].text, own["mttr"].before, own["handled"].history) == ("50 min", "", (0, 1, 0))
 
 
 def test_a_later_cost_file_does_not_change_a_period_that_is_over() -> None:

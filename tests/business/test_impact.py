@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.business.cost_file import read_costs
-from incident_commander.business.impact import Fix, Outage, assess
+from incident_commander.business.impact import Concurrent, Fix, Outage, assess
 from incident_commander.domain.impact import NOTHING, Costs, Price, Range
 from incident_commander.domain.telemetry import MetricSeries, Window
 
@@ -71,6 +71,33 @@ def test_two_incidents_of_the_same_time_do_not_count_a_loss_twice() -> None:
     first = outage(FAST, series("checkout", "error_ratio", 0, (0, 15, 1)))
     second = replace(first, spans=[Window(start=at(5), end=at(15))], earlier=[assess(first, COSTS)])
     assert (lost(first), lost(second)) == ({"checkout": Range.of(10, 10)}, {"checkout": Range.of(5, 5)})
+
+
+def test_a_loss_goes_to_the_incident_of_the_service_whichever_ends_first() -> None:
+    metrics = FAST, series("checkout", "error_ratio", 0, (0, 10, 1))
+    own = Concurrent(Window(start=at(0), end=at(10)), frozenset({"checkout"}), "high")
+    others = (
+        outage(*metrics, alerting="db", callers=frozenset({"checkout"}), concurrent=[own]),
+        outage(*metrics, severity="low", concurrent=[own]),
+        replace(outage(*metrics, severity="medium"), alerting=frozenset()),
+    )
+    for costs in (COSTS, Costs()):
+        earlier = [assess(each, costs) for each in others]
+        assert [each.cost_usd.low for each in earlier] == [0, 0, 0]
+        assert [each.cost_usd for each in earlier[1:]] == [NOTHING, NOTHING]
+        assert assess(outage(*metrics, earlier=earlier), costs) == assess(outage(*metrics), costs)
+
+
+def test_an_amount_is_stated_only_for_measured_impact_and_default_prices_only_on_request() -> None:
+    measured = outage(FAST, series("checkout", "error_ratio", 0, (0, 10, 0.5)))
+    by_default = assess(measured, Costs())
+
+    assert assess(outage(), COSTS).sentences(estimate=True) == ("Impact was not measured.",)
+    assert (
+        assess(measured, COSTS).sentences()[0] == "The incident cost $4,020 to $6,540, at the prices of the cost file."
+    )
+    assert "$" not in " ".join(by_default.sentences())
+    assert by_default.sentences(estimate=True)[0] == "The estimated cost is $685 to $2,135, at industry default prices."
 
 
 def test_without_a_cost_file_the_cited_default_applies_once() -> None:

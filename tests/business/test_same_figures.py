@@ -12,7 +12,7 @@ from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults, Results
 from incident_commander.domain.event import NewEvent
 from incident_commander.domain.impact import Range
-from incident_commander.domain.texts.wording import between
+from incident_commander.domain.texts.wording import between, whole_usd
 from incident_commander.operating.cloudwatch.metrics import publish
 from incident_commander.ui.demo.assumptions import in_force
 from incident_commander.ui.demo.frames import Played
@@ -76,7 +76,9 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
         if not found.incidents:
             continue
         known = {key: each for key, each in found.figures.items() if each.value is not None}
-        assert [row.text for row in rows if row.known] == [between(f.value, f.high, f.unit) for f in known.values()]
+        assert [row.text for row in rows if row.known] == [
+            whole_usd(f.value, f.high) if f.unit == "USD" else between(f.value, f.high, f.unit) for f in known.values()
+        ]
         assert reported(report, section) == {row.name: row.text for row in rows}
         gauges = [each.value for each in samples if each.labels.get("environment") == name]
         assert sorted(gauges) == sorted(v for each in known.values() for v in (each.value, each.high) if v is not None)
@@ -107,13 +109,13 @@ async def test_ops_and_the_report_have_the_figures_that_demo_shows_of_a_run(serv
     await write(served.database, *(NewEvent(**each.model_dump(include=fields)) for each in recording.events))
     played = Played(recording, in_force(recording.assumptions, {}))
     end = played.frame(played.seconds)
-    demo = {"MTTD": end.ours.mttd, "MTTA": end.ours.mtta, "MTTR": end.ours.mttr, "Cost of incidents": end.ours.usd}
+    demo = {"MTTD": end.ours.mttd, "MTTR": end.ours.mttr}
     ops = {row.name: row.text for row in (await tab(served, "results", "all")).practice_figures}
 
     assert {name: ops[name] for name in demo} == {
-        name: cell.text if cell.state == "reached" else "not known yet" for name, cell in demo.items()
+        name: cell.text if cell.state == "reached" else "No data" for name, cell in demo.items()
     }
-    assert ops["Cost avoided"] == end.saved
+    assert ops["Cost saved"] == whole_usd(played.saved_usd_at(played.seconds))
     assert reported((await served.client.get(REPORT, params={"window": "all"})).text, "Practice") == ops
     if end.ours.mttr.state == "reached":
         assert f"which is {ops['MTTR']} before the end" in postmortem(recording.incident, recording.events)
@@ -124,7 +126,7 @@ async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served)
     report = (await served.client.get(REPORT, params={"window": "2026-11"})).text
     assert "**1 incident is still open.**" in report
     assert reported(report, "Figures")["Cost of incidents"] == "$1,235 to $5,012"
-    assert "| MTTR of all outages | 22 min | 45 min |" in report
+    assert "| MTTR of outages | 22 min | 45 min |" in report
     html = as_html(report)
     assert html.count("&lt;img src=x&gt; | **bold** [a](https://example.com) `x` # big") == 2
 
@@ -166,7 +168,7 @@ async def test_a_damaged_event_is_left_out_and_the_others_count(served: Served, 
     damage = "UPDATE ledger_events SET payload = ? WHERE kind = 'impact.assessed' AND incident_id = 'a'"
     tamper(served.folder, [(damage, (payload,))])
     cost = (await served.client.get("/api/results")).json()["live"]["figures"]["cost"]
-    assert (cost["high"], cost["detail"]) == (12.5, "1 of 4 outages priced")
+    assert (cost["high"], cost["detail"]) == (12.5, "Covers 1 of 4 incidents.")
 
 
 async def test_a_wrong_window_is_refused_everywhere(served: Served) -> None:

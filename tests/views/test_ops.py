@@ -33,7 +33,7 @@ def test_a_quiet_installation_shows_figures_health_and_agents_that_have_not_run(
 def test_a_figure_that_is_not_known_says_so_and_names_its_reason() -> None:
     mttr, efficiency = story.view(until=0).figures
     assert (mttr.text, mttr.kind, mttr.source) == ("3 min 4 s", "simulated", "practice company")
-    assert (efficiency.text, efficiency.value, efficiency.note) == ("not known yet", None, "none has ended")
+    assert (efficiency.text, efficiency.value, efficiency.note) == ("No data", None, "none has ended")
 
 
 def test_the_head_tells_simulated_time_from_the_wall_clock() -> None:

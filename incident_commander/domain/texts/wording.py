@@ -82,6 +82,14 @@ def usd(value: float | Decimal) -> str:
     return f"{sign}${amount:,.0f}" if amount >= 1000 else f"{sign}${amount:,.2f}"
 
 
+def whole_usd(low: float | Decimal, high: float | Decimal | None = None) -> str:
+    """An amount or a range without cents, for headlines: `$912`, `$120 to $340`, `under $1`."""
+    bounds = (low, low if high is None else high)
+    if 0 < bounds[1] < 0.995 and low >= 0:
+        return "under $1"
+    return " to ".join(dict.fromkeys(f"{'-' if round(each) < 0 else ''}${abs(round(each)):,}" for each in bounds))
+
+
 def exact_usd(value: Decimal) -> str:
     """US dollars for amounts that may be far below a cent: two significant digits, or cents."""
     if value == 0 or abs(value) >= Decimal("0.1"):

@@ -57,7 +57,7 @@ async def _incidents(operations: Operations, now: datetime) -> list[_Point]:
         _Point("live", "ActiveIncidents", len(active)),
         _Point("live", "AwaitingApproval", sum(each.status == "awaiting_approval" for each in active)),
     ]
-    results = await operations.results.of(period_of(ALL, now))
+    results = await operations.results.of(period_of(ALL, now), amounts="all")
     for source, found in (("live", results.live), ("practice", results.practice)):
         # Of a range, this is the lower bound.
         points += (_Point(source, name, found.figures[key].value, unit) for key, (name, unit) in _FIGURES.items())

@@ -90,7 +90,7 @@ def _summary(results: Results) -> Iterator[str]:
     if not live.incidents:
         yield "There was no real incident."
         return
-    yield f"{live.figures['noise_reduction'].detail}."
+    yield live.figures["noise_reduction"].detail
     sentences = {
         "mttr_all": "An outage lasted {} on average.",
         "cost": "Outages cost {}" + (", at an industry default." if _by_default(live.figures["cost"]) else "."),

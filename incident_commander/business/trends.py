@@ -1,0 +1,58 @@
+"""Divides a period into hours, days or longer steps, and computes the figures of each."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from math import ceil
+
+from ..domain.base import UtcDatetime, Value
+from .facts import Amounts, Facts
+from .figures import figures
+from .periods import Period
+
+STEPS = {
+    "hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "30 days": timedelta(30),
+    "year": timedelta(365),
+}  # fmt: skip
+MOST_STEPS = 48
+"""The shortest step is used that gives no more bars than these."""
+
+
+class Step(Value):
+    """The incidents that were opened in one step of a period.
+
+    Attributes:
+        length: A key of STEPS.
+        values: Each figure by its key; None if it is not known, and the lower bound if it is a range.
+    """
+
+    start: UtcDatetime
+    length: str
+    incidents: int
+    outages: int
+    values: dict[str, float | None]
+
+
+def steps_of(
+    incidents: Sequence[Facts], period: Period, now: datetime, amounts: Amounts, *, practice: bool
+) -> tuple[Step, ...]:
+    """Return the steps of a period that have begun, oldest first. All time begins on the day of the first incident."""
+    first = min((each.counted_at for each in incidents), default=now)
+    start = period.start or first.replace(hour=0, minute=0, second=0, microsecond=0)
+    name = next((name for name, step in STEPS.items() if (period.end - start) / step <= MOST_STEPS), "year")
+    grouped: dict[int, list[Facts]] = defaultdict(list)
+    for each in incidents:
+        grouped[(each.counted_at - start) // STEPS[name]].append(each)
+    begun = min(ceil((period.end - start) / STEPS[name]), (now - start) // STEPS[name] + 1)
+
+    def step(place: int) -> Step:
+        found = figures(grouped[place], practice=practice, amounts=amounts)
+        return Step(
+            start=start + place * STEPS[name],
+            length=name,
+            incidents=len(grouped[place]),
+            outages=sum(each.is_outage for each in grouped[place]),
+            values={key: figure.value for key, figure in found.items()},
+        )
+
+    return tuple(map(step, range(max([begun, *(place + 1 for place in grouped)]))))
