@@ -2,7 +2,7 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Query, Request
+from fastapi import APIRouter, Depends, Path, Query, Request
 from pydantic import BaseModel
 
 from ..consensus.certificate_file import CertificateFile
@@ -80,7 +80,13 @@ class Timeline(BaseModel):
 
 def incidents_router(services: ApiServices) -> APIRouter:
     """`GET /api/incidents`, `/api/incidents/{incident_id}`, and its `/timeline` and `/certificate`."""
-    router = APIRouter(tags=["incidents"], responses={422: {"model": Problem}, 503: {"model": Problem}})
+
+    async def hurry() -> None:
+        await services.operations.demos.hurry()
+
+    router = APIRouter(
+        tags=["incidents"], responses={422: {"model": Problem}, 503: {"model": Problem}}, dependencies=[Depends(hurry)]
+    )
     missing: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 
     @router.get("/api/incidents", summary="Incidents, the newest first")

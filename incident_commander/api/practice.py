@@ -24,11 +24,15 @@ EXPOSITION = "text/plain; version=0.0.4; charset=utf-8"
 class DemoRequest(BaseModel):
     """Which practice scenario to start. All fields are optional.
 
+    A request without any field starts the demo that /ops shows in about 45 seconds. It goes on at full speed as soon as
+    a program reads incidents or a run's report through this API.
+
     Attributes:
         pace: Simulated seconds per second of real time; null: simulated time stops while the response computes.
         external_alerting: True if your own Prometheus scrapes `/sandbox/metrics` and sends the alerts; needs a pace.
         approver: Who answers approvals: the simulated operator, or a person (on /ops, by REST or in Slack).
         faults: Voters that are made to fail in this run, and how.
+        watch: True: the response pauses so that a person can follow it, also while it is read. False: it never does.
     """
 
     model_config = ConfigDict(extra="forbid", strict=True)
@@ -39,6 +43,7 @@ class DemoRequest(BaseModel):
     external_alerting: bool = False
     approver: ApproverKind = "modelled"
     faults: dict[Voter, VoterFault] = {}
+    watch: bool = False
 
 
 class DemoUrls(BaseModel):
@@ -88,13 +93,16 @@ def practice_router(services: ApiServices, permission: Permission) -> APIRouter:
             )
         try:
             async with permission.place_for_a_run(request.user):
-                run = await services.operations.start_scenario(
+                is_demo = not wanted.model_fields_set or (wanted.watch and wanted.model_fields_set == {"watch"})
+                shown = await services.operations.demos.start(until_read=not wanted.watch) if is_demo else None
+                run = shown or await services.operations.start_scenario(
                     wanted.scenario,
                     wanted.seed,
                     pace=wanted.pace,
                     external_alerting=wanted.external_alerting,
                     approver=wanted.approver,
                     faults=wanted.faults,
+                    watched=wanted.watch,
                 )
         except ValueError as error:
             raise Refused(422, "body", wanted.scenario, str(error), f"scenarios are {', '.join(names)}") from error
@@ -121,6 +129,7 @@ def practice_router(services: ApiServices, permission: Permission) -> APIRouter:
         summary="A practice run's report, once it has ended",
     )
     async def report(run_id: Annotated[str, Path(pattern=ID_PATTERN)]) -> Response:
+        await services.operations.demos.hurry()
         judged = await services.operations.run_report(RunId(run_id))
         if judged is None:
             return JSONResponse(UnderWay(run_id=run_id).model_dump(), status_code=202)

@@ -56,6 +56,7 @@ from ..reasoning.services import configured
 from ..replay.stored_votes import StoredVotes
 from ..response.ai_advisor import AiAdvisor
 from ..response.approvals import Approvals
+from ..response.demo import Demos
 from ..response.faults import Faults
 from ..response.follow_up import FollowUp
 from ..response.lifecycle import Lifecycle
@@ -214,6 +215,7 @@ def build(
         company=company,
         environments=environments,
         lifecycle=lifecycle,
+        demos=Demos(database, company, lifecycle.practise, settings.demo_seconds),
         approvals=approvals,
         intake=intake,
         manual=manual,

@@ -14,6 +14,20 @@ from .provenance import Provenance
 ApproverKind = Literal["modelled", "person"]
 
 
+class Pacing(Value):
+    """How the response in a practice run is slowed down for people to watch.
+
+    Attributes:
+        seconds: About how long it takes on the wall clock; 0 for full speed.
+        quiet: Whether nobody is notified of it.
+        until_read: Whether it goes on at full speed once a program reads incidents or reports through the API.
+    """
+
+    seconds: float = Field(ge=0)
+    quiet: bool = False
+    until_read: bool = False
+
+
 class PracticeRun(Value):
     """One practice run.
 
@@ -26,6 +40,7 @@ class PracticeRun(Value):
         opened_at: Simulated time up to which that history was computed in advance.
         started_at: Wall clock.
         clock_at: Simulated time reached, if time moves only on request.
+        pacing: None if the response does not pause.
     """
 
     id: RunId
@@ -40,6 +55,8 @@ class PracticeRun(Value):
     started_at: UtcDatetime
     clock_at: UtcDatetime
     ended: bool = False
+    # Not serialised when None, so that recordings keep their digest.
+    pacing: Pacing | None = Field(default=None, exclude_if=lambda pacing: pacing is None)
 
 
 class JournalEntry(Value):

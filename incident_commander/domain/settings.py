@@ -351,6 +351,9 @@ class Settings(BaseSettings):
         default={}, description="secret of each alert source, for a token or an HMAC; none: anybody may send alerts"
     )
     practice_runs: int = Field(default=20, ge=1, description="how many practice runs visitors may have running at once")
+    demo_seconds: float = Field(
+        default=45, ge=0, le=600, description="about how long a practice incident started on a page takes; 0: no pauses"
+    )
     public_url: PublicUrl = Field(
         default="", description="URL of the pages in the browser, with port and sub-path; empty: this machine"
     )

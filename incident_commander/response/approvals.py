@@ -154,6 +154,8 @@ class Approvals:
         await self._deliver(incident_id, given)
 
     async def _pending(self, unit: Unit, incident: Incident) -> PendingApproval | None:
+        if await unit.practice.is_quiet(incident.practice_run):
+            return None  # the simulated operator answers it
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
         asked = record.plan(record.request.plan) if record.request else None
         return pending_approval(record, self._catalogue, await _denials(unit, incident.id, asked))

@@ -23,6 +23,7 @@ from ..domain.texts.wording import duration
 from ..store import Database
 from ..store.upkeep.outage import despite_outages
 from .follow_up import is_due
+from .pacing import paced
 from .stage_context import Next, StageContext, load_record, open_desk
 from .stages import MOST_ROUNDS, Stages
 from .workflows.engine import Engine
@@ -318,6 +319,7 @@ class Lifecycle:
             if finished is not None:
                 return TypeAdapter[Next](Next).validate_python(finished.payload["next"])
             context = await open_desk(self._database, self._environments, record, stage, round, part)
+            context = await paced(self._database, context, part)
             if stage not in ("communicate", "learn") and await self._is_reset(record.incident):
                 following = await _close(context)
             elif _is_cancelled(record, stage):

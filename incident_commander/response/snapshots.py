@@ -1,7 +1,7 @@
 """Stores and loads the snapshot of an incident's telemetry."""
 
 from collections.abc import Iterable, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import numpy as np
 
@@ -14,6 +14,7 @@ from ..domain.findings import Anomaly, Diagnosis
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricSeries, MetricTrace, Observations, Snapshot, Window, from_epoch
+from ..sandbox.alarms import load_rules
 from ..store import Database, Unit
 from .observe import LONGEST_WAVE
 from .stage_context import StageContext
@@ -21,6 +22,7 @@ from .stage_context import StageContext
 PLOTS, POINTS = 3, 120
 MOST_CALLS, MOST_CHANGES = 200, 50
 LONGEST_PLOT = timedelta(hours=24)
+_BEFORE_ALERT = timedelta(minutes=12)
 
 
 async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
@@ -66,13 +68,13 @@ def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> S
     )
 
 
-async def extend_snapshot(database: Database, context: StageContext) -> None:
-    """Continue the stored metrics until now, to show what became of them."""
+async def extend_snapshot(database: Database, context: StageContext, until: datetime | None = None) -> None:
+    """Continue the stored metrics until the start of the stage, or `until`, to show what became of them."""
     async with database.read() as unit:
         snapshot = await load_snapshot(unit, context.incident.id)
     if snapshot.window is None or not snapshot.traces:
         return
-    window = Window(start=snapshot.window.start, end=min(context.began_at, snapshot.window.end + LONGEST_WAVE))
+    window = Window(start=snapshot.window.start, end=min(until or context.began_at, snapshot.window.end + LONGEST_WAVE))
     try:
         traces = _traces(snapshot.traces, await context.environment.metrics.metrics(window))
     except SourceUnavailable as error:
@@ -80,6 +82,28 @@ async def extend_snapshot(database: Database, context: StageContext) -> None:
         return
     if len(traces) == len(snapshot.traces):
         await _store(database, context.incident.id, snapshot.updated({"traces": traces}))
+
+
+async def follow_metrics(database: Database, context: StageContext) -> None:
+    """Continue the plots of a practice incident until now: its snapshot, and the metric of its first alert."""
+    now = await context.environment.clock.now()
+    await extend_snapshot(database, context, now)
+    first = context.record.of_kind("alert.grouped")[0].payload
+    watched = [(first["service"], rule.metric) for rule in load_rules() if rule.alertname == first["name"]]
+    metrics = await context.environment.metrics.metrics(
+        Window(start=context.incident.began_at - _BEFORE_ALERT, end=now)
+    )
+    for series in metrics:
+        if (series.service, series.metric) in watched and (trace := _sampled(series)):
+            async with database.write() as unit:
+                await unit.values.put(f"{_name(context.incident.id)}/alerted", trace.model_dump(mode="json"))
+                await unit.incidents.update(await unit.incidents.get(context.incident.id))  # redraws its page
+
+
+async def load_alerted(unit: Unit, incident_id: IncidentId) -> MetricTrace | None:
+    """The metric of the first alert, as `follow_metrics` stored it; None if it did not."""
+    stored = await unit.values.get(f"{_name(incident_id)}/alerted")
+    return MetricTrace.model_validate(stored) if stored else None
 
 
 def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> list[Anomaly]:

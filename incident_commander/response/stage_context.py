@@ -39,6 +39,7 @@ class StageContext:
         round: The round of voting it belongs to; 1 for a stage that runs once.
         gaps: The telemetry that the stage could not read.
         error: Why the stage was skipped; empty if it was not.
+        quiet: Whether its updates are only recorded, and sent to nobody.
     """
 
     def __init__(
@@ -59,6 +60,7 @@ class StageContext:
         self._prefix = f"{record.incident.id}/{stage}{f'/{round}' if round > 1 else ''}{part}"
         self.gaps: tuple[Gap, ...] = ()
         self.error = ""
+        self.quiet = False
         self._database = database
         self._drafted: list[NewEvent] = []
         self._counts: dict[str, int] = {}

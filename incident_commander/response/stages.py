@@ -450,7 +450,8 @@ class Stages:
             update = drafted(
                 update, await self._ask_ai(context, lambda advisor: advisor.on_words(context.incident, update))
             )
-        update = await self.notifier.send(update)
+        if not context.quiet:
+            update = await self.notifier.send(update)
         await context.note("update.published", "communication", update, name=moment)
         if update.delivered_to or update.failures:
             await context.flush()

@@ -15,7 +15,7 @@ from ..domain.fault import VoterFault
 from ..domain.findings import Prediction
 from ..domain.incident import Incident
 from ..domain.ports import Environment, Policy
-from ..domain.practice import Answer, ApproverKind, Baseline, Courses, PracticeRun
+from ..domain.practice import Answer, ApproverKind, Baseline, Courses, Pacing, PracticeRun
 from ..domain.telemetry import Topology
 from ..store import Database
 from .alarms import Alarms
@@ -153,6 +153,7 @@ class PracticeCompany:
         external_alerting: bool = False,
         approver: ApproverKind = "modelled",
         faults: Mapping[Voter, VoterFault] | None = None,
+        pacing: Pacing | None = None,
     ) -> PracticeRun:
         """Start a run and compute its quiet history. Scenario or seed None: chosen at random.
 
@@ -182,6 +183,7 @@ class PracticeCompany:
             opened_at=opened_at,
             started_at=self._wall(),
             clock_at=opened_at,
+            pacing=pacing,
         )
         await self._runs.add(run)
         if self._leads:

@@ -35,6 +35,16 @@ class PracticeRuns(Repository):
         """
         return PracticeRun.model_validate_json((await self._row(run_id)).document)
 
+    async def find(self, run_id: RunId | None) -> PracticeRun | None:
+        """One run; None if there is none with that id."""
+        row = await self._session.get(PracticeRunRow, run_id) if run_id else None
+        return None if row is None else PracticeRun.model_validate_json(row.document)
+
+    async def is_quiet(self, run_id: RunId | None) -> bool:
+        """Whether nobody may be notified of a run's incidents."""
+        run = await self.find(run_id)
+        return run is not None and run.pacing is not None and run.pacing.quiet
+
     async def active(self) -> tuple[PracticeRun, ...]:
         """The runs that have not ended, the oldest first."""
         query = select(col(PracticeRunRow.document)).where(col(PracticeRunRow.ended).is_(False))

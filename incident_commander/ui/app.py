@@ -53,6 +53,7 @@ def app_of(
             "/ai.css",
             "/charts.css",
             "/demo.css",
+            "/practice.css",
             "/transparency.css",
         ],
         html_lang="en",

@@ -14,7 +14,7 @@ from ..domain.fault import VoterFault
 from ..domain.health import HealthRow
 from ..domain.incident import Incident
 from ..domain.ports import Environments
-from ..domain.practice import ApproverKind, PracticeRun
+from ..domain.practice import ApproverKind, Pacing, PracticeRun
 from ..domain.record import IncidentRecord
 from ..ingest import Intake
 from ..reasoning.services import ServiceState
@@ -22,6 +22,7 @@ from ..replay.run_report import LedgerState, RunReport, judge_run
 from ..replay.stored_votes import StoredVotes
 from ..response.ai_advisor import AiAdvisor
 from ..response.approvals import Approvals
+from ..response.demo import Demos
 from ..response.faults import Faults
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
@@ -53,6 +54,7 @@ class Operations:
     company: PracticeCompany
     environments: Environments
     lifecycle: Lifecycle
+    demos: Demos
     approvals: Approvals
     intake: Intake
     manual: ManualControl
@@ -93,6 +95,7 @@ class Operations:
         external_alerting: bool = False,
         approver: ApproverKind = "modelled",
         faults: Mapping[Voter, VoterFault] | None = None,
+        watched: bool = False,
     ) -> PracticeRun:
         """Start a practice run as a durable workflow. Without a scenario or seed, the practice company chooses.
 
@@ -101,14 +104,22 @@ class Operations:
             external_alerting: True if external servers scrape its metrics and send its alerts.
             approver: Who answers approval requests: the modelled operator or a person.
             faults: The voters with an injected fault, and which fault.
+            watched: Whether the response pauses, so that a person can follow it.
 
         Raises:
             ValueError: The scenario, seed or pace is invalid; the message says what is valid.
         """
         if external_alerting and pace is None:
             raise ValueError("external servers can only alert on a run with its own clock: set a pace")
+        pacing = Pacing(seconds=self.demos.seconds) if watched else None
         run = await self.company.start(
-            scenario, seed, pace=pace, external_alerting=external_alerting, approver=approver, faults=faults
+            scenario,
+            seed,
+            pace=pace,
+            external_alerting=external_alerting,
+            approver=approver,
+            faults=faults,
+            pacing=pacing,
         )
         await self.lifecycle.practise(run.id)
         return run

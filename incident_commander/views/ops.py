@@ -31,6 +31,7 @@ from .operator import (
     TrustClassRow,
 )
 from .pages.attention import News
+from .pages.demo import DemoView
 from .pages.incident_list import GroupRow, IncidentRow, ListView
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
@@ -114,6 +115,9 @@ class OpsView(Value):
     news: News = News()
     kill_switch: KillSwitchView = KillSwitchView()
     tab: str = ""
+
+    demo: DemoView = DemoView()
+    demo_plot: ChartView = ChartView()
 
     listing: ListView = ListView()
     groups: tuple[GroupRow, ...] = ()

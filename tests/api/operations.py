@@ -25,6 +25,7 @@ READS = {
     "company.exposition",
     "company.scenarios",
     "database.subscribe",
+    "demos.hurry",
     "faults.changes",
     "faults.live",
     "memory.learned",
@@ -57,6 +58,7 @@ class MockedOperations(Operations):
         self.company.scenarios.return_value = (scenario_named("database_cascade"), scenario_named("memory_leak"))
         self.company.start.side_effect = _start
         self.company.exposition.return_value = '# TYPE request_rate gauge\nrequest_rate{service="checkout"} 5\n'
+        self.demos.start.return_value, self.demos.seconds = None, 45
         self.approvals.pending.return_value = (asked(),)
         self.trust.kill_switch.return_value = KillSwitch(on=False, by="", reason="", at=None)
         self.trust.throw_kill_switch.side_effect = _throw_kill_switch

@@ -9,6 +9,7 @@ from reflex_base.constants.state import FIELD_MARKER
 from reflex_base.event import EventSpec
 
 from ...domain.practice import ApproverKind
+from ...response.people.permission import TooManyRuns
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
 from ..hosting.links import server_url
@@ -21,6 +22,8 @@ SEED_LIMIT = 2**32
 PATH = "/ops"
 LONGEST_WAIT_SECONDS = 3600
 """How long a page that was opened before the incident response had started waits for it."""
+_SHOW_DEMO = "setTimeout(() => document.getElementById('demo-incident')?.scrollIntoView({block: 'nearest'}), 500)"
+"""Scrolls to the demo's panel, which arrives with the next live update."""
 
 
 class _Live(OpsView):
@@ -82,6 +85,8 @@ class OpsState(rx.State):
     notice: str = ""
     started: str = ""
     problem: str = ""
+    demo_starting: bool = False
+    demo_problem: str = ""
     waiting: str = ""
     """Why the incident response is not running; empty if it is."""
 
@@ -93,6 +98,7 @@ class OpsState(rx.State):
         if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
         self.busy, self.origin = "", server_url(self.router)
+        self.demo_starting, self.demo_problem = False, ""
         try:
             services = running()
         except NotRunning as error:
@@ -120,6 +126,27 @@ class OpsState(rx.State):
         """Go to the address of the list with these filters, or of the results of this period."""
         address = Address.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
         return rx.redirect(address.href) if address.page in ("list", "practice", "automation") else None
+
+    @rx.event(background=True)
+    async def run_demo(self) -> EventSpec | None:
+        """Start the demo unless one is running, and show it on /ops."""
+        async with self:
+            self.demo_starting, self.demo_problem = True, ""
+            elsewhere = self.router.url.path.rstrip("/") != PATH
+        problem = ""
+        try:
+            demos = running().operations.demos
+            if await demos.running() is None:
+                async with access().place_for_a_run(CALLER.get()):
+                    await demos.start(quiet=True)
+        except (TooManyRuns, NotRunning) as error:
+            problem = f"The demo did not start: {error}."
+        except Exception as error:  # show any error to the viewer, and enable the control again
+            log.exception("the demo did not start")
+            problem = f"The demo did not start: {error}."
+        async with self:
+            self.demo_starting, self.demo_problem = False, problem
+        return None if problem else rx.redirect(PATH) if elsewhere else rx.call_script(_SHOW_DEMO)
 
     @rx.event(background=True)
     async def start_scenario(self, form: dict[str, str]) -> None:

@@ -26,6 +26,8 @@ async def newest_news(unit: Unit, moment: Moment, within: tuple[str, ...] | None
         incident, asks = await unit.incidents.get(event.incident_id), event.kind == "approval.requested"
         if incident.ended_at or (incident.status != "awaiting_approval" if asks else incident.practice_run):
             continue
+        if await unit.practice.is_quiet(incident.practice_run):
+            continue
         if is_within(incident, within) and await unit.incident_list.group_of(incident.id, moment) != "quiet":
             what = "Approval needed" if asks else f"New {incident.severity} incident"
             where = " in practice" if incident.practice_run else ""

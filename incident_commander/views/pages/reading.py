@@ -29,6 +29,7 @@ from ..recording.folder import RecordingsFolder
 from ..reports.status.file import StatusFile
 from .address import BACKTEST, OF_PERIOD, RECORDING, Address, is_within
 from .attention import News, newest_news
+from .demo import demo_views
 from .incident import IncidentData, tab_view, top_view
 from .incident_list import IncidentRow, incident_list, incident_row
 from .postmortem import postmortem_view
@@ -65,7 +66,8 @@ class Pages:
             case "list" | "practice":
                 async with self.operations.database.read() as unit:
                     listing, groups, rows = await incident_list(unit, address, await moment(unit, datetime.now(UTC)))
-                return OpsView(listing=listing, groups=groups, incidents=rows)
+                    demo, demo_plot = await demo_views(unit, datetime.now(UTC), address.within)
+                return OpsView(listing=listing, groups=groups, incidents=rows, demo=demo, demo_plot=demo_plot)
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
             case "automation":

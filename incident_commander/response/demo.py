@@ -1,0 +1,102 @@
+"""Starts the demo: the one practice run that /ops shows in its demo panel."""
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+
+from ..domain.base import RunId
+from ..domain.incident import Incident
+from ..domain.practice import Pacing, PracticeRun
+from ..sandbox import PracticeCompany
+from ..store import Database, Unit
+
+CASES = (("database_cascade", 3), ("ddos_attack", 2))
+"""The scenarios and seeds that demos take in turn. In each, the agents fix the incident without an approval."""
+
+_NEWEST = "demo"
+_LOOK_SECONDS = 0.05
+_LONGEST_CATCH_UP_SECONDS = 10.0
+
+
+@dataclass(frozen=True, slots=True)
+class Demo:
+    """A demo's run, and its incident once the first alert has fired."""
+
+    run: PracticeRun
+    incident: Incident | None
+
+    @property
+    def is_running(self) -> bool:
+        """Whether there is still something to watch."""
+        return not self.run.ended and (self.incident is None or self.incident.ended_at is None)
+
+
+async def newest_demo(unit: Unit) -> Demo | None:
+    """The demo that was started last; None if there has been none."""
+    stored = await unit.values.get(_NEWEST)
+    run = await unit.practice.find(RunId(str(stored["run"]))) if stored else None
+    if run is None:
+        return None
+    incidents = await unit.incidents.page(limit=100, practice_run=run.id)
+    return Demo(run, incidents[-1] if incidents else None)
+
+
+@dataclass(slots=True)
+class Demos:
+    """Starts demos, one at a time.
+
+    Attributes:
+        practise: Starts the workflow of a run.
+        seconds: About how long a paced run takes.
+    """
+
+    database: Database
+    company: PracticeCompany
+    practise: Callable[[RunId], Awaitable[None]]
+    seconds: float
+    _starting: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
+
+    async def running(self) -> PracticeRun | None:
+        """The run of the demo that is going on; None if none is."""
+        async with self.database.read() as unit:
+            demo = await newest_demo(unit)
+        return demo.run if demo and demo.is_running else None
+
+    async def start(self, *, quiet: bool = False, until_read: bool = False) -> PracticeRun | None:
+        """Start the next demo and return its run; None if one is running already. See `Pacing` for the arguments."""
+        async with self._starting:
+            async with self.database.read() as unit:
+                last = await newest_demo(unit)
+            if last and last.is_running:
+                return None
+            before = (last.run.scenario, last.run.seed) if last else None
+            scenario, seed = CASES[(CASES.index(before) + 1) % len(CASES) if before in CASES else 0]
+            pacing = Pacing(seconds=self.seconds, quiet=quiet, until_read=until_read)
+            run = await self.company.start(scenario, seed, pacing=pacing)
+            async with self.database.write() as unit:
+                other = await newest_demo(unit)  # another worker may have been quicker
+                if first := not (other and other.is_running):
+                    await unit.values.put(_NEWEST, {"run": run.id})
+            await (self.practise if first else self.company.end)(run.id)
+            return run if first else None
+
+    async def hurry(self) -> None:
+        """Let a demo that is paced only until it is read go on at full speed, and wait while it makes up lost time."""
+        async with self.database.read() as unit:
+            demo = await newest_demo(unit)
+        if demo is None or demo.run.ended or demo.run.pacing is None or not demo.run.pacing.until_read:
+            return
+        async with self.database.write() as unit:
+            run = await unit.practice.get(demo.run.id)
+            await unit.practice.update(run.updated({"pacing": Pacing(seconds=0)}))
+        lost_seconds = (datetime.now(UTC) - run.started_at).total_seconds()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(min(lost_seconds, _LONGEST_CATCH_UP_SECONDS)):
+                while not await self._has_ended(run.id):  # noqa: ASYNC110 - another worker may end it
+                    await asyncio.sleep(_LOOK_SECONDS)
+
+    async def _has_ended(self, run_id: RunId) -> bool:
+        async with self.database.read() as unit:
+            return (await unit.practice.get(run_id)).ended

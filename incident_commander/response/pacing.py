@@ -1,0 +1,142 @@
+"""Slows the response to a practice incident down, so that a person can follow it.
+
+A paced stage does the same work and writes the same events, with pauses between them. The simulated clock stands still
+during a pause, so no result changes, and a pause holds no worker and no transaction. Pauses are not stored: after a
+crash, the interrupted stage runs again like any other.
+"""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from math import ceil
+
+from ..domain.ballot import VOTERS
+from ..domain.base import IncidentId, Value
+from ..domain.event import EventKind
+from ..domain.incident import STAGES, ClockKind, Stage
+from ..domain.ports import Clock
+from ..domain.practice import PracticeRun
+from ..store import Database
+from .snapshots import follow_metrics
+from .stage_context import StageContext
+
+_AT_START: dict[Stage, float] = {
+    "detect": 4.5, "diagnose": 4.5, "predict": 3, "propose": 3, "deliberate": 1.5, "authorise": 1, "execute": 0.5,
+    "communicate": 2,
+}  # fmt: skip
+"""The pause before each stage's work. Like those below, it is in seconds of a run that takes about 45."""
+_AFTER_BALLOT = 1.3
+_WHILE_TIME_PASSES: dict[Stage, tuple[float, timedelta]] = {
+    "execute": (6, timedelta(0)), "verify": (9.5, timedelta(minutes=3)),
+}  # fmt: skip
+"""The seconds in which a stage's simulated time passes, and the least simulated time that they are spread over."""
+_STEP = timedelta(seconds=15)
+"""The plot grows by one scrape at a time."""
+_LOOK_SECONDS = 0.1
+"""How soon a pause ends after its run was reset or hurried."""
+
+
+async def paced(database: Database, context: StageContext, part: str) -> StageContext:
+    """The context of a stage that has begun: unchanged, or for a paced run one that pauses, after its first pause."""
+    if context.incident.practice_run is None:
+        return context
+    async with database.read() as unit:
+        run = await unit.practice.get(context.incident.practice_run)
+    if run.pacing is None:
+        return context
+    slowed = _PacedContext(database, context, part, run)
+    await slowed.pause(_AT_START.get(context.stage, 0), plot=True)
+    return slowed
+
+
+class _PacedContext(StageContext):
+    """Writes each ballot on its own, and lets simulated time pass in small steps."""
+
+    def __init__(self, database: Database, context: StageContext, part: str, run: PracticeRun) -> None:
+        self._clock = context.environment.clock
+        environment = replace(context.environment, clock=_PacedClock(self._clock, self._advance_to))
+        super().__init__(database, environment, context.record, context.stage, context.began_at, context.round, part)
+        self.quiet = run.pacing is not None and run.pacing.quiet
+        self._run, self._scale = run.id, _scale(run, self.stage)
+        self._seconds_left = _WHILE_TIME_PASSES.get(self.stage, (0,))[0]
+        self._resumed = time.perf_counter()
+
+    async def note(
+        self,
+        kind: EventKind,
+        actor: str,
+        payload: Value | dict[str, object],
+        name: str | None = None,
+        of: IncidentId | None = None,
+    ) -> None:
+        """See StageContext."""
+        await super().note(kind, actor, payload, name, of)
+        if kind == "ballot.cast":
+            await self.flush()
+            await self.pause(_AFTER_BALLOT)
+
+    async def pause(self, usual_seconds: float, *, plot: bool = False) -> None:
+        """Wait, less the time of the work since the last pause. The stage's recorded duration leaves the wait out."""
+        began = time.perf_counter()
+        if plot and await self._is_watched():
+            await follow_metrics(self._database, self)
+        ends = self._resumed + usual_seconds * self._scale
+        while time.perf_counter() < ends and await self._is_watched():  # noqa: ASYNC110 - any worker may change it
+            await asyncio.sleep(min(ends - time.perf_counter(), _LOOK_SECONDS))
+        self._resumed = time.perf_counter()
+        self._wall_start += self._resumed - began
+
+    async def _is_watched(self) -> bool:
+        """False once the run was reset or hurried."""
+        async with self._database.read() as unit:
+            run = await unit.practice.get(self._run)
+        return not run.ended and run.pacing is not None and run.pacing.seconds > 0
+
+    async def _advance_to(self, moment: datetime) -> None:
+        now = await self._clock.now()
+        if self.stage in _WHILE_TIME_PASSES:
+            seconds, least = _WHILE_TIME_PASSES[self.stage]
+            for step in range(1, ceil((moment - now) / _STEP) + 1):
+                await self._clock.advance_to(min(moment, now + step * _STEP))
+                share = min(self._seconds_left, seconds / ceil(max(least, moment - now) / _STEP))
+                self._seconds_left -= share
+                await self.pause(share, plot=True)
+        await self._clock.advance_to(moment)
+
+
+@dataclass(frozen=True, slots=True)
+class _PacedClock:
+    """A Clock that is advanced by another function."""
+
+    _clock: Clock
+    _advance_to: Callable[[datetime], Awaitable[None]]
+
+    @property
+    def kind(self) -> ClockKind:
+        return self._clock.kind
+
+    async def now(self) -> datetime:
+        return await self._clock.now()
+
+    def translate(self, stamp: datetime) -> datetime:
+        return self._clock.translate(stamp)
+
+    async def advance_to(self, moment: datetime) -> None:
+        await self._advance_to(moment)
+
+
+def _scale(run: PracticeRun, stage: Stage) -> float:
+    """The factor for a stage's pauses with which the run ends on time. A late run halves its pauses at most."""
+    seconds = run.pacing.seconds if run.pacing else 0
+    left = seconds - (datetime.now(UTC) - run.started_at).total_seconds()
+    usual = seconds / _pauses_from("detect")
+    return min(usual, max(usual / 2, left / (_pauses_from(stage) or 1)))
+
+
+def _pauses_from(first: Stage) -> float:
+    """The sum of the pauses of a stage and of all later ones."""
+    stages = STAGES[STAGES.index(first) :]
+    ballots = len(VOTERS) * _AFTER_BALLOT if "deliberate" in stages else 0
+    return ballots + sum(_AT_START.get(each, 0) + _WHILE_TIME_PASSES.get(each, (0,))[0] for each in stages)

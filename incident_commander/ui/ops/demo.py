@@ -1,0 +1,56 @@
+"""The button that starts the demo incident, and the panel that shows it."""
+
+import reflex as rx
+
+from ...views.pages.demo import DemoStep
+from ..components.badges import chip
+from ..components.charts import plot
+from ..components.icons import icon
+from .state import LiveState, OpsState
+
+
+def demo_button(style: str = "primary") -> rx.Component:
+    """Starts the demo, or joins the one that is running, and leads to /ops. `style` is the button's class."""
+    return rx.el.span(
+        rx.el.button(
+            icon("play"),
+            rx.cond(OpsState.demo_starting, "Starting the demo…", "Run a demo incident"),
+            type="button",
+            class_name=style,
+            aria_busy=OpsState.demo_starting,
+            on_click=OpsState.run_demo,
+        ),
+        rx.cond(OpsState.demo_problem != "", rx.el.span(OpsState.demo_problem, class_name="problem", role="alert")),
+        class_name="demo-button",
+    )
+
+
+def demo_panel() -> rx.Component:
+    """The current or recent demo; nothing if there is none."""
+    demo = LiveState.demo
+    return rx.cond(
+        demo.state != "",
+        rx.el.section(
+            rx.el.header(
+                rx.el.h2(rx.cond(demo.href != "", rx.el.a(demo.title, href=demo.href), demo.title), id="demo-title"),
+                chip("Practice", "simulated", "clock"),
+                rx.cond(demo.state == "resolved", chip("Resolved", "met", "status")),
+            ),
+            rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Stages"),
+            rx.el.p(demo.sentence, class_name="demo-sentence", role="status"),
+            rx.el.div(rx.cond(LiveState.demo_plot.title != "", plot(LiveState.demo_plot)), class_name="demo-plot"),
+            id="demo-incident",
+            class_name="panel demo-incident",
+            data_state=demo.state,
+            aria_labelledby="demo-title",
+        ),
+    )
+
+
+def _step(step: DemoStep) -> rx.Component:
+    return rx.el.li(
+        step.label,
+        rx.cond(step.state == "done", rx.el.span(icon("check"), role="img", aria_label="done")),
+        data_state=step.state,
+        aria_current=rx.cond(step.state == "active", "step", "false"),
+    )

@@ -1,0 +1,119 @@
+"""The demo panel: the stage that the demo incident is in, a sentence about it, and the plot of its alert's metric."""
+
+from datetime import datetime, timedelta
+from typing import Literal
+
+from ...domain.base import Value
+from ...domain.incident import Stage
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import MetricTrace, Snapshot
+from ...domain.texts import wording as text
+from ...response.demo import newest_demo
+from ...response.snapshots import load_alerted, load_snapshot
+from ...store import Unit
+from ..charts import ChartView
+from .address import incident_href
+from .plots import plots
+
+SHOWN_FOR = timedelta(minutes=10)
+"""How long after its start a demo that has ended stays on /ops."""
+STEPS: dict[str, tuple[Stage, ...]] = {
+    "Detect": ("detect",),
+    "Diagnose": ("diagnose", "predict", "propose"),
+    "Vote": ("deliberate", "authorise"),
+    "Fix": ("execute",),
+    "Verify": ("verify",),
+}
+_PLOTTED_AFTER_ALERT = timedelta(minutes=7)
+"""The time axis reaches this far from the start, so that the line grows and the axis stays."""
+
+
+class DemoStep(Value):
+    """One step of the stage strip."""
+
+    label: str
+    state: Literal["done", "active", "pending"]
+
+
+class DemoView(Value):
+    """The current or recent demo; `state` is empty if there is none, and `href` until it has an incident."""
+
+    state: Literal["", "running", "resolved", "ended"] = ""
+    run: str = ""
+    title: str = ""
+    href: str = ""
+    steps: tuple[DemoStep, ...] = ()
+    sentence: str = ""
+
+
+async def demo_views(unit: Unit, now: datetime, within: tuple[str, ...] | None) -> tuple[DemoView, ChartView]:
+    """The panel and its plot. Both are empty for a viewer who may read only some services."""
+    demo = await newest_demo(unit) if within is None else None
+    if demo is None or (not demo.is_running and (demo.incident is None or now - demo.run.started_at > SHOWN_FOR)):
+        return DemoView(), ChartView()
+    view = DemoView(state="running", run=demo.run.id)
+    if (incident := demo.incident) is None:
+        steps = tuple(DemoStep(label=label, state="pending") for label in STEPS)
+        sentence = "A fault is being injected into the practice company, a simulated online shop."
+        return view.updated({"title": "Demo incident", "steps": steps, "sentence": sentence}), ChartView()
+    record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
+    view = view.updated(
+        {
+            "state": "running" if demo.is_running else "resolved" if incident.status == "resolved" else "ended",
+            "title": incident.title,
+            "href": incident_href(incident.id),
+            "steps": _steps(record),
+            "sentence": _sentence(record),
+        }
+    )
+    trace = await load_alerted(unit, incident.id)
+    return view, _plot(record, trace, await load_snapshot(unit, incident.id)) if trace else ChartView()
+
+
+def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
+    incident = record.incident
+    begun = sum(record.stage_event("stage.started", stages[0]) is not None for stages in STEPS.values())
+    done = len(STEPS) if incident.status == "resolved" else max(0, begun - 1)
+    return tuple(
+        DemoStep(
+            label=label,
+            state="done" if place < done else "active" if place == done and not incident.ended_at else "pending",
+        )
+        for place, label in enumerate(STEPS)
+    )
+
+
+def _sentence(record: IncidentRecord) -> str:
+    incident, started = record.incident, record.latest("stage.started")
+    cause = record.diagnosis.cause if record.diagnosis else None
+    found = f"{text.words(cause.fault)} in {cause.service}" if cause else "not certain"
+    fix = text.plan_text(record.chosen)
+    if incident.ended_at is not None:
+        if incident.status != "resolved":
+            return "The demo ended before the incident was fixed."
+        lasted = text.time_between(record.began_at, incident.ended_at)
+        return f"The agents fixed the incident {lasted} after the alert, in simulated time. Root cause: {found}."
+    match started.payload["stage"] if started else "detect":
+        case "detect":
+            return "An alert has fired. The detection agent is looking for abnormal metrics."
+        case "diagnose":
+            return "The diagnosis agent is searching metrics, logs, traces and deployments for the root cause."
+        case "predict":
+            return f"The root cause is {found}. The prediction agent is estimating what fails next."
+        case "propose":
+            return f"The root cause is {found}. The resolution agent is proposing fixes."
+        case "deliberate":
+            return "Five agents are voting on the proposed fixes, each from its own evidence."
+        case "authorise":
+            return f"The agents agree on a fix: {fix}. It is being checked against the policy."
+        case "execute":
+            return f"The fix is running: {fix}."
+        case _:
+            return "The fix is in place. The verification agent is checking that the services stay healthy."
+
+
+def _plot(record: IncidentRecord, trace: MetricTrace, snapshot: Snapshot) -> ChartView:
+    samples = int((record.began_at + _PLOTTED_AFTER_ALERT - trace.start).total_seconds() / trace.interval_seconds) + 1
+    padded = trace.updated({"values": trace.values + (None,) * (samples - len(trace.values))})
+    drawn = plots(record, snapshot.updated({"traces": (padded,)}))
+    return drawn[0].updated({"name": "demo-plot"}) if drawn else ChartView()
