@@ -30,6 +30,11 @@ class PersonForIrreversible:
         self._catalogue = catalogue
         self._stays = stays
 
+    @property
+    def wrapped(self) -> Policy:
+        """The policy that this one makes stricter."""
+        return self._policy
+
     def notices(self, now: datetime) -> tuple[Notice, ...]:
         """The notices of the wrapped policy."""
         return self._policy.notices(now)

@@ -298,6 +298,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} corrected memory of {correction.incident_id}: {said}", reason, "mark")
         case "memory.forgotten":
             return EventText(f"{by} removed {_string(payload, 'incident_id')} from memory", reason, "mark")
+        case "agents.reset":
+            return EventText(f"{by} reset the agents", tone="mark")
         case "backtest.confirmed":
             return EventText(f"{by} confirmed the backtest {_string(payload, 'backtest')}", reason, "mark")
         case "kill_switch.thrown" | "trust.changed" | "fault.injected" | "agent.quarantined" | "agent.released":

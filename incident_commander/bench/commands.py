@@ -351,11 +351,11 @@ def calibration(
 
 @app.command()
 def viewers(
-    viewers: Annotated[int, typer.Option(min=1, max=10_000, help="Number of open lists of incidents.")] = 1000,
+    viewers: Annotated[int, typer.Option(min=1, max=10_000, help="Number of open dashboards.")] = 1000,
     incidents: Annotated[int, typer.Option(min=100, max=200_000, help="Number of stored incidents.")] = 10_000,
     as_json: Json = False,
 ) -> None:
-    """Measure /ops with many incidents and viewers while alerts arrive: opening, interactions and live updates."""
+    """Measure /ops with many incidents and viewers: opening, interactions, and live updates during a demo."""
     from .served import served
     from .viewers import opening_figure, store_incidents, viewer_figures
 

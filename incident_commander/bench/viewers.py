@@ -1,14 +1,16 @@
-"""Measures /ops with many stored incidents and many viewers, while alerts arrive."""
+"""Measures /ops with many stored incidents and many viewers, while alerts arrive and a demo runs."""
 
 import asyncio
 import contextlib
 import json
 import shutil
 import time
+from collections import Counter
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from secrets import token_hex
+from typing import NamedTuple
 from urllib.parse import parse_qsl, urlsplit
 from uuid import uuid4
 
@@ -16,7 +18,8 @@ import httpx
 from wsproto import ConnectionType, WSConnection, events
 
 from ..domain.alert import SEVERITIES
-from ..domain.base import IncidentId, ServiceName
+from ..domain.base import IncidentId, JsonObject, ServiceName
+from ..domain.event import EventKind, NewEvent
 from ..domain.incident import Incident
 from ..domain.settings import Settings
 from ..operating.keys import database_of
@@ -27,12 +30,15 @@ from .ingest import ENDPOINT, alertmanager_body
 
 INTERACTING = 100
 _ALERTS, _APART_SECONDS, _LOST_AFTER_SECONDS = 20, 1.0, 30.0
+_APART_IN_DEMO_SECONDS = 2.25
+"""Spreads the alerts over the 45 seconds of a demo."""
+_DEMO_FIXED, _LONGEST_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
 _STATE = "reflex___state____state"
 _LOADED = '"loaded_rx_state_":true'
 
 
 def store_incidents(count: int, data_dir: Path) -> None:
-    """Store so many ended incidents of 200 services."""
+    """Store so many ended incidents of 200 services, with the events that the dashboard's figures are read from."""
     settings = Settings(data_dir=data_dir, database_url="")
     data_dir.mkdir(parents=True)
     migrate(settings.resolved_database_url())
@@ -52,28 +58,37 @@ def store_incidents(count: int, data_dir: Path) -> None:
                     clock="wall", began_at=at, opened_at=at, ended_at=at + timedelta(minutes=20),
                 )  # fmt: skip
                 await unit.incidents.add(incident)
+                await unit.ledger.append_all(_events_of(incident))
         await database.close()
 
     asyncio.run(fill())
 
 
 async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
-    """Time interactions among INTERACTING viewers, then new incidents on the lists of `count` viewers."""
+    """Time interactions among INTERACTING viewers, then the dashboard of `count` viewers during a demo."""
     allow_many_connections()
     async with contextlib.AsyncExitStack() as stack:
         client = await stack.enter_async_context(httpx.AsyncClient(base_url=url, timeout=30))
         viewers = [await stack.enter_async_context(_Viewer(url)) for _ in range(min(count, INTERACTING))]
-        answers, _ = await asyncio.gather(_interactions(viewers), _alerts(client, ()))
+        answers, _ = await asyncio.gather(_interactions(viewers), _alerts(client, (), _APART_SECONDS))
         viewers += [await stack.enter_async_context(_Viewer(url)) for _ in range(count - len(viewers))]
-        viewers[0].sizes.clear()
-        arrivals = await _alerts(client, viewers)
-    last = [max(each) for each in arrivals if each]
-    lost = sum(count - len(each) for each in arrivals)
+        for viewer in viewers:
+            viewer.frames.clear()
+        # Whatever the viewer that came last gets from now on is sent to all of them.
+        arrivals = await _during_a_demo(client, viewers)
+        changes = list(viewers[-1].frames)
+        await _settle(viewers, changes[-1])
+    last, sizes = [max(each) for each in arrivals if each], [change.size for change in changes]
+    sent = Counter(change.digest for change in changes)
+    lost = sum((sent - Counter(frame.digest for frame in viewer.frames)).total() for viewer in viewers)
     return (
         figure("an interaction answered", "p95", answers, "ms", 100, f"{min(count, INTERACTING)} viewers"),
         figure("from an alert's answer to the last frame", "p95", last, "ms", 500, f"{count:,} viewers"),
-        figure("frames lost", "value", [lost], "", 0, f"of {count * _ALERTS:,}"),
-        figure("the largest change sent to a viewer", "value", [max(viewers[0].sizes, default=0)], "bytes", 5000),
+        figure("from a change's first viewer to its last", "p95", _spreads(changes, viewers), "ms", 500),
+        figure("new incidents lost", "value", [sum(count - len(each) for each in arrivals)], "", 0),
+        figure("frames lost", "value", [lost], "", 0, f"of {count * len(changes):,}"),
+        figure("a change sent to a viewer", "median", sizes, "bytes", 5000),
+        figure("the largest change sent to a viewer", "value", [max(sizes)], "bytes", 5000),
     )
 
 
@@ -94,6 +109,48 @@ def opening_figure(url: str) -> Figure:
     return figure(name, "median", seconds, "s", 1, "Chromium with an empty cache, on the same machine")
 
 
+def _events_of(incident: Incident) -> list[NewEvent]:
+    closed: JsonObject = {"from": "open", "to": "closed", "reason": "no alert fires"}
+    happened: tuple[tuple[EventKind, datetime, JsonObject], ...] = (
+        ("incident.opened", incident.opened_at, incident.model_dump(mode="json")),
+        ("incident.status_changed", incident.ended_at or incident.opened_at, closed),
+    )
+    return [
+        NewEvent(
+            key=f"{incident.id}/{kind}", incident_id=incident.id, kind=kind, actor="bench", clock="wall",
+            occurred_at=at, payload=payload,
+        )
+        for kind, at, payload in happened
+    ]  # fmt: skip
+
+
+async def _during_a_demo(client: httpx.AsyncClient, viewers: Sequence["_Viewer"]) -> list[list[float]]:
+    """Run a demo to its end while alerts arrive; returns what `_alerts` does."""
+    fixed = [viewer.arrival(_DEMO_FIXED) for viewer in viewers]
+    (await client.post("/api/incidents/demo", json={"watch": True})).raise_for_status()
+    arrivals = await _alerts(client, viewers, _APART_IN_DEMO_SECONDS)
+    await asyncio.wait_for(fixed[-1], _LONGEST_DEMO_SECONDS)
+    await asyncio.wait(fixed, timeout=_LOST_AFTER_SECONDS)
+    return arrivals
+
+
+async def _settle(viewers: Sequence["_Viewer"], last: "_Frame") -> None:
+    """Wait until all viewers have a frame, or it counts as lost."""
+    deadline = time.monotonic() + _LOST_AFTER_SECONDS
+    for viewer in viewers:
+        while time.monotonic() < deadline and all(frame.digest != last.digest for frame in viewer.frames):  # noqa: ASYNC110
+            await asyncio.sleep(0.05)
+
+
+def _spreads(changes: Sequence["_Frame"], viewers: Sequence["_Viewer"]) -> list[float]:
+    """For each change that was sent only once, the milliseconds from its first viewer to its last."""
+    sent = Counter(change.digest for change in changes)
+    times: dict[int, list[float]] = {digest: [] for digest, count in sent.items() if count == 1}
+    for frame in (frame for viewer in viewers for frame in viewer.frames if frame.digest in times):
+        times[frame.digest].append(frame.at)
+    return [(max(each) - min(each)) * 1000 for each in times.values()]
+
+
 async def _interactions(viewers: Sequence["_Viewer"]) -> list[float]:
     """Each viewer in turn searches, filters, turns a page or opens an incident, and goes back."""
     answers = []
@@ -111,11 +168,11 @@ async def _interactions(viewers: Sequence["_Viewer"]) -> list[float]:
     return answers
 
 
-async def _alerts(client: httpx.AsyncClient, viewers: Sequence["_Viewer"]) -> list[list[float]]:
+async def _alerts(client: httpx.AsyncClient, viewers: Sequence["_Viewer"], apart_seconds: float) -> list[list[float]]:
     """Open incidents at a fixed rate; for each the milliseconds until it arrived, of the viewers that got it."""
 
     async def post(number: int) -> list[float]:
-        await asyncio.sleep(number * _APART_SECONDS)
+        await asyncio.sleep(number * apart_seconds)
         name = f"Bench{token_hex(5)}"
         waiting = [viewer.arrival(f'"title":"{name}') for viewer in viewers]
         (await client.post(ENDPOINT, json=alertmanager_body(name, name.lower(), name, "critical"))).raise_for_status()
@@ -127,11 +184,17 @@ async def _alerts(client: httpx.AsyncClient, viewers: Sequence["_Viewer"]) -> li
     return await asyncio.gather(*map(post, range(_ALERTS)))
 
 
+class _Frame(NamedTuple):
+    digest: int
+    size: int
+    at: float
+
+
 class _Viewer:
     """A tab with /ops, reduced to its websocket, which carries Reflex's events in Socket.IO packets."""
 
     def __init__(self, url: str) -> None:
-        self.sizes: list[int] = []
+        self.frames: list[_Frame] = []
         self._url = urlsplit(url)
         self._socket = WSConnection(ConnectionType.CLIENT)
         self._awaited: dict[str, asyncio.Future[float]] = {}
@@ -172,8 +235,9 @@ class _Viewer:
                         message = ""
 
     def _handle(self, message: str) -> None:
-        self.sizes.append(len(message.encode()))
-        if message.startswith("0"):
+        if message.startswith("42"):
+            self.frames.append(_Frame(hash(message), len(message.encode()), time.perf_counter()))
+        elif message.startswith("0"):
             self._send(events.TextMessage(f"40/_event,{json.dumps({'event': _event('hydrate_and_load', '/ops')})}"))
         elif message == "2":
             self._send(events.TextMessage("3"))

@@ -80,6 +80,7 @@ EventKind = Literal[
     "fault.injected",
     "agent.quarantined",
     "agent.released",
+    "agents.reset",
     "memory.recalled",
     "outcome.remembered",
     "memory.corrected",

@@ -32,7 +32,7 @@ Payloads, by event kind:
 - `action_item.requested`, `action_item.created`: `{id, text, url, tracker}`; `action_item.refused`: also `reason`
 
 Events of the installation: `kill_switch.thrown`: KillSwitch; `trust.changed`: TrustChange;
-`backtest.confirmed`: Confirmation;
+`backtest.confirmed`: Confirmation; `agents.reset`: `{by}`;
 `memory.corrected`: Correction; `costs.set`: Costs;
 `memory.forgotten`: Forgetting.
 """

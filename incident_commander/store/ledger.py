@@ -13,7 +13,7 @@ from typing import get_args
 
 import structlog
 from pydantic import BaseModel, ConfigDict, ValidationError
-from sqlalchemy import RowMapping, Select, bindparam, func, insert, select, union_all, update
+from sqlalchemy import CompoundSelect, RowMapping, Select, bindparam, exists, func, insert, select, union_all, update
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
@@ -37,6 +37,7 @@ from .chain import (
     sealed_text,
 )
 from .dialect import insert_all, integrity_problem
+from .incident_list import of_services
 from .ledger_key import LedgerKey
 from .search.writing import add_notes
 from .tables import EventRow, IncidentRow
@@ -183,6 +184,18 @@ class Ledger:
         """At most `limit` events of an incident and of these kinds, newest first."""
         await self.flush()
         return await self._read(_newest(tuple(kinds), limit), {"incident": incident_id})
+
+    async def newest_by_kind(
+        self, kinds: Sequence[EventKind], after: int, within: Sequence[str] | None = None
+    ) -> dict[EventKind, tuple[int, IncidentId]]:
+        """The sequence number and incident of the newest event of each kind, among those after a sequence number.
+
+        Args:
+            within: Only events of real incidents with one of these services; None for all events.
+        """
+        query = _newest_by_kind(tuple(kinds), None if within is None else tuple(within))
+        rows = await self._session.execute(query, {"after": after})
+        return {kind: (sequence, incident) for kind, sequence, incident in rows}
 
     async def after(self, sequence: int, limit: int) -> tuple[Event, ...]:
         """At most `limit` events after a sequence number, oldest first."""
@@ -417,6 +430,16 @@ def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, .
     newest = _TABLE.c.sequence.desc()
     each = (_NUMBERS.where(_TABLE.c.kind == kind).order_by(newest).limit(limit).subquery().select() for kind in kinds)
     return select(*_COLUMNS).where(_TABLE.c.sequence.in_(union_all(*each))).order_by(newest).limit(limit)
+
+
+@lru_cache(maxsize=64)
+def _newest_by_kind(kinds: tuple[EventKind, ...], within: tuple[str, ...] | None) -> CompoundSelect:
+    query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence > bindparam("after"))
+    if within is not None:
+        own = col(IncidentRow.id) == _TABLE.c.incident_id, col(IncidentRow.practice_run).is_(None), of_services(within)
+        query = query.where(exists().where(*own))
+    newest = query.order_by(_TABLE.c.sequence.desc()).limit(1)
+    return union_all(*(newest.where(_TABLE.c.kind == kind).subquery().select() for kind in kinds))
 
 
 @lru_cache(maxsize=2048)

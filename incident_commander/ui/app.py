@@ -48,6 +48,8 @@ def app_of(
             "/console.css",
             "/incidents.css",
             "/controls.css",
+            "/dashboard.css",
+            "/landing.css",
             "/on-call.css",
             "/memory.css",
             "/ai.css",
@@ -85,7 +87,7 @@ def app_of(
         on_load=[*bar, demo_state.DemoState.enter],
     )
     for build, route, title in (
-        (ops, PATHS["list"], "Incidents"),
+        (ops, PATHS["list"], "Operations"),
         (one_incident, f"{INCIDENTS}[incident_id]", "Incident"),
         (automation, PATHS["automation"], "Automation"),
         (practice, PATHS["practice"], "Practice"),

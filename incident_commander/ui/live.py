@@ -31,7 +31,10 @@ log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-BY_ROW = frozenset(("incidents", "groups", "timeline", "alerts", "hypotheses", "plots", "updates", "trust"))
+BY_ROW = frozenset((
+    "incidents", "groups", "timeline", "alerts", "hypotheses", "plots", "updates", "trust",
+    "cards", "key_figures", "tiles",
+))  # fmt: skip
 """The long lists. The browser replaces a var as a whole, so each row is a var of its own; read them with `by_row`."""
 
 PUSH_INTERVAL_SECONDS = 0.2
@@ -129,6 +132,7 @@ class Broadcaster:
         self._rooms: dict[Address, _Room] = {}
         self._room_of: dict[str, str] = {}
         self._bars: dict[tuple[str, ...] | None, _Room] = {}
+        self._dashboards: dict[tuple[str, ...] | None, _Room] = {}
         self._changed = asyncio.Event()
         self._reading_seconds = 0.0
 
@@ -145,8 +149,8 @@ class Broadcaster:
 
     def notify(self, touched: frozenset[IncidentId]) -> None:
         """Send the changes of a commit with the next push."""
-        for bar in self._bars.values():
-            bar.stale = True
+        for shared in (*self._bars.values(), *self._dashboards.values()):
+            shared.stale = True
         for address, room in self._rooms.items():
             room.stale |= address.page != "incident" or not touched.isdisjoint((address.incident, INSTALLATION))
         self._changed.set()
@@ -181,15 +185,20 @@ class Broadcaster:
 
     async def _update(self, address: Address, room: _Room) -> None:
         began, bar = time.monotonic(), self._bars.setdefault(address.within, _Room(""))
+        dashboard = self._dashboards.setdefault(address.within, _Room("")) if address.page == "list" else None
         try:
             await _read(bar, lambda: self.pages.bar(address.within))
             await _read(room, lambda: self.pages.page(address))
+            if dashboard:
+                async with dashboard.lock:
+                    await _read(dashboard, lambda: self.pages.dashboard(address.within))
             trouble = ""
         except Exception as error:  # one page must not stop the updates of the others
             log.exception("the live page could not be computed")
             trouble = f"The server could not read the incidents: {error}"
         self._reading_seconds += time.monotonic() - began
         values: JsonObject = {**bar.page, **room.page, "readable": bool(room.page), "trouble": trouble}
+        values |= dashboard.page if dashboard else {}
         changed = {name: value for name, value in values.items() if room.sent.get(name) != value}
         if changed and room.sent:
             await self._sockets.send(changed, room.name)

@@ -149,7 +149,7 @@ def _how(services: Sequence[ServiceState], name: AiService) -> str:
 
 def how_to(state: ServiceState) -> str:
     """How to configure a service that is off."""
-    return f"Not configured: {state.have}. Not set: {', '.join(state.missing)}."
+    return f"To turn it on, set {' and '.join(state.missing)}."
 
 
 def _service(state: ServiceState, resting: Sequence[str], worlds: Sequence[WorldUsage]) -> AiServiceRow:
@@ -159,9 +159,9 @@ def _service(state: ServiceState, resting: Sequence[str], worlds: Sequence[World
     sources = ", ".join(sorted({row.source for row in asked}))
     return AiServiceRow(
         name=state.name,
-        use=text.sentence(state.use),
+        use=f"{text.sentence(state.use)}.",
         state="off" if not state.on else "degraded" if down else "ok",
-        state_text="off" if not state.on else "paused after errors" if down else "on",
+        state_text="Off" if not state.on else "Paused after errors" if down else "On",
         asked=f"{text.counted(calls, 'call')}{f', {failed} failed' if failed else ''} ({sources})" if asked else "",
         how="" if state.on else how_to(state),
     )

@@ -128,7 +128,7 @@ def _incident(memory: Memory) -> MemoryRow:
     answer = _answer(remembered.tried)
     return MemoryRow(
         incident=remembered.id,
-        cause=cause_text(remembered.leading) if remembered.leading else "no cause was found",
+        cause=cause_text(remembered.leading) if remembered.leading else "No cause was found",
         answer=f"{answer}: {PROOF_WORDS[remembered.proof]}" if remembered.tried else answer,
         correction=f"{cause_text(said.cause)}, says {said.by}: {said.reason}" if said else "",
     )

@@ -12,6 +12,11 @@ from .alerts import AlertRow
 from .backtest import BacktestView, ReportView
 from .board import AgentRow, FigureRow
 from .charts import ChartView
+from .dashboard.cards import AgentCard
+from .dashboard.health import HealthSummary
+from .dashboard.key_figures import KeyFigure
+from .dashboard.tiles import Tile
+from .dashboard.vote import VoteView
 from .decision import (
     ActionView,
     CheckRow,
@@ -35,6 +40,7 @@ from .pages.demo import DemoView
 from .pages.incident_list import GroupRow, IncidentRow, ListView
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
+from .real_actions import RealActions
 from .results import BudgetRow, ExecutiveView, PeriodView
 from .timeline import TimelineRow
 
@@ -123,6 +129,13 @@ class OpsView(Value):
     groups: tuple[GroupRow, ...] = ()
     incidents: tuple[IncidentRow, ...] = ()
 
+    cards: tuple[AgentCard, ...] = ()
+    vote: VoteView = VoteView()
+    key_figures: tuple[KeyFigure, ...] = ()
+    tiles: tuple[Tile, ...] = ()
+    health_summary: HealthSummary = HealthSummary()
+
+    real_actions: RealActions = RealActions()
     agents: tuple[AgentRow, ...] = ()
     figures: tuple[FigureRow, ...] = ()
     practice_figures: tuple[FigureRow, ...] = ()

@@ -105,6 +105,11 @@ async def test_every_route_and_handler_as_each_role(team, passes, role):
             assert status == (403 if role else 401), (method, path)
 
 
+async def test_only_an_admin_of_all_services_resets_the_agents(team, passes):
+    for name, role in (("Ada", "admin"), ("Bob", "admin:checkout"), ("Cy", "approver")):
+        assert await passes(await team.member(role, name), "ResetState.reset_agents") == (role == "admin")
+
+
 async def test_a_route_without_a_row_is_refused_even_to_an_admin(team):
     team.commander.api.get("/api/new")(lambda: "secret")
     assert (await team.operator.get("/api/new")).status_code == 403

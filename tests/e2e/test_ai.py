@@ -70,15 +70,12 @@ def used(server: Server, incident: str) -> tuple[Usage, ...]:
     return IncidentUsage.model_validate_json(server.get(f"/api/incidents/{incident}/usage").content).calls
 
 
-def opened(page: Page, part: str) -> Locator:
-    """A part of the panels, opened."""
-    shown = page.locator(f"[data-part={part}]")
-    shown.locator("> summary").click()
-    return shown
+def part_of(page: Page, part: str) -> Locator:
+    return page.locator(f"[data-part={part}]")
 
 
 def sent_to_memory(viewer: Viewer) -> Locator:
-    return opened(viewer.open("/ops/automation?tab=memory"), "told")
+    return part_of(viewer.open("/ops/automation?tab=memory"), "told")
 
 
 def sources(page: Page) -> set[str]:
@@ -92,16 +89,15 @@ def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
     rows = page.locator("#ai [data-service]")
     expect(rows).to_have_count(8)
     for row in rows.all():
-        row.locator("summary").click()
-        expect(row).to_contain_text("Not configured: ")
+        expect(row).to_contain_text("To turn it on, set IC_")
+    expect(page.locator("#ai [data-service='Q Business']")).to_contain_text("IC_Q_BUSINESS_APP_ID")
     settings = {
-        "insights": "IC_Q_BUSINESS_APP_ID",
         "models": "IC_AI",
         "usage": "IC_AI",
         "guardrails": "IC_AI_GUARDRAIL",
     }
     for part, setting in settings.items():
-        expect(opened(page, part)).to_contain_text(setting)
+        expect(part_of(page, part)).to_contain_text(setting)
     assert sources(page) == set()
     expect(sent_to_memory(viewer)).to_contain_text("IC_AGENTCORE_MEMORY_ID")
     assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
@@ -129,22 +125,25 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     expect(similar.get_by_text("s3://runbooks/pools.md")).to_be_visible()
     expect(similar.locator("a")).to_have_count(0)
 
-    models = opened(page, "models").locator("[data-world=live]")
+    models = part_of(page, "models").locator("[data-world=live]")
     expect(models.locator("li", has_text="Classify")).to_contain_text(
         re.compile(r"p50 .+, p95 .+: 1 of 1 within 500 ms")
     )
     expect(models).to_contain_text("with claude-sonnet alone")
     expect(models).to_contain_text("assumed")
-    guardrails = opened(page, "guardrails")
+    guardrails = part_of(page, "guardrails")
     expect(guardrails).to_contain_text("1 intervention")
     expect(insights).to_contain_text("masked: email")
     expect(insights).not_to_contain_text("anna@example.com")
     expect(sent_to_memory(viewer)).to_contain_text("Stored 1 outcome")
 
+    nova = viewer.open("/ops").locator("[data-tile=nova]")
+    expect(nova).to_contain_text(re.compile(r"Stand-in.*saved.*Micro, median"))
+
     report = UsageReport.model_validate_json(server.get("/api/usage").content)
     assert sum(call.requests for call in used(server, incident)) == reasoning_calls(asking)
     assert sum(row.requests for row in report.figures.worlds[0].calls) == reasoning_calls(asking)
-    usage = opened(page, "usage")
+    usage = part_of(page, "usage")
     expect(insights).to_contain_text(f"({len(used(server, incident))} calls)")
     for part in (usage, insights):
         expect(part.locator(".ai-budget")).to_have_count(1)
@@ -153,7 +152,7 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     narrow = viewer.open("/ops/automation?tab=ai", width=390)
     expect(knowledge).to_be_visible()
     for part in ("models", "usage", "guardrails"):
-        opened(narrow, part)
+        expect(part_of(narrow, part)).to_be_visible()
     for shown in (page, narrow, insights.page):
         assert shown.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
         assert shown.title() != "owned"
@@ -187,7 +186,7 @@ def test_with_every_service_pulled_local_answers_carry_no_name_of_aws(
     assert set(answered.all_text_contents()) == {"local"}
     assert insights.locator("[data-by='Q Business'], [data-by='Knowledge Bases']").count() == 0
     expect(insights).to_contain_text("In place of Q Business")
-    models = opened(page, "models").locator("[data-world=live] li", has_text="Classify")
+    models = part_of(page, "models").locator("[data-world=live] li", has_text="Classify")
     expect(models.first).to_contain_text("no answer measured")
     expect(sent_to_memory(viewer)).to_contain_text("1 outcome could not be sent")
     assert viewer.errors == []

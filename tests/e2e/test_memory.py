@@ -34,10 +34,8 @@ def test_what_an_incident_taught_is_shown_corrected_and_forgotten(server: Server
     wait_until(lambda: incident in remembered(server), END_SECONDS, f"that {incident} is remembered")
     for page in (acting, watching):
         shown = page.locator("#memory [data-world=practice]")
-        expect(shown).to_contain_text("simulated")
-        shown.get_by_text("Newest", exact=True).click()
+        expect(shown).to_contain_text("Practice")
         expect(shown.locator(f"[data-incident='{incident}']")).to_be_visible()
-        shown.get_by_text("Patterns", exact=True).click()
         expect(shown).to_contain_text("worked in")
     expect(watching.locator(f"#memory [data-incident='{incident}']")).to_contain_text("Sign in")
     sign_in(acting)

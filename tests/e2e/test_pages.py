@@ -26,20 +26,20 @@ def alert_body(name: str, service: str, summary: str = "p99 above 2 s") -> dict[
     return {"version": "4", "status": "firing", "alerts": [alert]}
 
 
-def test_the_landing_page_says_what_this_is_and_leads_on(viewer: Viewer, server: Server) -> None:
+def test_the_landing_page_says_what_this_is_and_leads_on(viewer: Viewer) -> None:
     page = viewer.open("/")
     expect(page.get_by_role("heading", level=1)).to_have_text("From alert to verified fix")
     expect(page.locator("#installation")).to_contain_text("database")
-    expect(page.get_by_role("region", name="Command that sends a first alert")).to_contain_text(server.url)
-    page.get_by_role("link", name="Open operations").click()
+    expect(page.get_by_role("link", name="Connect your alerts")).to_have_attribute("href", "/ops/setup#alerts")
+    page.get_by_role("link", name="For the engineer on call").click()
     expect(page.locator("#connection")).to_have_attribute("data-state", "live")
     assert viewer.errors == []
 
 
 def test_every_link_of_the_landing_page_leads_somewhere(viewer: Viewer, server: Server) -> None:
     page = viewer.open("/")
-    expect(page.get_by_role("link", name="Open operations")).to_be_visible()
-    found = [link.get_attribute("href") or "" for link in page.get_by_role("link").all()]
+    expect(page.get_by_role("link", name="Connect your alerts")).to_be_visible()
+    found = [(link.get_attribute("href") or "").removesuffix("#alerts") for link in page.get_by_role("link").all()]
     paths = {path for path in found if not path.endswith("#content")}
     of_ops = {"/ops", "/ops/on-call", "/ops/automation", "/ops/practice", "/ops/system"}
     assert paths == {"/", "/demo", *of_ops, "/transparency", "/docs"}

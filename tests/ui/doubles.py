@@ -10,6 +10,7 @@ from incident_commander.domain.ballot import Voter
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.fault import FaultInjection, VoterFault
 from incident_commander.response.faults import FaultChange
+from incident_commander.views.dashboard.cards import agent_cards
 from incident_commander.views.live_vote import LiveVote
 from incident_commander.views.ops import OpsView
 from tests.api.operations import MockedOperations
@@ -22,7 +23,7 @@ class ToldOperations(MockedOperations):
     def __init__(self, until: int = 0) -> None:
         super().__init__()
         self.until = until
-        self.reads = 0
+        self.reads = self.dashboard_reads = 0
         self.trouble: Exception | None = None
         self.fault_changes: list[FaultChange] = []
         self.vote = LiveVote()
@@ -39,6 +40,10 @@ class ToldOperations(MockedOperations):
 
     async def bar(self, within=None) -> OpsView:
         return OpsView(needs_you=1)
+
+    async def dashboard(self, within=None) -> OpsView:
+        self.dashboard_reads += 1
+        return OpsView(cards=agent_cards(()))
 
     async def page(self, address) -> OpsView:
         self.reads += 1

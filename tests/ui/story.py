@@ -293,7 +293,7 @@ def view(until: int = len(TOLD), shown: Incident | None = None) -> OpsView:
     """The view after the first events of the story; with none, of a quiet installation."""
     subject = shown or incident()
     board = OpsView(
-        agents=tuple(agent_row(name, [RUN] if until else [], [subject] if until else []) for name in AGENTS),
+        agents=tuple(agent_row(name, [RUN] if until else []) for name in AGENTS),
         figures=tuple(map(figure_row, FIGURES)),
         health=HEALTH,
         ai=ai_view(AiState(configured({"ai": "aws"}), (), reported(Call(called())), asked_for(subject.id))),

@@ -108,6 +108,17 @@ async def test_a_viewer_gets_the_changes_of_one_page_only() -> None:
     assert (shown(sockets.browsers["stays"]), shown(sockets.browsers["leaves"])) == (expected(10), expected(9))
 
 
+async def test_the_dashboard_is_read_once_for_all_filters_and_only_for_the_list() -> None:
+    operations, sockets = ToldOperations(), RecordedSockets()
+    live = Broadcaster(sockets, operations)
+    for viewer, address in (("all", LIST), ("some", LIST.changed(q="cart")), ("elsewhere", INCIDENT)):
+        await live.show(viewer, address, "/")
+    live.notify(frozenset({story.ID}))
+    await live.push()
+    assert operations.dashboard_reads == 2
+    assert [len(browser.get("cards", ())) for browser in sockets.browsers.values()] == [6, 6, 0]
+
+
 async def test_nothing_is_computed_for_another_incident_or_while_nobody_looks() -> None:
     operations, sockets = ToldOperations(until=9), RecordedSockets()
     live = Broadcaster(sockets, operations)

@@ -125,11 +125,10 @@ async def test_a_ping_is_answered_with_what_it_carried() -> None:
     assert state.answered == 1234.5
 
 
-async def test_the_landing_page_tells_the_address_and_the_health(running: Running) -> None:
+async def test_the_landing_page_tells_the_health(running: Running) -> None:
     state = await entered(LandingState, "/")
     await handler(state, "enter")
-    assert (state.origin, state.address) == ("http://host.example:8123", "host.example:8123")
-    assert (state.health_state, state.health) == ("ok", "In order: database.")
+    assert (state.health_state, state.health) == ("ok", "Healthy: database.")
 
 
 async def test_the_landing_page_says_when_nothing_runs() -> None:
@@ -146,7 +145,7 @@ def test_a_summary_names_what_is_wrong_and_what_is_not_configured() -> None:
     )
     assert summary(rows) == (
         "down",
-        "database down: no disk space; analysis degraded: slow. Not configured: notifications.",
+        "Down: database. Degraded: analysis. Not set up: notifications. No disk space. Slow.",
     )
 
 

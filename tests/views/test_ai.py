@@ -24,8 +24,8 @@ def shown(*calls: Call, resting: tuple[str, ...] = (), **settings: object) -> Ai
 def test_all_eight_services_are_told_each_with_how_to_have_it_while_it_is_off() -> None:
     view = shown()
     assert [row.name for row in view.services] == [service.name for service in load_services()]
-    assert {(row.state, row.state_text, row.asked) for row in view.services} == {("off", "off", "")}
-    assert all(row.how.startswith("Not configured: ") and "IC_AI" in row.how for row in view.services)
+    assert {(row.state, row.state_text, row.asked) for row in view.services} == {("off", "Off", "")}
+    assert all(row.how.startswith("To turn it on, set ") and "IC_AI" in row.how for row in view.services)
     assert "IC_AI_GUARDRAIL" in view.guardrails_how
     assert "IC_Q_BUSINESS_APP_ID" in view.insights_how
     assert "IC_AGENTCORE_MEMORY_ID" in view.memory_how
@@ -44,7 +44,7 @@ def test_what_is_on_needs_no_how_to() -> None:
 def test_a_service_that_was_down_when_last_asked_is_resting() -> None:
     view = shown(ai="aws", resting=("Nova (eu.amazon.nova-lite-v1:0)", "Guardrails (gr-1)"))
     states = {row.name: row.state_text for row in view.services}
-    assert (states["Nova"], states["Claude"], states["Guardrails"]) == ("paused after errors", "on", "off")
+    assert (states["Nova"], states["Claude"], states["Guardrails"]) == ("Paused after errors", "On", "Off")
 
 
 def test_each_model_is_shown_by_what_was_measured_against_its_tasks_goal() -> None:

@@ -27,7 +27,7 @@ def test_a_quiet_installation_shows_figures_health_and_agents_that_have_not_run(
     assert view.incidents == ()
     assert view.timeline == ()
     assert [row.name for row in view.health] == ["database"]
-    assert {row.state_text for row in view.agents} == {"Not run yet"}
+    assert {(row.runs, row.p50_text) for row in view.agents} == {(0, "-")}
 
 
 def test_a_figure_that_is_not_known_says_so_and_names_its_reason() -> None:
@@ -157,9 +157,8 @@ def test_the_stage_under_way_is_active_and_an_ended_incident_has_none() -> None:
 def test_an_agents_durations_are_values_that_were_measured() -> None:
     runs = [story.RUN.model_copy(update={"duration_ms": float(n)}) for n in range(1, 21)]
     failed = story.RUN.model_copy(update={"error": "out of memory", "confidence": None})
-    row = agent_row("detection", [*runs, failed], [])
+    row = agent_row("detection", [*runs, failed])
     assert (row.p50_text, row.p95_text, row.runs, row.failures) == ("10 ms", "19 ms", 21, 1)
-    assert (row.state, row.error, row.confidence_text) == ("failed", "out of memory", "90%")
 
 
 @pytest.mark.parametrize("until", range(len(story.TOLD) + 1))

@@ -3,77 +3,81 @@
 import reflex as rx
 
 from ..components.chrome import page
-from ..components.commands import alertmanager, first_alert, prometheus
+from ..components.icons import icon
 from ..hosting.links import server_link
+from ..ops.demo import demo_button
 from .state import LandingState
 
-STEPS = (
-    ("Diagnose", "Alerts are grouped into incidents; root causes are ranked with the evidence for and against each."),
-    ("Decide", "Five agents vote, each from its own evidence. An action needs 4 of 5 signed votes."),
-    ("Fix", "One action from a limited catalogue, within your policy. Its checks are set before it runs."),
-    ("Verify", "The checks decide whether it worked. If not, the action is rolled back and a person is notified."),
+_STEPS = (
+    ("stethoscope", "Diagnose", "Related alerts become one incident, with a root cause and the evidence for it."),
+    ("vote", "Decide", "Five agents vote on a fix, each from its own evidence. A fix needs four votes."),
+    ("wrench", "Fix", "The fix runs only if your policy allows it. You choose which fixes need an approval."),
+    ("shield-check", "Verify", "If the metrics do not recover, the fix is rolled back and a person is notified."),
 )
+_DASHBOARDS = (
+    (
+        "/ops", "activity", "Operations", "For the engineer on call",
+        "See which incidents need you, and follow the agents and their votes live.",
+    ),
+    (
+        "/demo", "presentation", "Demo", "For executives",
+        "Compare the duration and cost of a simulated outage with and without the agents.",
+    ),
+    (
+        "/transparency", "scan-search", "Transparency", "For engineers who ask why",
+        "Read the evidence behind each conclusion, and verify each signed vote.",
+    ),
+)  # fmt: skip
 
 
 def applied() -> rx.Component:
-    """The landing page: an introduction, links to the other pages, and how to send alerts."""
+    """The landing page: what the product does, the two ways to start, and the three dashboards."""
     return page(
-        rx.el.section(
-            rx.el.h1("From alert to verified fix"),
-            rx.el.p(
-                "Incident Commander receives alerts, finds the root cause with evidence, chooses a fix by a signed "
-                "vote, applies it within your policy, checks that it worked and records every step. If it is not sure, "
-                "it says so and calls a person.",
-                class_name="lead",
+        rx.el.div(
+            rx.el.section(
+                rx.el.h1("From alert to verified fix"),
+                rx.el.p(
+                    "Incident Commander is an open incident response system. Its agents find the root cause of an "
+                    "outage, agree on a fix, apply it and check that it worked. When they are not sure, they page you.",
+                    class_name="lead",
+                ),
+                rx.el.div(
+                    demo_button("primary"),
+                    rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+                    class_name="ways",
+                ),
+                rx.el.p("The demo is simulated and takes about a minute. It notifies nobody.", class_name="muted"),
+                class_name="hero",
             ),
-            rx.el.p(
-                rx.el.a("Open operations", href="/ops", class_name="primary"),
-                server_link("API reference", "/docs", class_name="secondary"),
-                class_name="ways",
+            rx.el.nav(*(_dashboard(*each) for each in _DASHBOARDS), class_name="dashboards", aria_label="Dashboards"),
+            rx.el.ol(
+                *(rx.el.li(rx.el.h2(icon(sign), name), rx.el.p(what)) for sign, name, what in _STEPS),
+                class_name="steps",
+                aria_label="How it works",
             ),
-            rx.el.p(
-                rx.el.span(class_name="dot", aria_hidden="true"),
-                rx.el.span(
-                    rx.el.strong("This installation: "),
-                    rx.cond(LandingState.health != "", LandingState.health, "asking the server"),
+            rx.el.footer(
+                rx.el.p(
+                    rx.el.span(class_name="dot", aria_hidden="true"),
+                    rx.el.span(rx.cond(LandingState.health != "", LandingState.health, "Checking the health.")),
+                    id="installation",
+                    class_name="installation",
+                    role="status",
+                    data_state=LandingState.health_state,
                 ),
-                id="installation",
-                class_name="installation",
-                role="status",
-                data_state=LandingState.health_state,
+                server_link("API reference", "/docs", class_name="quiet-button"),
             ),
-            class_name="hero",
-        ),
-        rx.el.ol(*(rx.el.li(rx.el.h2(name), rx.el.p(what)) for name, what in STEPS), class_name="steps"),
-        rx.el.section(
-            rx.el.h2("Try it"),
-            rx.el.div(
-                rx.el.article(
-                    rx.el.h3("Practice"),
-                    rx.el.p(
-                        "The practice company is simulated: its latencies and errors follow from its load and from the "
-                        "faults injected into it, and actions change it. Start one of its scenarios on ",
-                        rx.el.a("operations", href="/ops"),
-                        " and watch the response. Every figure that comes from it is marked simulated.",
-                    ),
-                ),
-                rx.el.article(
-                    rx.el.h3("Send an alert"),
-                    rx.el.p("The response comes when the alert is stored. It opens an incident at once."),
-                    first_alert(LandingState.origin),
-                ),
-                rx.el.article(
-                    rx.el.h3("From Alertmanager"),
-                    rx.el.p("Add a receiver to alertmanager.yml and route to it."),
-                    alertmanager(LandingState.origin),
-                ),
-                rx.el.article(
-                    rx.el.h3("From Prometheus itself"),
-                    rx.el.p("Without an Alertmanager, add this server as one in prometheus.yml."),
-                    prometheus(LandingState.address, LandingState.target_options),
-                ),
-                class_name="first-steps",
-            ),
+            class_name="landing",
         ),
         current="/",
+    )
+
+
+def _dashboard(href: str, sign: str, name: str, reader: str, what: str) -> rx.Component:
+    return rx.el.a(
+        rx.el.span(icon(sign), class_name="large-icon"),
+        rx.el.h2(name, icon("arrow-right")),
+        rx.el.p(reader, class_name="reader"),
+        rx.el.p(what),
+        href=href,
+        class_name="panel",
     )

@@ -4,30 +4,32 @@ import reflex as rx
 
 from ...views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
 from ..components.badges import chip, provenance
-from ..components.panels import empty, panel, rows
+from ..components.panels import columns, empty, panel, rows
 from .insights import guarded, insights
 from .state import LiveState
 
 
 def ai() -> rx.Component:
-    """The panel: the eight services, models, usage with budgets, and guardrails."""
-    return panel(
+    """The eight services, then the models, the usage with its budget, and the guardrails."""
+    services = panel(
         "AI services",
         rx.el.p(
-            "Used in addition to local analysis, which also works without them. In the diagnosis, only the causes that "
-            "models suspect count, with a limited weight.",
+            "The agents work without these AWS services. A model can add a possible cause to a diagnosis, with a "
+            "limited weight, but it cannot start an action.",
             class_name="muted",
         ),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
-        _part(
-            "Q Business insights", "insights", empty("They are in each incident's evidence."), LiveState.ai.insights_how
+        name="ai-services",
+        aside=rx.el.span(
+            rx.el.span(LiveState.ai.summary, class_name="muted"),
+            rx.el.a("Connect AWS", href="/ops/setup#ai", class_name="secondary"),
+            class_name="buttons",
         ),
-        _part("Models", "models", _models(), LiveState.ai.models_how),
-        _part("Bedrock usage and budget", "usage", _usage(), LiveState.ai.models_how),
-        _part("Guardrails", "guardrails", _guardrails(), LiveState.ai.guardrails_how),
-        name="ai",
-        aside=rx.el.span(LiveState.ai.summary, class_name="muted"),
     )
+    models = _part("Models", "models", _models(), LiveState.ai.models_how)
+    usage = _part("Bedrock usage and budget", "usage", _usage(), LiveState.ai.models_how)
+    guardrails = _part("Guardrails", "guardrails", _guardrails(), LiveState.ai.guardrails_how)
+    return rx.el.div(services, columns([models, guardrails], [usage]), id="ai", class_name="column")
 
 
 def ai_of_incident() -> rx.Component:
@@ -45,7 +47,7 @@ def ai_of_incident() -> rx.Component:
 def memory_of_aws() -> rx.Component:
     """The outcomes sent to an AWS memory service, for the memory panel."""
     return _part(
-        "Sent to agent memory",
+        "Copies in AWS agent memory",
         "told",
         rx.foreach(
             LiveState.ai.worlds,
@@ -56,34 +58,27 @@ def memory_of_aws() -> rx.Component:
 
 
 def _part(title: str, name: str, content: rx.Component, how: str) -> rx.Component:
-    return rx.el.details(
-        rx.el.summary(title, rx.cond(how != "", rx.el.span("not configured", class_name="muted"))),
-        rx.cond(how != "", rx.el.p(how, class_name="ai-how")),
-        content,
-        class_name="ai-part",
-        data_part=name,
-    )
+    off = rx.el.p(how, " ", rx.el.a("Connect AWS", href="/ops/setup#ai"), class_name="ai-how")
+    body = rx.el.div(rx.cond(how != "", off), content, class_name="ai-part", data_part=name)
+    return panel(title, body, name=f"ai-{name}")
 
 
 def _service(row: AiServiceRow) -> rx.Component:
     return rx.el.li(
-        rx.el.details(
-            rx.el.summary(
-                rx.el.span(class_name="dot", aria_hidden="true"),
-                rx.el.strong(row.name),
-                rx.el.span(row.state_text, class_name="health-state"),
-                rx.cond(row.asked != "", rx.el.span(row.asked, class_name="muted")),
-            ),
-            rx.el.p(row.use),
-            rx.cond(row.how != "", rx.el.p(row.how, class_name="ai-how")),
+        rx.el.p(
+            rx.el.span(class_name="dot", aria_hidden="true"),
+            rx.el.strong(row.name),
+            rx.el.span(row.state_text, class_name="health-state"),
         ),
+        rx.el.p(row.use),
+        rx.el.p(row.asked, " ", row.how, class_name="ai-how"),
         data_service=row.name,
         data_state=row.state,
     )
 
 
 def _worlds(shown: rx.Component) -> rx.Component:
-    return rx.cond(LiveState.ai.worlds, shown, empty("Nothing has been asked yet."))
+    return rx.cond(LiveState.ai.worlds, shown, empty("No calls have been made."))
 
 
 def _models() -> rx.Component:
@@ -93,7 +88,7 @@ def _models() -> rx.Component:
                 LiveState.ai.worlds,
                 lambda view: _world(
                     view,
-                    rows(view.models, _model, empty("No model was asked.")),
+                    rows(view.models, _model, empty("No model was called.")),
                     rx.cond(
                         view.savings != "",
                         rx.el.p(
@@ -170,7 +165,7 @@ def _guardrails() -> rx.Component:
 def _world(view: AiWorldView, *content: rx.Component) -> rx.Component:
     return rx.el.div(
         rx.el.h3(view.label),
-        rx.cond(view.world == "practice", chip("simulated", "simulated", "clock")),
+        rx.cond(view.world == "practice", chip("Practice", "simulated", "clock")),
         *content,
         class_name="ai-world",
         data_world=view.world,

@@ -1,14 +1,13 @@
-"""The panels of /ops that do not depend on the incident shown: silences, agents, health, practice."""
+"""The panels of /ops that do not depend on the incident shown: silences, health, practice."""
 
 import reflex as rx
 
 from ...domain.health import HealthRow
-from ...views.board import AgentRow
 from ...views.ops import SilenceRow
 from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import for_operators, outcome
-from ..components.panels import empty, panel, placeholder, rows, scrollable, table
+from ..components.panels import empty, panel, placeholder, rows
 from .controls_state import ControlState
 from .people import command, silence
 from .state import LiveState, OpsState
@@ -34,57 +33,6 @@ def _silence(row: SilenceRow) -> rx.Component:
             class_name="row-line",
         ),
         rx.el.p(rx.el.span(row.period), rx.el.span(row.by, ": ", row.reason), class_name="row-meta"),
-    )
-
-
-def agents() -> rx.Component:
-    """The six agents with statistics of their recent runs."""
-    return panel(
-        "Agents",
-        rx.cond(
-            LiveState.agents,
-            scrollable(
-                table(
-                    (
-                        "Agent",
-                        _number("Conf.", "Confidence of its last result"),
-                        _number("Runs"),
-                        _number("p50", "Half of its runs took at most this"),
-                        _number("p95", "95% of its runs took at most this"),
-                        _number("Failed"),
-                    ),
-                    LiveState.agents,
-                    _agent,
-                ),
-                panel_name="agents",
-            ),
-            placeholder(6),
-        ),
-        name="agents",
-    )
-
-
-def _number(name: str, title: str | None = None) -> rx.Component:
-    return rx.el.th(name, scope="col", title=title, class_name="number")
-
-
-def _agent(row: AgentRow) -> rx.Component:
-    return rx.fragment(
-        rx.el.tr(
-            rx.el.th(
-                rx.el.span(row.label, title=row.work),
-                rx.el.span(rx.el.span(class_name="dot", aria_hidden="true"), row.state_text, class_name="agent-state"),
-                scope="row",
-            ),
-            rx.el.td(row.confidence_text, class_name="number"),
-            rx.el.td(row.runs, class_name="number"),
-            rx.el.td(row.p50_text, class_name="number"),
-            rx.el.td(row.p95_text, class_name="number"),
-            rx.el.td(row.failures, class_name="number", data_bad=row.failures > 0),
-            data_agent=row.name,
-            data_state=row.state,
-        ),
-        rx.cond(row.error != "", rx.el.tr(rx.el.td(row.error, col_span=6), class_name="agent-error")),
     )
 
 

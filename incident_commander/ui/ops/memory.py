@@ -7,9 +7,10 @@ import reflex as rx
 from ...domain.findings import FaultKind
 from ...domain.texts.wording import sentence
 from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
-from ..components.badges import provenance
+from ...views.pages.address import INCIDENTS
+from ..components.badges import chip
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, reason, submit
-from ..components.panels import empty, panel, table
+from ..components.panels import placeholder, table
 from .ai import memory_of_aws
 from .memory_state import NOTHING, MemoryState
 from .state import LiveState
@@ -18,56 +19,74 @@ CAUSES = ((NOTHING, "nothing was wrong"), *((kind, sentence(kind)) for kind in g
 
 
 def memory() -> rx.Component:
-    """Patterns, accuracy of votes, calibration and newest incidents, separately for real and practice incidents."""
-    return panel(
-        "Memory",
+    """What was learned from real and from practice incidents, each in a panel of its own."""
+    return rx.el.div(
         rx.el.p(
-            "Similar earlier incidents count as evidence in the diagnosis, with a limited weight, and against actions "
-            "that did not work. Memory alone never confirms a cause or starts an action.",
+            "The agents remember how each incident ended. A similar past incident counts as evidence for its cause, "
+            "and against a fix that did not work. Memory alone never confirms a cause or starts an action.",
             class_name="muted",
         ),
-        rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), empty("Loading.")),
-        memory_of_aws(),
+        rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), placeholder(4)),
         outcome("memory"),
-        name="memory",
+        memory_of_aws(),
+        id="memory",
+        class_name="column",
     )
 
 
 def _world(view: MemoryView) -> rx.Component:
-    return rx.el.div(
-        rx.el.h3(view.label),
-        rx.cond(view.world == "practice", provenance("simulated", "practice company")),
+    return rx.el.section(
+        rx.el.header(
+            rx.el.h2(view.label),
+            rx.cond(view.world == "practice", chip("Practice", "simulated", "clock")),
+            class_name="panel-head",
+        ),
         rx.el.p(view.summary, class_name="memory-summary"),
-        _part("Patterns", view.patterns, rx.el.ul(rx.foreach(view.patterns, _pattern), class_name="rows")),
-        _part(
-            "Accuracy of votes",
-            view.agents,
-            table(("Agent", "Right", "95 % interval", "Brier"), view.agents, _agent, class_name="memory-table"),
-        ),
-        _part(
-            "Calibration over time",
-            view.calibration,
-            table(
-                ("Judged", "Stated", "Right", "Brier", "Same for all"),
-                view.calibration,
-                _calibration,
-                class_name="memory-table",
+        rx.el.div(
+            _part(
+                "Causes and their fixes",
+                "The most frequent causes, and how often each fix worked.",
+                view.patterns,
+                rx.el.ul(rx.foreach(view.patterns, _pattern), class_name="rows"),
             ),
+            _part(
+                "Latest incidents",
+                "An admin can correct a wrong cause, or remove an incident from memory.",
+                view.latest,
+                rx.el.ul(rx.foreach(view.latest, _incident), class_name="rows"),
+            ),
+            _part(
+                "Accuracy of votes",
+                "How often each agent's vote proved right. A lower Brier score means more accurate confidence.",
+                view.agents,
+                table(("Agent", "Right", "95% interval", "Brier"), view.agents, _agent, class_name="memory-table"),
+            ),
+            _part(
+                "Calibration over time",
+                "The confidence of diagnoses next to how often they were right. The baseline is a constant guess.",
+                view.calibration,
+                table(
+                    ("Incidents", "Confidence", "Right", "Brier", "Baseline"),
+                    view.calibration,
+                    _calibration,
+                    class_name="memory-table",
+                ),
+            ),
+            class_name="memory-parts",
         ),
-        _part("Newest", view.latest, rx.el.ul(rx.foreach(view.latest, _incident), class_name="rows")),
-        class_name="memory-world",
+        class_name="panel memory-world",
         data_world=view.world,
         key=view.world,
     )
 
 
-def _part(title: str, shown: rx.Var[list[object]] | object, content: rx.Component) -> rx.Component:
-    return rx.cond(shown, rx.el.details(rx.el.summary(title), content))
+def _part(title: str, meaning: str, shown: rx.Var[list[object]] | object, content: rx.Component) -> rx.Component:
+    return rx.cond(shown, rx.el.div(rx.el.h3(title), rx.el.p(meaning, class_name="memory-meaning"), content))
 
 
 def _pattern(row: PatternRow) -> rx.Component:
     return rx.el.li(
-        rx.el.strong(row.count, " x ", row.cause), rx.el.p(row.answer, ": ", row.success, class_name="muted")
+        rx.el.strong(row.cause, " (", row.count, ")"), rx.el.p(row.answer, ": ", row.success, class_name="muted")
     )
 
 
@@ -83,8 +102,8 @@ def _calibration(row: CalibrationRow) -> rx.Component:
 
 def _incident(row: MemoryRow) -> rx.Component:
     return rx.el.li(
-        rx.el.p(rx.el.code(row.incident)),
-        rx.el.p(row.cause, ". ", row.answer),
+        rx.el.p(rx.el.a(row.cause, href=f"{INCIDENTS}{row.incident}")),
+        rx.el.p(row.answer, class_name="muted"),
         rx.cond(row.correction != "", rx.el.p("Corrected: ", row.correction, class_name="memory-correction")),
         for_operators(
             rx.el.details(

@@ -6,13 +6,16 @@ from ...access.overview import ACCOUNT_PATH
 from ...ingest.sources import ENDPOINTS
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
-from ..components.commands import first_alert
+from ..components.icons import icon
 from ..components.panels import columns, empty, panel, tabs
+from ..dashboard.agents import agents_tab
+from ..dashboard.layout import dashboard
 from ..hosting.links import server_link
 from . import board, controls
 from .ai import ai
 from .backtest import backtest, shadow
-from .frame import live_page, message, page_title
+from .demo import demo_button
+from .frame import live_page, page_title
 from .incident_list import incident_list
 from .memory import memory
 from .results import report, results
@@ -20,26 +23,20 @@ from .state import LiveState, OpsState
 
 
 def ops() -> rx.Component:
-    """The real incidents."""
-    quiet = message(
-        rx.el.h2("All quiet"),
-        rx.el.p(
-            "There are no incidents. ",
-            rx.el.a("Start a practice scenario", href=PATHS["practice"]),
-            ", ",
-            rx.el.a("connect your alerts", href=PATHS["system"]),
-            ", or send one by hand:",
-        ),
-        first_alert(OpsState.origin),
-    )
-    notify = rx.el.button("Notify me here", type="button", class_name="quiet-button", data_notify="")
-    return live_page(PATHS["list"], page_title("Incidents", notify), incident_list(PATHS["list"], quiet))
+    """The dashboard: the incidents, and the agents at work."""
+    notify = rx.el.button(icon("bell"), "Notify me here", type="button", class_name="quiet-button", data_notify="")
+    buttons = rx.el.div(notify, rx.cond(LiveState.tiles, demo_button("secondary")), class_name="buttons")
+    return live_page(PATHS["list"], page_title("Operations", buttons), dashboard())
 
 
 def automation() -> rx.Component:
     """How far the agents may go, and how well they do."""
+    real = LiveState.real_actions
+    blocked = rx.el.p(chip("No actions on real systems"), rx.el.a(real.blocked, href=real.href), class_name="row-line")
     state = rx.cond(
-        LiveState.kill_switch.on, chip("Actions stopped", "unmet", "status"), chip("Actions may run", "met", "status")
+        LiveState.kill_switch.on,
+        chip("Actions stopped", "unmet", "status"),
+        rx.cond(real.blocked != "", blocked, chip("Actions may run", "met", "status")),
     )
     return live_page(
         PATHS["automation"],
@@ -52,7 +49,7 @@ def automation() -> rx.Component:
             ("backtest", backtest()),
             ("shadow", shadow()),
             ("silences", board.silences()),
-            ("agents", board.agents()),
+            ("agents", agents_tab()),
             ("memory", memory()),
             ("ai", ai()),
             ("results", results()),

@@ -1,11 +1,10 @@
 """Reads what a page shows from the running services."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from ...actions.kill_switch import kill_switch
 from ...backtest.folder import UnknownBacktest
-from ...domain.ballot import AGENTS
 from ...domain.base import IncidentId
 from ...domain.event import AgentRun
 from ...domain.manual import Silence
@@ -19,12 +18,14 @@ from ...store import UnknownIncident
 from ...store.incident_list import GROUPS, Filters
 from ..ai import AiState, ai_view
 from ..backtest import backtest_views, shadow_view
-from ..board import agent_row
+from ..board import AGENT_RUNS, agent_row
+from ..dashboard.reading import Dashboard
 from ..insights import insights_view
 from ..memory import memory_views
 from ..operations import Operations
 from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
 from ..ops import OpsView, SilenceRow
+from ..real_actions import real_actions
 from ..recording.folder import RecordingsFolder
 from ..reports.status.file import StatusFile
 from .address import BACKTEST, OF_PERIOD, RECORDING, Address, is_within
@@ -35,8 +36,6 @@ from .incident_list import IncidentRow, incident_list, incident_row
 from .postmortem import postmortem_view
 from .results import period_tab
 
-AGENT_RUNS = 400
-"""The agents' figures are computed over this many recent runs."""
 _RECENT = 30
 
 
@@ -47,6 +46,7 @@ class Pages:
     operations: Operations
     recordings: RecordingsFolder
     status_file: StatusFile | None = None
+    _dashboards: dict[tuple[str, ...] | None, Dashboard] = field(default_factory=dict, init=False)
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """What every page shows to viewers of these services."""
@@ -59,6 +59,12 @@ class Pages:
                 news=await newest_news(unit, now, within),
                 kill_switch=kill_switch_view(await kill_switch(unit)),
             )
+
+    async def dashboard(self, within: tuple[str, ...] | None = None) -> OpsView:
+        """What /ops shows next to the list to viewers of these services, whatever their filters."""
+        if within not in self._dashboards:
+            self._dashboards[within] = Dashboard(self.operations, within)
+        return await self._dashboards[within].view()
 
     async def page(self, address: Address) -> OpsView:
         """What one page shows below the bar."""
@@ -73,6 +79,7 @@ class Pages:
             case "automation":
                 return OpsView(
                     tab=address.tab,
+                    real_actions=await real_actions(self.operations),
                     faults=fault_rows(await self.operations.faults.live()),
                     quarantined=quarantine_rows(await self.operations.quarantine.held()),
                 ) | await (
@@ -148,12 +155,10 @@ class Pages:
                     return OpsView(silences=tuple(_silence_row(each, now) for each in await silences(unit, now)))
             case "agents":
                 async with operations.database.read() as unit:
-                    events, incidents = (
-                        await unit.ledger.recent("agent.ran", AGENT_RUNS),
-                        await unit.incidents.recent(_RECENT),
-                    )
-                runs = [AgentRun.model_validate(event.payload) for event in reversed(events)]
-                return OpsView(agents=tuple(agent_row(name, runs, incidents) for name in AGENTS))
+                    events = await unit.ledger.recent("agent.ran", AGENT_RUNS)
+                runs = [AgentRun.model_validate(event.payload) for event in events]
+                cards = (await self.dashboard()).cards
+                return OpsView(cards=cards, agents=tuple(agent_row(card.name, runs) for card in cards))
             case "memory":
                 return OpsView(memory=memory_views(await operations.memory.learned())) | await self._automation("ai")
             case "ai":

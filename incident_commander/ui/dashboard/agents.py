@@ -1,0 +1,115 @@
+"""The agents' cards, and the statistics of their runs."""
+
+import reflex as rx
+
+from ...domain.ballot import AgentName
+from ...views.board import AGENT_RUNS, AgentRow
+from ...views.dashboard.cards import AgentCard, IncidentLink
+from ...views.pages.address import INCIDENTS
+from ..components.badges import chip
+from ..components.icons import icon
+from ..components.panels import panel, scrollable, table
+from ..live import by_row
+from ..ops.state import LiveState
+from .reset import reset_button
+
+_LOOKS: dict[AgentName, tuple[str, str]] = {
+    "detection": ("radar", "Detect"),
+    "diagnosis": ("stethoscope", "Diagnose"),
+    "prediction": ("trending-up", "Predict"),
+    "resolution": ("wrench", "Fix"),
+    "verification": ("shield-check", "Verify"),
+    "communication": ("megaphone", "Notify"),
+}
+"""Each agent's icon, and its short name for phones."""
+
+
+def agent_cards() -> rx.Component:
+    """The six cards, in the order in which the agents work."""
+    return panel(
+        "Agents",
+        rx.el.ol(rx.foreach(by_row(LiveState.cards), _card), class_name="agent-cards"),
+        name="agents",
+        aside=reset_button(),
+    )
+
+
+def agents_tab() -> rx.Component:
+    """The cards, and how fast and reliable each agent was."""
+    numbers = (rx.el.th(name, scope="col", class_name="number") for name in ("Runs", "Failed", "Median", "p95"))
+    return rx.fragment(
+        agent_cards(),
+        panel(
+            "Recent runs",
+            rx.el.p(
+                "Five of the six agents vote. Verification does not, because it judges the result of their decision. "
+                f"The table covers the last {AGENT_RUNS} analyses and votes, in real and practice incidents.",
+                class_name="muted",
+            ),
+            scrollable(table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"),
+            name="agent-runs",
+        ),
+    )
+
+
+def agent_icon(name: str) -> rx.Component:
+    """The icon of an agent."""
+    icons = ((agent, icon(sign)) for agent, (sign, _) in _LOOKS.items())
+    return rx.el.span(rx.match(name, *icons, rx.fragment()), class_name="agent-icon")
+
+
+def agent_name(name: str) -> rx.Component:
+    """An agent's name, with the short one that replaces it where there is no room."""
+    short = rx.match(name, *((agent, word) for agent, (_, word) in _LOOKS.items()), "")
+    return rx.fragment(
+        rx.el.span(name, class_name="agent-name"), rx.el.span(short, class_name="agent-short", aria_hidden="true")
+    )
+
+
+def incident_link(incident: IncidentLink, tab: str = "") -> rx.Component:
+    """One line that links to an incident, and is empty if there is none."""
+    return rx.el.p(
+        rx.cond(incident.practice, chip("Practice", "simulated", "clock")),
+        rx.cond(
+            incident.id != "",
+            rx.el.a(incident.title, href=f"{INCIDENTS}{incident.id}{tab and f'?tab={tab}'}", title=incident.title),
+        ),
+        class_name="incident-link",
+    )
+
+
+def _card(card: AgentCard) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(
+            agent_icon(card.name),
+            rx.el.h3(agent_name(card.name)),
+            rx.el.p(
+                rx.el.span(card.state_text, class_name="agent-status"),
+                rx.cond(card.confidence != "", rx.el.span(card.confidence, " confidence", class_name="confidence")),
+                rx.cond(card.faulty, rx.el.span("Fault injected", class_name="agent-fault")),
+            ),
+            class_name="agent-head",
+        ),
+        rx.el.div(
+            rx.el.p(card.finding, title=card.finding, class_name="agent-finding"),
+            incident_link(card.incident),
+            class_name="agent-body",
+        ),
+        data_agent=card.name,
+        data_state=card.state,
+        data_shown=card.shown,
+        data_faulty=card.faulty,
+        key=card.name,
+    )
+
+
+def _run(row: AgentRow) -> rx.Component:
+    return rx.el.tr(
+        rx.el.th(row.label, scope="row"),
+        rx.el.td(row.work),
+        rx.el.td(rx.cond(row.votes, "Yes", "No")),
+        rx.el.td(rx.cond(row.votes, f"{row.runs}", "Not timed"), class_name="number"),
+        rx.el.td(rx.cond(row.votes, f"{row.failures}", ""), class_name="number", data_bad=row.failures > 0),
+        rx.el.td(rx.cond(row.votes, row.p50_text, ""), class_name="number"),
+        rx.el.td(rx.cond(row.votes, row.p95_text, ""), class_name="number"),
+    )

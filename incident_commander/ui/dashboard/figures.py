@@ -1,0 +1,58 @@
+"""The strip of key figures, with the overall health at its end."""
+
+import reflex as rx
+
+from ...views.dashboard.key_figures import DAYS, WINDOW, KeyFigure
+from ...views.pages.address import PATHS
+from ..components.icons import icon
+from ..live import by_row
+from ..ops.state import LiveState
+
+_RESULTS = f"{PATHS['automation']}?tab=results&window={WINDOW}"
+
+
+def figures_strip() -> rx.Component:
+    """The figures of real incidents. Those of practice incidents are on a line of their own."""
+    health = LiveState.health_summary
+    return rx.el.section(
+        rx.el.ul(
+            rx.foreach(by_row(LiveState.key_figures), _figure),
+            rx.cond(
+                health.state != "",
+                rx.el.li(
+                    rx.el.h3(rx.el.a("System health", href=PATHS["system"])),
+                    rx.el.p(rx.el.span(class_name="dot", aria_hidden="true"), health.text, class_name="key-value"),
+                    rx.el.p(health.note, class_name="key-change"),
+                    data_figure="health",
+                    data_state=health.state,
+                ),
+            ),
+        ),
+        id="key-figures",
+        aria_label=f"Results of the last {DAYS} days",
+    )
+
+
+def _figure(figure: KeyFigure) -> rx.Component:
+    known = figure.value != ""
+    label = (figure.label, rx.el.span(f"{DAYS} days", class_name="key-period"))
+    return rx.el.li(
+        # Viewers who are limited to some services get no health, and cannot open the results either.
+        rx.el.h3(rx.cond(LiveState.health_summary.state != "", rx.el.a(*label, href=_RESULTS), rx.el.span(*label))),
+        rx.el.p(rx.cond(known, figure.value, "No data yet"), class_name="key-value", data_known=known),
+        rx.el.span(rx.foreach(figure.days, _bar), class_name="key-days", aria_hidden="true"),
+        rx.el.p(
+            rx.match(figure.direction, ("up", icon("arrow-up")), ("down", icon("arrow-down")), rx.fragment()),
+            rx.cond(known & (figure.change == ""), "No earlier data", figure.change),
+            class_name="key-change",
+            data_tone=figure.tone,
+        ),
+        rx.el.p(rx.cond(figure.practice != "", f"Practice: {figure.practice}", ""), class_name="key-practice"),
+        title=figure.meaning,
+        data_figure=figure.key,
+        key=figure.key,
+    )
+
+
+def _bar(percent: int) -> rx.Component:
+    return rx.el.span(style={"--height": f"{percent}%"}, data_empty=percent <= 0)

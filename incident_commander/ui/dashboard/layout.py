@@ -1,0 +1,60 @@
+"""Arranges the dashboard. The incidents are first in the document, and everything else has a fixed height."""
+
+import reflex as rx
+
+from ...views.pages.address import PATHS
+from ..components.icons import icon
+from ..ops.demo import demo_button, demo_panel
+from ..ops.incident_list import incident_list
+from ..ops.state import LiveState
+from .agents import agent_cards
+from .figures import figures_strip
+from .tiles import tiles
+from .vote import vote
+
+
+def dashboard() -> rx.Component:
+    """The incidents with the demo below them, the agents with their vote, the key figures, and the tiles."""
+    return rx.el.div(
+        rx.el.div(
+            incident_list(PATHS["list"], _first_choices()),
+            rx.el.div(demo_panel(), class_name="dashboard-demo"),
+            class_name="dashboard-main",
+        ),
+        rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
+        figures_strip(),
+        tiles(),
+        class_name="dashboard",
+    )
+
+
+def _first_choices() -> rx.Component:
+    """What is shown instead of the list while there is no incident."""
+    choices = rx.el.section(
+        _choice(
+            "play",
+            "See the agents work",
+            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
+            demo_button("primary"),
+        ),
+        _choice(
+            "plug",
+            "Bring your own incidents",
+            "Send alerts from Alertmanager, Prometheus, CloudWatch or Grafana. Related alerts become one incident.",
+            rx.el.a("Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+        ),
+        id="first-choices",
+        aria_label="There are no incidents yet",
+    )
+    own = rx.el.p("Your services have had no incidents.", class_name="panel empty")
+    return rx.cond(LiveState.health_summary.state != "", choices, own)
+
+
+def _choice(sign: str, title: str, explanation: str, button: rx.Component) -> rx.Component:
+    return rx.el.div(
+        rx.el.span(icon(sign), class_name="large-icon"),
+        rx.el.h2(title),
+        rx.el.p(explanation),
+        button,
+        class_name="panel",
+    )

@@ -1,0 +1,77 @@
+"""Reset agents: the button, its confirmation, and its event handler."""
+
+import reflex as rx
+
+from ...access import reason_of
+from ...domain.ballot import VOTERS
+from ...domain.texts import wording as text
+from ...response.reset import reset_agents
+from ...views.operations import Operations
+from ...views.operator import QuarantineRow
+from ..components.dialogs import dialog, opener
+from ..components.icons import icon
+from ..components.operator import control_form, for_operators, problem, reason, submit
+from ..operator import TOAST, OperatorState, act
+from ..ops.state import LiveState
+
+RESET = f"{TOAST}reset-agents"
+RELEASE = "release-"
+"""Precedes the name of a quarantined voter in the name of the checkbox that releases it."""
+
+
+class ResetState(OperatorState):
+    """The control that resets the agents."""
+
+    @rx.event(background=True)
+    async def reset_agents(self, form: dict[str, str]) -> None:
+        """Remove injected faults and end practice runs. Release only the quarantined agents that the form names."""
+
+        async def work(operations: Operations, by: str) -> str:
+            held = {each.voter for each in await operations.quarantine.held()}
+            chosen = [voter for voter in VOTERS if voter in held and form.get(RELEASE + voter) in (True, "on")]
+            why = reason_of(str(form.get("reason") or ""), required=bool(chosen))
+            await reset_agents(operations.database, operations.faults, operations.company, by)
+            for voter in chosen:
+                await operations.quarantine.release(voter, by, why)
+            if still := len(held) - len(chosen):
+                return f"The agents were reset. The quarantine of {text.counted(still, 'agent')} continues."
+            return "The agents were reset."
+
+        await act(self, RESET, work)
+
+
+def reset_button() -> rx.Component:
+    """The button, and the dialog in which an admin confirms."""
+    return rx.fragment(
+        opener(rx.fragment(icon("rotate-ccw"), "Reset agents"), "reset-agents", "quiet-button"),
+        dialog(
+            "reset-agents",
+            "Reset the agents?",
+            rx.el.p(
+                "This removes all injected faults, ends all practice runs, and clears practice incidents from the "
+                "cards. Real incidents, memory and the ledger's history are not changed."
+            ),
+            for_operators(
+                control_form(
+                    rx.foreach(LiveState.quarantined, _release),
+                    rx.cond(LiveState.quarantined, reason("Reason, if you release an agent", required=False)),
+                    submit("Reset agents", RESET, "danger"),
+                    on_submit=ResetState.reset_agents,
+                    reset=False,
+                ),
+                to="reset them",
+                right="administer",
+            ),
+            problem(RESET),
+            id="reset-agents",
+        ),
+    )
+
+
+def _release(row: QuarantineRow) -> rx.Component:
+    return rx.el.label(
+        rx.el.input(type="checkbox", name=f"{RELEASE}{row.voter}"),
+        rx.el.span("Also release ", row.label, " from quarantine, so that it votes in real incidents again."),
+        class_name="tick wide",
+        key=row.voter,
+    )

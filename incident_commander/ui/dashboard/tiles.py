@@ -1,0 +1,75 @@
+"""The tiles of the AI services and of the installation's health."""
+
+import reflex as rx
+
+from ...views.dashboard.health import HealthGroup
+from ...views.dashboard.tiles import Tile, TileLine
+from ...views.pages.address import PATHS
+from ..components.badges import chip
+from ..components.icons import icon
+from ..live import by_row
+from ..ops.state import LiveState
+
+_TILES = {
+    "q-business": ("Q Business", "book-open", "ai"),
+    "nova": ("Nova", "zap", "ai"),
+    "memory": ("Agent memory", "brain", "memory"),
+    "bedrock": ("Bedrock usage", "gauge", "ai"),
+}
+"""The title, icon and tab with the details of each tile."""
+
+
+def tiles() -> rx.Component:
+    """The tiles; nothing for viewers who are limited to some services."""
+    return rx.cond(
+        LiveState.tiles,
+        rx.el.section(
+            rx.el.ul(rx.foreach(by_row(LiveState.tiles), _tile), _health()),
+            id="tiles",
+            aria_label="AI services and health",
+        ),
+    )
+
+
+def _tile(tile: Tile) -> rx.Component:
+    titles = (
+        (name, rx.el.a(icon(sign), title, href=f"{PATHS['automation']}?tab={tab}"))
+        for name, (title, sign, tab) in _TILES.items()
+    )
+    return rx.el.li(
+        rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), chip(tile.source, tile.source)),
+        rx.el.p(
+            rx.cond(tile.value != "", tile.value, "No data yet"),
+            rx.cond(tile.practice, chip("Practice", "simulated", "clock")),
+            class_name="tile-value",
+            data_known=tile.value != "",
+        ),
+        rx.el.p(tile.note, class_name="tile-note"),
+        rx.el.dl(rx.foreach(tile.lines, _line)),
+        rx.cond(tile.source == "Local", rx.el.a("Connect AWS", icon("arrow-right"), href="/ops/setup#ai")),
+        class_name="panel tile",
+        data_tile=tile.name,
+        key=tile.name,
+    )
+
+
+def _line(line: TileLine) -> rx.Component:
+    return rx.el.div(rx.el.dt(line.name), rx.el.dd(line.value))
+
+
+def _health() -> rx.Component:
+    return rx.el.li(
+        rx.el.header(rx.el.h2(rx.el.a(icon("heart-pulse"), "System health", href=PATHS["system"]))),
+        rx.el.dl(rx.foreach(LiveState.health_summary.groups, _group)),
+        rx.el.a("Open the set-up checklist", icon("arrow-right"), href="/ops/setup"),
+        class_name="panel tile",
+        data_tile="health",
+    )
+
+
+def _group(group: HealthGroup) -> rx.Component:
+    return rx.el.div(
+        rx.el.dt(rx.el.span(class_name="dot", aria_hidden="true"), group.text),
+        rx.el.dd(group.names),
+        data_state=group.state,
+    )

@@ -1,0 +1,49 @@
+"""The current or the last vote."""
+
+import reflex as rx
+
+from ...views.dashboard.vote import BallotCell
+from ..components.icons import icon
+from ..ops.state import LiveState
+from .agents import agent_name, incident_link
+
+_SIGNS = {"for": "check", "other": "x", "abstained": "minus", "rejected": "ban", "missing": "circle-help"}
+
+
+def vote() -> rx.Component:
+    """The plan with the most votes, and one cell for each ballot, which fills when the ballot arrives."""
+    shown = LiveState.vote
+    return rx.el.section(
+        rx.el.header(
+            rx.el.h2(
+                rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote")),
+                id="vote-title",
+            ),
+            rx.el.span(shown.outcome, class_name="vote-outcome"),
+            class_name="panel-head",
+        ),
+        rx.el.p(shown.plan, title=shown.plan, class_name="vote-plan"),
+        rx.el.ol(rx.foreach(shown.ballots, _ballot), class_name="ballot-cells"),
+        incident_link(shown.incident, "decision"),
+        id="vote",
+        class_name="panel",
+        aria_labelledby="vote-title",
+        data_state=shown.state,
+    )
+
+
+def _ballot(cell: BallotCell) -> rx.Component:
+    sign = rx.match(cell.state, *((state, icon(name)) for state, name in _SIGNS.items()), rx.fragment())
+    return rx.el.li(
+        rx.el.span(agent_name(cell.voter), class_name="ballot-voter"),
+        rx.el.span(
+            sign,
+            rx.el.span(cell.text, class_name=rx.cond(cell.confidence != "", "sr-only", "")),
+            rx.el.span(cell.confidence),
+            title=rx.cond(cell.confidence != "", f"{cell.text}, with {cell.confidence} confidence", cell.text),
+            class_name="ballot-box",
+        ),
+        data_voter=cell.voter,
+        data_state=cell.state,
+        key=cell.voter,
+    )

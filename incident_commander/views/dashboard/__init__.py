@@ -1,0 +1,1 @@
+"""The dashboard on /ops: the agents, their vote, the key figures, health and the AI services."""

@@ -1,0 +1,127 @@
+"""One card for each agent: what it is doing, for which incident, and what it found last."""
+
+from collections.abc import Collection, Sequence
+from textwrap import shorten
+from typing import Literal, Self
+
+from ...domain.ballot import AgentName
+from ...domain.base import Value
+from ...domain.incident import STAGES, Incident, Stage
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from .findings import Finding, finding_of
+
+CardState = Literal["idle", "waiting", "working", "done", "failed", "quarantined"]
+
+OWN_STAGES: dict[AgentName, tuple[Stage, ...]] = {
+    "detection": ("detect",),
+    "diagnosis": ("diagnose",),
+    "prediction": ("predict",),
+    "resolution": ("propose", "execute"),
+    "verification": ("verify",),
+    "communication": ("communicate", "learn"),
+}
+"""The stages of each agent, in the order in which the agents work. All but verification also vote."""
+TITLE_LENGTH, FINDING_LENGTH = 70, 130
+"""In characters: more than a card shows, and short enough for all six cards to be one small update."""
+
+_DOING: dict[Stage, str] = {
+    "detect": "Looking for abnormal metrics.",
+    "diagnose": "Ranking the possible root causes.",
+    "predict": "Predicting what fails next.",
+    "propose": "Choosing the actions that could fix it.",
+    "execute": "Applying the fix.",
+    "verify": "Checking that the fix worked.",
+    "communicate": "Writing the closing update.",
+    "learn": "Writing the postmortem.",
+}
+
+
+class IncidentLink(Value):
+    """An incident to link to; `id` is empty if there is none."""
+
+    id: str = ""
+    title: str = ""
+    practice: bool = False
+
+    @classmethod
+    def to(cls, incident: Incident) -> Self:
+        """The link to an incident."""
+        title = incident.title if len(incident.title) <= TITLE_LENGTH else f"{incident.title[:TITLE_LENGTH]}…"
+        return cls(id=incident.id, title=title, practice=incident.practice_run is not None)
+
+
+class AgentCard(Value):
+    """One agent.
+
+    Attributes:
+        finding: What it found or is doing; its job if there is neither.
+        confidence: In the finding, as a percentage; empty if it is not known.
+        shown: Whether this is the card that a phone has room for: the one that works, or else the diagnosis.
+        faulty: Whether a fault is injected into it for real incidents.
+    """
+
+    name: AgentName
+    state: CardState
+    state_text: str
+    finding: str
+    confidence: str = ""
+    incident: IncidentLink = IncidentLink()
+    shown: bool = False
+    faulty: bool = False
+
+
+def agent_cards(
+    records: Sequence[IncidentRecord], quarantined: Collection[str] = (), faulty: Collection[str] = ()
+) -> tuple[AgentCard, ...]:
+    """The six cards, from the incidents that the agents worked on last, newest first. Real work is shown first."""
+    running = sorted(filter(is_running, records), key=_precedence)
+    cards = []
+    for name in OWN_STAGES:
+        card = _card(name, running, records)
+        if name in quarantined and card.state != "working":
+            card = _with(name, "quarantined", Finding("Its votes do not count until an admin releases it."))
+        cards.append(card.updated({"faulty": True}) if name in faulty else card)
+    first = min(cards, key=lambda card: (card.state != "working", card.state == "idle", card.name != "diagnosis"))
+    return tuple(card.updated({"shown": card is first}) for card in cards)
+
+
+def is_running(record: IncidentRecord) -> bool:
+    """Whether the response to an incident is in a stage, between two stages, or waiting for an approval."""
+    last = record.latest("stage.started", "stage.finished")
+    if record.incident.stage is not None or last is None:
+        return record.incident.stage is not None
+    stage = last.payload["stage"]
+    return not (stage == "learn" or (stage == "communicate" and last.payload.get("next") == "stop"))
+
+
+def _precedence(record: IncidentRecord) -> tuple[bool, bool]:
+    return record.incident.status == "awaiting_approval", record.incident.practice_run is not None
+
+
+def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[IncidentRecord]) -> AgentCard:
+    for record in running:
+        if (stage := record.incident.stage) and stage in OWN_STAGES[name]:
+            return _with(name, "working", Finding(_DOING[stage]), record)
+    if running and not _has_passed(running[0], OWN_STAGES[name][0]):
+        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."), running[0])
+    for record in (*running[:1], *records):
+        if found := finding_of(name, record.newest_investigation):
+            return _with(name, "failed" if found.failed else "done", found, record)
+    return _with(name, "idle", Finding(f"{text.AGENT_WORK[name]}."))
+
+
+def _has_passed(record: IncidentRecord, stage: Stage) -> bool:
+    last = record.latest("stage.started")
+    return last is not None and last.payload["stage"] in STAGES[STAGES.index(stage) :]
+
+
+def _with(name: AgentName, state: CardState, found: Finding, record: IncidentRecord | None = None) -> AgentCard:
+    return AgentCard(
+        name=name,
+        state=state,
+        state_text=text.sentence(state),
+        finding=shorten(found.text, FINDING_LENGTH, placeholder="…"),
+        confidence="" if found.confidence is None else text.share(found.confidence),
+        incident=IncidentLink.to(record.incident) if record else IncidentLink(),
+    )

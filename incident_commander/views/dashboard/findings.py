@@ -1,0 +1,110 @@
+"""Says in one sentence what an agent found in an investigation."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ...agents.event_text import cause_words, prediction_words
+from ...domain.ballot import AgentName
+from ...domain.event import AgentRun, Update
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...domain.texts.messages import some_of
+
+
+class Finding(NamedTuple):
+    """A sentence, and the agent's confidence in it in [0, 1]; None if the agent had nothing to go on."""
+
+    text: str
+    confidence: float | None = None
+    failed: bool = False
+
+
+def finding_of(name: AgentName, record: IncidentRecord) -> Finding | None:
+    """What an agent found, or why its last run failed; None if it has not worked on the incident."""
+    runs = _runs(name, record)
+    if runs and runs[-1].error:
+        return Finding(f"Its last run failed: {runs[-1].error}", failed=True)
+    return _READERS[name](record)
+
+
+def _detection(record: IncidentRecord) -> Finding | None:
+    if record.latest("anomalies.detected") is None:
+        return None
+    if not (anomalies := record.anomalies):
+        return Finding("No abnormal metric was found.")
+    services = some_of(tuple(dict.fromkeys(each.service for each in anomalies)), 2)
+    found = f"Found {text.counted(len(anomalies), 'abnormal metric')} in {services}."
+    return Finding(found, _confidence("detection", record))
+
+
+def _diagnosis(record: IncidentRecord) -> Finding | None:
+    if (diagnosis := record.diagnosis) is None:
+        return None
+    if cause := diagnosis.cause:
+        return Finding(f"Root cause: {cause_words(cause)}.", cause.probability)
+    if any(run.inputs.get("metric series") for run in _runs("diagnosis", record)):
+        return Finding("The evidence does not identify a root cause.")
+    return Finding("No metrics were available, so no cause was found.")
+
+
+def _prediction(record: IncidentRecord) -> Finding | None:
+    if (made := record.latest("predictions.made")) is None:
+        return None
+    if not (predictions := record.predictions):
+        return Finding("No further failure is predicted.")
+    first = max(predictions, key=lambda each: each.probability)
+    within = text.time_between(made.occurred_at, first.by)
+    return Finding(f"Without a fix: {prediction_words(first)} within {within}.", first.probability)
+
+
+def _resolution(record: IncidentRecord) -> Finding | None:
+    if record.latest("plans.proposed") is None:
+        return None
+    if record.latest("rollback.received"):
+        return Finding("The fix did not work, so a rollback was run.")
+    confidence = None if record.order else _confidence("resolution", record)
+    if (receipt := record.receipt) and receipt.applied:
+        return Finding(f"Applied: {text.action_text(receipt.action)}.", confidence)
+    if not (fixes := [plan for plan in record.plans if plan.action]):
+        return Finding("No available action would help.")
+    chosen = record.chosen
+    return Finding(f"Proposed: {text.plan_text(chosen if chosen and chosen.action else fixes[0])}.", confidence)
+
+
+def _verification(record: IncidentRecord) -> Finding | None:
+    if not (outcomes := record.check_outcomes):
+        return None
+    passed = sum(each.met for each in outcomes)
+    return Finding(f"{passed} of {text.counted(len(record.checks) or len(outcomes), 'check')} passed.")
+
+
+def _communication(record: IncidentRecord) -> Finding | None:
+    if (last := record.latest("update.published", "postmortem.written")) is None:
+        return None
+    if last.kind == "postmortem.written":
+        return Finding("The postmortem is ready.")
+    update = Update.model_validate(last.payload)
+    if update.delivered_to:
+        return Finding(f"Sent an update to {text.counted(len(update.delivered_to), 'channel')}.")
+    if update.failures:
+        return Finding("The last update could not be delivered.", failed=True)
+    return Finding("Added an update to the timeline. Nobody was notified.")
+
+
+def _runs(name: AgentName, record: IncidentRecord) -> list[AgentRun]:
+    return [AgentRun.model_validate(event.payload) for event in record.of_kind("agent.ran") if event.actor == name]
+
+
+def _confidence(name: AgentName, record: IncidentRecord) -> float | None:
+    """The agent's confidence in its own finding, as opposed to that in its vote."""
+    return next((run.confidence for run in reversed(_runs(name, record)) if run.stage != "deliberate"), None)
+
+
+_READERS: dict[AgentName, Callable[[IncidentRecord], Finding | None]] = {
+    "detection": _detection,
+    "diagnosis": _diagnosis,
+    "prediction": _prediction,
+    "resolution": _resolution,
+    "verification": _verification,
+    "communication": _communication,
+}

@@ -1,0 +1,44 @@
+"""The health of the installation in brief."""
+
+from collections.abc import Sequence
+
+from ...domain.base import Value
+from ...domain.health import HealthRow
+from ...domain.texts.messages import some_of
+
+MOST_NAMES = 6
+_STATES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "Not set up"}
+"""The worst first. What is not set up has not failed."""
+
+
+class HealthGroup(Value):
+    """The dependencies that are in one state."""
+
+    state: str
+    text: str
+    names: str
+
+
+class HealthSummary(Value):
+    """The worst state of all dependencies, and their names by state. `state` is empty if the viewer may not see it."""
+
+    state: str = ""
+    text: str = ""
+    note: str = ""
+    groups: tuple[HealthGroup, ...] = ()
+
+
+def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
+    """Summarise the health of the dependencies."""
+    names = {state: [row.name for row in rows if row.state == state] for state in _STATES}
+    groups = tuple(
+        HealthGroup(state=state, text=_STATES[state], names=some_of(each, MOST_NAMES))
+        for state, each in names.items()
+        if each
+    )
+    if not groups:
+        return HealthSummary()
+    failing, off = names["down"] + names["degraded"], len(names["off"])
+    working = f"{off} of {len(rows)} parts {'is' if off == 1 else 'are'} not set up" if off else "All parts work"
+    note = f"Check {some_of(failing, 2)}" if failing else working
+    return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups)

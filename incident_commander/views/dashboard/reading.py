@@ -1,0 +1,131 @@
+"""Reads the dashboard for the viewers of some services, and reads again only what has changed."""
+
+import asyncio
+import time
+from datetime import UTC, datetime, timedelta
+
+from ...domain.base import IncidentId
+from ...domain.event import EventKind
+from ...domain.record import IncidentRecord
+from ...store import Unit
+from ..board import AGENT_RUNS
+from ..operations import Operations
+from ..operator import fault_rows, quarantine_rows
+from ..ops import OpsView
+from ..pages.address import is_within
+from .cards import agent_cards, is_running
+from .health import HealthSummary, health_summary
+from .key_figures import DAYS, key_figures
+from .tiles import AiWork, ai_tiles
+from .vote import vote_view
+
+REFRESH_SECONDS = 14.0
+"""Everything is read again after this time, which is just below the interval in which the pages are refreshed."""
+TOTALS_REST_FACTOR = 20
+"""When incidents end, the totals are read again only after this many times as long as reading them took."""
+MOST_RUNNING = 4
+"""How many running incidents are followed in addition to those with the agents' latest findings."""
+MOST_EVENTS = 200
+"""How many events of an incident are read, the newest. An investigation with eight rounds of voting has fewer."""
+_RECALLS = 5
+
+_LEADS: tuple[EventKind, ...] = (
+    "stage.started", "anomalies.detected", "diagnosis.made", "predictions.made", "plans.proposed", "ballot.cast",
+    "quorum.failed", "check.judged", "update.published", "postmortem.written",
+)  # fmt: skip
+"""The incident with the newest event of each of these kinds may be on the dashboard."""
+_READ: tuple[EventKind, ...] = (
+    *_LEADS, "stage.finished", "agent.ran", "round.opened", "plan.edited", "quorum.reached", "order.accepted",
+    "checks.registered", "action.received", "rollback.received", "incident.opened",
+)  # fmt: skip
+_ENDINGS: tuple[EventKind, ...] = ("incident.status_changed", "postmortem.written", "outcome.remembered")
+_CONTROLS: tuple[EventKind, ...] = ("fault.injected", "agent.quarantined", "agent.released", "agents.reset")
+_WATCHED = tuple(dict.fromkeys((*_READ, *_ENDINGS, *_CONTROLS, "incident.edited")))
+
+
+class Dashboard:
+    """The dashboard of one group of viewers.
+
+    Args:
+        within: The services that they may see; None for all. Viewers who are limited to some services see only real
+            incidents of those, and nothing about the installation.
+    """
+
+    def __init__(self, operations: Operations, within: tuple[str, ...] | None) -> None:
+        self._operations = operations
+        self._within = within
+        self._lock = asyncio.Lock()
+        self._seen = 0
+        self._newest: dict[EventKind, tuple[int, IncidentId]] = {}
+        self._records: dict[IncidentId, IncidentRecord] = {}
+        self._work = self._totals = OpsView()
+        self._refresh_at = self._totals_rest_until = 0.0
+        self._totals_outdated = False
+
+    async def view(self) -> OpsView:
+        """The dashboard as it is now. A commit that concerns neither agents nor votes costs one query."""
+        async with self._lock:
+            refresh = time.monotonic() >= self._refresh_at
+            async with self._operations.database.read() as unit:
+                seen = await unit.milestones.newest()
+                news = await unit.ledger.newest_by_kind(_WATCHED, self._seen, self._within)
+                self._newest |= news
+                if news or refresh:
+                    await self._follow(unit, {incident for _, incident in news.values()}, refresh)
+            if news or refresh:
+                self._work = await self._read_work()
+            self._totals_outdated |= not news.keys().isdisjoint(_ENDINGS)
+            if refresh or (self._totals_outdated and time.monotonic() >= self._totals_rest_until):
+                began = time.monotonic()
+                self._totals, self._totals_outdated = await self._read_totals(), False
+                self._totals_rest_until = began + TOTALS_REST_FACTOR * (time.monotonic() - began)
+                self._refresh_at = began + REFRESH_SECONDS if refresh else self._refresh_at
+            self._seen = seen
+            return self._work | self._totals
+
+    async def _follow(self, unit: Unit, changed: set[IncidentId], refresh: bool) -> None:
+        """Bring the records of the shown incidents up to date, and order them newest first."""
+        leads = sorted((self._newest[kind] for kind in _LEADS if kind in self._newest), reverse=True)
+        running = [key for key, record in self._records.items() if is_running(record)]
+        records = {}
+        for key in dict.fromkeys((*(incident for _, incident in leads), *running[:MOST_RUNNING])):
+            if key in self._records and not (refresh or key in changed or key in running):
+                records[key] = self._records[key]
+            elif (incident := await unit.incidents.find(key)) and is_within(incident, self._within):
+                records[key] = IncidentRecord(incident, (await unit.ledger.newest_of(key, _READ, MOST_EVENTS))[::-1])
+        self._records = records
+
+    async def _read_work(self) -> OpsView:
+        operations, everything = self._operations, self._within is None
+        faults = fault_rows(await operations.faults.live()) if everything else ()
+        quarantined = quarantine_rows(await operations.quarantine.held()) if everything else ()
+        reset, _ = self._newest.get("agents.reset", (0, None))
+        records = [
+            record
+            for record in self._records.values()
+            if record.events and (record.incident.practice_run is None or record.events[0].sequence > reset)
+        ]
+        return OpsView(
+            cards=agent_cards(records, [row.voter for row in quarantined], [row.voter for row in faults]),
+            vote=vote_view(records, operations.rule),
+            faults=faults,
+            quarantined=quarantined,
+        )
+
+    async def _read_totals(self) -> OpsView:
+        operations, now = self._operations, datetime.now(UTC)
+        if self._within is not None:
+            async with operations.database.read() as unit:
+                own = await unit.incidents.real_ids(now - timedelta(2 * DAYS), self._within)
+            figures = await key_figures(operations.results, now, own)
+            return OpsView(key_figures=figures, tiles=(), health_summary=HealthSummary())
+        async with operations.database.read() as unit:
+            runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
+            recalls = await unit.ledger.recent("memory.recalled", _RECALLS)
+        usage, learned = await operations.usage.report(), await operations.memory.learned()
+        work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
+        return OpsView(
+            key_figures=await key_figures(operations.results, now),
+            tiles=ai_tiles(work),
+            health_summary=health_summary(await operations.health()),
+        )

@@ -1,0 +1,231 @@
+"""The tiles of the AI services. Without AWS, a tile shows what the local equivalent did, and says that it is local.
+
+A tile counts real incidents. While there are none it counts practice incidents, and says so; it never adds them up.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from statistics import median_low
+
+from ...business.usage import CallFigures, WorldUsage
+from ...domain.base import Value
+from ...domain.event import AgentRun, Event
+from ...domain.memory import Recalled
+from ...domain.texts import wording as text
+from ...domain.usage import AiService
+from ...reasoning.services import ServiceState
+from ...response.memory import Learned
+from ..ai import MODELS, budget_view
+from ..usage import UsageReport
+
+SHOWN_LINES = 3
+
+
+class TileLine(Value):
+    """A detail of a tile."""
+
+    name: str
+    value: str
+
+
+class Tile(Value):
+    """One AI service, or its local equivalent.
+
+    Attributes:
+        source: Who did the work: `Local`, `AWS`, `Paused` after errors, or `Stand-in` for a server that imitates AWS.
+        value: The main figure; empty without data.
+    """
+
+    name: str
+    source: str = "Local"
+    practice: bool = False
+    value: str = ""
+    note: str = ""
+    lines: tuple[TileLine, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class AiWork:
+    """What the AI services and the local analysis have done.
+
+    Attributes:
+        runs, recalls: The newest `agent.ran` and `memory.recalled` events, newest first.
+    """
+
+    services: Sequence[ServiceState]
+    paused: Sequence[str]
+    usage: UsageReport
+    learned: Sequence[Learned]
+    runs: Sequence[Event]
+    recalls: Sequence[Event]
+
+    def is_on(self, *names: AiService) -> bool:
+        """Whether one of these services is configured."""
+        return any(each.on and each.name in names for each in self.services)
+
+
+def ai_tiles(work: AiWork) -> tuple[Tile, ...]:
+    """The tiles of Q Business, Nova, agent memory and Bedrock usage."""
+    return (
+        _q_business(work) if work.is_on("Q Business") else _local_search(work),
+        _nova(work) if work.is_on("Nova") else _local_speed(work),
+        _memory(work),
+        _bedrock(work) if work.is_on(*MODELS) else _local_usage(work),
+    )
+
+
+def _q_business(work: AiWork) -> Tile:
+    tile, _, rows = _of_aws("q-business", work, "Q Business")
+    if not rows:
+        return tile.updated({"note": "It is asked during each diagnosis."})
+    failed, slowest = sum(row.failed for row in rows), max(row.latency.p50_ms or 0 for row in rows)
+    return tile.updated(
+        {
+            "value": text.counted(sum(row.calls for row in rows) - failed, "answer"),
+            "note": "Answers come from your own documents.",
+            "lines": _lines({"Median latency": text.milliseconds(slowest) if slowest else "", "Failed": f"{failed:,}"}),
+        }
+    )
+
+
+def _local_search(work: AiWork) -> Tile:
+    note = "Past incidents are searched instead."
+    practice, recalls = _real_first(work.recalls)
+    if recalls:
+        similar = Recalled.model_validate(recalls[0].payload).similar
+        lines = {"Last match": f"{recalls[0].recorded_at:%d %b %H:%M} UTC"}
+        lines["Closest similarity"] = text.share(similar[0][1]) if similar else ""
+        value = text.counted(len(similar), "similar incident")
+        return Tile(name="q-business", practice=practice, value=value, note=note, lines=_lines(lines))
+    if learned := _learned(work):
+        searched = _lines({"Incidents in memory": f"{learned.incidents:,}"})
+        practice = learned.world == "practice"
+        return Tile(name="q-business", practice=practice, value="No match yet", note=note, lines=searched)
+    return Tile(name="q-business", note=note)
+
+
+def _nova(work: AiWork) -> Tile:
+    tile, world, rows = _of_aws("nova", work, "Nova")
+    if world is None:
+        return tile.updated({"note": "It is asked during each diagnosis."})
+    # A model with several tasks shows the latency of its most frequent one.
+    latencies = {
+        _model_name(row.model): text.milliseconds(row.latency.p50_ms)
+        for row in sorted(rows, key=lambda row: row.latency.measured)
+        if row.latency.p50_ms is not None
+    }
+    value, note = text.counted(sum(row.calls for row in rows), "call"), "Median latency of each model:"
+    if (savings := world.savings).calls:
+        value = f"{text.exact_usd(abs(savings.saved_usd))} {'saved' if savings.saved_usd >= 0 else 'more'}"
+        note = "Estimated against using Claude alone."
+    lines = _lines({f"{model}, median": latency for model, latency in sorted(latencies.items())})
+    return tile.updated({"value": value, "note": note, "lines": lines})
+
+
+def _local_speed(work: AiWork) -> Tile:
+    note = "Local analysis runs instead of a model."
+    practice, events = _real_first(work.runs)
+    runs = [run for event in events if not (run := AgentRun.model_validate(event.payload)).error]
+    if not (own := [run for run in runs if run.stage != "deliberate"]):
+        return Tile(name="nova", note=note)
+    medians = {
+        text.sentence(agent): text.milliseconds(median_low(run.duration_ms for run in own if run.agent == agent))
+        for agent in sorted({run.agent for run in own})
+    }
+    value = f"{text.milliseconds(median_low(run.duration_ms for run in own))} median"
+    return Tile(name="nova", practice=practice, value=value, note=note, lines=_lines(medians))
+
+
+def _memory(work: AiWork) -> Tile:
+    """The counts are always those of the local memory, of which AWS gets a copy."""
+    if any(each.mode == "off" for each in work.learned):
+        return Tile(name="memory", value="Off", note="Incidents are not remembered.")
+    aws, world, rows = _of_aws("memory", work, "Agent memory")
+    tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
+    if (learned := _learned(work)) is None:
+        return tile.updated({"note": "The agents learn from each resolved incident."})
+    worked = sum(each.proven for each in learned.patterns)
+    tried = worked + sum(each.refuted for each in learned.patterns)
+    stored = sum(row.calls - row.failed for row in rows if row.task == "remember")
+    lines = {
+        "Known root causes": f"{learned.known:,}",
+        "Fixes that worked": f"{worked:,} of {tried:,}" if tried else "",
+        "Copies sent": f"{stored:,}" if world and world.world == learned.world else "",
+    }
+    return tile.updated(
+        {
+            "practice": learned.world == "practice",
+            "value": text.counted(learned.incidents, "incident"),
+            "note": "Their outcomes inform later diagnoses.",
+            "lines": _lines(lines),
+        }
+    )
+
+
+def _bedrock(work: AiWork) -> Tile:
+    """Today's spending is real money whatever it was for, so only the calls are those of one kind of incident."""
+    tile, _, rows = _of_aws("bedrock", work, *MODELS)
+    day = work.usage.day
+    limit = "There is no daily budget." if day.limit_usd is None else f"The budget is {text.usd(day.limit_usd)} a day."
+    kind = "Practice" if tile.practice else "Recent"
+    lines = {
+        f"{kind} calls": f"{sum(row.calls for row in rows):,}",
+        f"{kind} tokens": f"{sum(row.input_tokens + row.output_tokens for row in rows):,}",
+        "Calls without a price": f"{unpriced:,}" if (unpriced := sum(row.spent.unpriced for row in rows)) else "",
+    }
+    return tile.updated(
+        {
+            "practice": False,
+            "value": f"{text.exact_usd(day.spent_usd)} today",
+            "note": "Today's budget is used up." if budget_view("", day).spent_out else limit,
+            "lines": _lines(lines) if rows else (),
+        }
+    )
+
+
+def _local_usage(work: AiWork) -> Tile:
+    note = "No data is sent to Bedrock."
+    practice, events = _real_first(work.runs)
+    if not events:
+        return Tile(name="bedrock", note=note)
+    runs = [AgentRun.model_validate(event.payload) for event in events]
+    lines = {
+        "Since": f"{events[-1].recorded_at:%d %b %H:%M} UTC",
+        "Computing time": text.milliseconds(sum(run.duration_ms for run in runs)),
+        "Failed": f"{sum(bool(run.error) for run in runs):,}",
+    }
+    value = text.counted(len(runs), "local run")
+    return Tile(name="bedrock", practice=practice, value=value, note=note, lines=_lines(lines))
+
+
+def _of_aws(name: str, work: AiWork, *services: AiService) -> tuple[Tile, WorldUsage | None, list[CallFigures]]:
+    """An empty tile of AWS services, and their calls: those for real incidents if there are any."""
+    paused = any(each.partition(" (")[0] in services for each in work.paused)
+    for world in sorted(work.usage.figures.worlds, key=lambda each: each.world == "practice"):
+        if rows := [row for row in world.calls if row.service in services]:
+            stand_in = any(row.source.startswith("loopback") for row in rows)
+            source = "Stand-in" if stand_in else "Paused" if paused else "AWS"
+            return Tile(name=name, source=source, practice=world.world == "practice"), world, rows
+    return Tile(name=name, source="Paused" if paused else "AWS"), None, []
+
+
+def _real_first(events: Sequence[Event]) -> tuple[bool, Sequence[Event]]:
+    """The events of real incidents, or else those of practice incidents, with whether they are the latter."""
+    real = [event for event in events if event.clock == "wall"]
+    return (False, real) if real else (bool(events), events)
+
+
+def _learned(work: AiWork) -> Learned | None:
+    held = (each for each in work.learned if each.incidents)
+    return min(held, key=lambda each: each.world == "practice", default=None)
+
+
+def _model_name(model: str) -> str:
+    """`us.amazon.nova-micro-v1:0` as `Micro`."""
+    found = re.search(r"nova-(.+?)-v\d", model)
+    return found[1].replace("-", " ").title() if found else model[-30:]
+
+
+def _lines(values: dict[str, str]) -> tuple[TileLine, ...]:
+    return tuple(TileLine(name=name, value=value) for name, value in values.items() if value)[:SHOWN_LINES]

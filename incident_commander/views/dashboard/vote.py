@@ -1,0 +1,85 @@
+"""The current or the last vote, ballot by ballot."""
+
+from collections.abc import Sequence
+from textwrap import shorten
+from typing import Literal
+
+from ...domain.ballot import VOTERS, QuorumRule
+from ...domain.base import Value
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ..decision import QuorumView, VoteRow, count_view, quorum_view
+from .cards import FINDING_LENGTH, IncidentLink, is_running
+
+_BALLOTS = {
+    "for": "Agrees", "other": "Disagrees", "abstained": "Abstained", "rejected": "Not counted", "missing": "No vote",
+}  # fmt: skip
+
+
+class BallotCell(Value):
+    """One agent's ballot. `state` is that of a `VoteRow`, or `pending`; `confidence` is empty without a choice."""
+
+    voter: str
+    state: str
+    text: str
+    confidence: str = ""
+
+
+class VoteView(Value):
+    """A round of voting. `plan` has the most votes; `current`: the response to its incident is still running."""
+
+    state: Literal["none", "voting", "reached", "failed"] = "none"
+    current: bool = False
+    incident: IncidentLink = IncidentLink()
+    plan: str = ""
+    outcome: str = ""
+    ballots: tuple[BallotCell, ...] = ()
+
+
+def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
+    """The vote that is being held or else the newest one, in any of these incidents."""
+    voted = [record for record in records if _is_voting(record) or record.latest("ballot.cast", "quorum.failed")]
+    if not voted:
+        return VoteView(
+            plan="The agents have not voted yet.",
+            outcome=f"A fix needs {rule.required} of {rule.n} votes.",
+            ballots=tuple(BallotCell(voter=voter, state="none", text="") for voter in VOTERS),
+        )
+    record = max(voted, key=_recency)
+    quorum, started = quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
+    if _is_voting(record) and started and started.payload.get("round", 1) != quorum.round:
+        quorum = count_view(quorum.round + 1, {}, None, record.plan, rule)
+    confidences = {str(each.ballot.voter): each.ballot.judgement.confidence for each in record.ballots}
+    nothing = "Waiting for the first ballot." if quorum.state == "voting" else "No plan received a vote."
+    return VoteView(
+        state=quorum.state,
+        current=is_running(record),
+        incident=IncidentLink.to(record.incident),
+        plan=shorten(quorum.leading_plan, FINDING_LENGTH, placeholder="…") or nothing,
+        outcome=_outcome(quorum),
+        ballots=tuple(_cell(row, quorum, confidences.get(row.voter)) for row in quorum.votes),
+    )
+
+
+def _is_voting(record: IncidentRecord) -> bool:
+    return record.incident.stage == "deliberate"
+
+
+def _recency(record: IncidentRecord) -> tuple[bool, int]:
+    last = record.latest("ballot.cast", "quorum.failed")
+    return _is_voting(record), last.sequence if last else 0
+
+
+def _outcome(quorum: QuorumView) -> str:
+    if quorum.state == "reached":
+        return f"{quorum.leading} of {quorum.n} agree"
+    if quorum.state == "voting":
+        return f"{quorum.leading} of {quorum.n} so far, {quorum.required} needed"
+    return f"No decision: {quorum.leading} of {quorum.n}, {quorum.required} needed"
+
+
+def _cell(row: VoteRow, quorum: QuorumView, confidence: float | None) -> BallotCell:
+    if row.state == "missing" and quorum.state == "voting":
+        return BallotCell(voter=row.voter, state="pending", text="Voting")
+    known = text.share(confidence) if confidence is not None and row.state in ("for", "other") else ""
+    return BallotCell(voter=row.voter, state=row.state, text=_BALLOTS[row.state], confidence=known)

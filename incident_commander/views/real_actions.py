@@ -1,0 +1,32 @@
+"""Says whether the agents may act on real systems, apart from the kill switch."""
+
+from ..actions.irreversible import PersonForIrreversible
+from ..actions.policy import FilePolicy
+from ..domain.base import Value
+from ..domain.ports import Policy
+from .operations import Operations
+
+
+class RealActions(Value):
+    """Why no action can run on a real system, and where to change that; both are empty if actions may run."""
+
+    blocked: str = ""
+    href: str = ""
+
+
+async def real_actions(operations: Operations) -> RealActions:
+    """The first thing that keeps all actions from running on real systems."""
+    live = await operations.environments.environment(None)
+    if live.executor is None:
+        return RealActions(blocked="No cluster or AWS account is set up for actions.", href="/ops/setup#infrastructure")
+    if not _allows_any(live.policy):
+        return RealActions(blocked="No policy rule allows an action.", href="/ops/setup#actions")
+    if all(row.level in ("observe", "advise") for row in await operations.trust.rows() if row.world == "live"):
+        return RealActions(blocked="No action is trusted enough to run.", href="/ops/automation?tab=trust")
+    return RealActions()
+
+
+def _allows_any(policy: Policy) -> bool:
+    if isinstance(policy, PersonForIrreversible):
+        return _allows_any(policy.wrapped)
+    return isinstance(policy, FilePolicy) and any(rule.decision != "deny" for rule in policy.rules)

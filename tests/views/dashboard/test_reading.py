@@ -1,0 +1,161 @@
+"""The dashboard over a real database: who sees what, what it costs, and Reset agents."""
+
+from dataclasses import replace
+from datetime import timedelta
+from unittest.mock import AsyncMock, Mock, patch
+
+import pytest
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from incident_commander.access import Operator
+from incident_commander.business.periods import period_of
+from incident_commander.business.results import LedgerResults
+from incident_commander.domain.ballot import Quarantined
+from incident_commander.domain.base import IncidentId
+from incident_commander.domain.event import INSTALLATION
+from incident_commander.response.people.events import append
+from incident_commander.ui import services
+from incident_commander.ui.dashboard.reset import ResetState
+from incident_commander.ui.operator import CALLER
+from incident_commander.views.dashboard import reading
+from incident_commander.views.dashboard.key_figures import key_figures
+from incident_commander.views.pages.reading import Pages
+from incident_commander.views.real_actions import real_actions
+from tests.access.team import team_in
+from tests.business import ledgers
+from tests.ui import story
+from tests.ui.test_operator import Session
+from tests.ui.test_states import entered
+
+from .test_cards import RESPONSE
+
+DAY = 24 * 60
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path) as team:
+        yield team
+
+
+async def respond(team, incident):
+    async with team.commander.database.write() as unit:
+        for kind, actor, payload, _ in RESPONSE:
+            await append(unit, incident, kind, actor, payload)
+
+
+async def close(team, incident):
+    closing = {"reason": "fixed", "closure": "fixed_by_hand"}
+    (await team.operator.post(f"/api/incidents/{incident}/close", json=closing)).raise_for_status()
+
+
+def handled(view):
+    return next(figure.value for figure in view.key_figures if figure.key == "handled")
+
+
+async def test_a_role_for_some_services_sees_nothing_of_the_others(team):
+    own, other = await team.incident("cart"), await team.incident("billing")
+    for incident in (own, other):
+        await respond(team, incident)
+        await close(team, incident)
+    await team.commander.operations.faults.inject("diagnosis", "lie", "Ada", "a drill")
+    pages = Pages(team.commander.operations, None)
+    everything, limited, stranger = [await pages.dashboard(within) for within in (None, ("cart",), ("search",))]
+
+    assert ({card.incident.id for card in everything.cards}, everything.vote.incident.id) == ({other}, other)
+    assert ({card.incident.id for card in limited.cards}, limited.vote.incident.id) == ({own}, own)
+    assert ({card.state for card in stranger.cards}, stranger.vote.state) == ({"idle"}, "none")
+    assert [handled(view) for view in (everything, limited, stranger)] == ["2", "1", ""]
+    assert (len(everything.tiles), everything.health_summary.state, len(everything.faults)) == (4, "ok", 1)
+    for view in (limited, stranger):
+        assert (view.tiles, view.health_summary.groups, view.faults) == ((), (), ())
+        assert "billing" not in view.model_dump_json()
+
+
+async def test_alerts_cost_two_queries_and_totals_are_read_when_an_incident_ends(team, monkeypatch):
+    monkeypatch.setattr(reading, "TOTALS_REST_FACTOR", 0)
+    monkeypatch.setattr(reading, "REFRESH_SECONDS", 3600)
+    operations, incident = team.commander.operations, await team.incident("cart")
+    operations.health = AsyncMock(return_value=story.HEALTH)
+    pages = Pages(operations, None)
+    before = await pages.dashboard()
+    await team.incident("cart")
+    with patch.object(AsyncSession, "execute", autospec=True, side_effect=AsyncSession.execute) as queries:
+        assert await pages.dashboard() == before
+    assert queries.call_count == 2
+    await close(team, incident)
+    assert (handled(await pages.dashboard()), operations.health.call_count) == ("1", 2)
+
+
+async def test_key_figures_are_those_of_the_results_with_their_trend_and_without_practice(team):
+    database, now = team.commander.database, ledgers.START + timedelta(hours=5)
+    assert {(each.value, each.practice, each.days) for each in await key_figures(LedgerResults(database), now)} == {
+        ("", "", ())
+    }
+    await ledgers.write(
+        database,
+        *ledgers.incident("earlier", -8 * DAY, 30),
+        *ledgers.incident("yesterday", -DAY, 20),
+        *ledgers.incident("today", 0, 10),
+        *ledgers.incident("drill", 0, 7),
+    )
+    results = LedgerResults(database)
+    found = {each.key: each for each in await key_figures(results, now)}
+    mttr = found["mttr"]
+    assert (await results.of(period_of("7d", now))).live.figures["mttr"].value == 15 * 60
+    assert (mttr.value, mttr.change, mttr.tone) == ("15 min", "Down from 30 min", "good")
+    assert mttr.days == (-1, -1, -1, -1, -1, 100, 50)
+    assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "", "")
+
+
+@pytest.mark.parametrize(
+    ("form", "problem", "held"),
+    [
+        ({}, "", ["prediction"]),
+        ({"release-prediction": False, "release-diagnosis": "on", "reason": "unticked"}, "", ["prediction"]),
+        ({"release-prediction": "on"}, "A reason is needed", ["prediction"]),
+        ({"release-prediction": "on", "reason": "it was a drill"}, "", []),
+    ],
+)
+async def test_reset_clears_faults_and_practice_and_releases_only_what_was_confirmed(team, form, problem, held):
+    operations, real = team.commander.operations, await team.incident("cart")
+    run = await operations.start_scenario("memory_leak", 1)
+    await operations.faults.inject("diagnosis", "lie", "Ada", "a drill")
+    caught = Quarantined(
+        voter="prediction", incident_id=real, round=1, reason="equivocation", detail="", since=story.at(0),
+        until="release",
+    )  # fmt: skip
+    async with operations.database.write() as unit:
+        await append(unit, INSTALLATION, "agent.quarantined", "consensus", story.json(caught))
+        await unit.incidents.add(story.incident(stage=None).updated({"practice_run": run.id}))
+        untouched = await unit.incidents.get(IncidentId(real)), await unit.ledger.of_incident(real)
+    await respond(team, story.ID)
+    pages, state = Pages(operations, None), await entered(ResetState, "/ops")
+    assert (await pages.dashboard()).vote.incident.practice
+
+    services.provide(services.Services(operations, None))
+    caller = CALLER.set(Operator("Ada", ""))
+    try:
+        await ResetState.event_handlers["reset_agents"].fn(Session(state), form)
+    finally:
+        CALLER.reset(caller)
+        services.provide(None)
+
+    view, done = await pages.dashboard(), not problem
+    assert state.problem.partition(",")[0] == problem
+    assert [card.name for card in view.cards if card.state == "quarantined"] == held
+    assert (not view.faults, view.vote.state == "none", not any(card.incident.id for card in view.cards)) == (done,) * 3
+    async with operations.database.read() as unit:
+        assert (await unit.practice.get(run.id)).ended == done
+        assert (await unit.incidents.get(IncidentId(real)), await unit.ledger.of_incident(real)) == untouched
+
+
+async def test_actions_may_run_only_with_a_target_and_a_policy_that_allows_one(team):
+    operations = team.commander.operations
+    live = await operations.environments.environment(None)
+    practice = await operations.environments.environment((await operations.start_scenario("memory_leak", 1)).id)
+    found = []
+    for environment in (live, replace(live, executor=practice.executor), practice):
+        with patch.object(operations, "environments", Mock(environment=AsyncMock(return_value=environment))):
+            found.append((await real_actions(operations)).href)
+    assert found == ["/ops/setup#infrastructure", "/ops/setup#actions", ""]

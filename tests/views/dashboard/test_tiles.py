@@ -1,0 +1,44 @@
+"""A tile names who did the work, and never adds real and practice incidents up."""
+
+from incident_commander.business.usage import Call
+from incident_commander.domain.provenance import Provenance
+from incident_commander.reasoning.services import configured
+from incident_commander.views.dashboard.tiles import AiWork, ai_tiles
+from tests.api.used import LISTED, called, reported
+from tests.ui import story
+
+AWS = Provenance(kind="live", source="aws")
+
+
+def tiles(settings, *calls, runs=(), paused=()):
+    return {tile.name: tile for tile in ai_tiles(AiWork(configured(settings), paused, reported(*calls), (), runs, ()))}
+
+
+def test_without_aws_and_without_work_every_tile_is_local_and_has_no_figure():
+    assert [(tile.source, tile.value, tile.lines) for tile in tiles({}).values()] == [("Local", "", ())] * 4
+
+
+def test_local_work_counts_practice_incidents_only_until_there_is_a_real_one():
+    (practice,) = story.events(("agent.ran", "detection", story.json(story.RUN), 0))
+    real = practice.updated({"clock": "wall", "payload": story.json(story.RUN.updated({"duration_ms": 12.0}))})
+    before, after = tiles({}, runs=[practice] * 2), tiles({}, runs=[practice, real, practice])
+    assert [(each["nova"].value, each["bedrock"].value, each["nova"].practice) for each in (before, after)] == [
+        ("84 ms median", "2 local runs", True),
+        ("12 ms median", "1 local run", False),
+    ]
+
+
+def test_nova_shows_the_latency_of_each_model_and_the_saving_against_claude():
+    dearer = LISTED.updated({"usd": LISTED.usd + 1})
+    pro = called(model="us.amazon.nova-pro-v1:0", task="analyse", latency_ms=900, provenance=AWS)
+    practice = Call(called(latency_ms=5, provenance=AWS), practice=True, compared=dearer)
+    found = tiles({"ai": "aws"}, Call(called(provenance=AWS), compared=dearer), Call(pro, compared=dearer), practice)
+    nova = found["nova"]
+    assert (nova.source, nova.practice, nova.value) == ("AWS", False, "$2.00 saved")
+    assert [(line.name, line.value) for line in nova.lines] == [("Micro, median", "120 ms"), ("Pro, median", "900 ms")]
+    assert (found["bedrock"].value, found["q-business"].source) == ("$0.00035 today", "Local")
+
+
+def test_a_stand_in_and_a_paused_service_are_not_shown_as_aws():
+    assert tiles({"ai": "aws"}, Call(called()))["nova"].source == "Stand-in"
+    assert tiles({"ai": "aws"}, paused=["Nova (nova-micro)"])["nova"].source == "Paused"
