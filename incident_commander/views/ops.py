@@ -114,6 +114,7 @@ class OpsView(Value):
 
     Attributes:
         missing: Why there is no such incident; empty if there is.
+        only_practice: Whether there has been no real incident yet.
         unseen: The kinds of telemetry that could not be read.
     """
 
@@ -133,6 +134,7 @@ class OpsView(Value):
     vote: VoteView = VoteView()
     key_figures: tuple[KeyFigure, ...] = ()
     tiles: tuple[Tile, ...] = ()
+    only_practice: bool = False
     health_summary: HealthSummary = HealthSummary()
 
     real_actions: RealActions = RealActions()

@@ -4,7 +4,6 @@ import reflex as rx
 
 from ...views.dashboard.key_figures import DAYS, WINDOW, KeyFigure
 from ...views.pages.address import PATHS
-from ..components.icons import icon
 from ..live import by_row
 from ..ops.state import LiveState
 
@@ -41,12 +40,7 @@ def _figure(figure: KeyFigure) -> rx.Component:
         rx.el.h3(rx.cond(LiveState.health_summary.state != "", rx.el.a(*label, href=_RESULTS), rx.el.span(*label))),
         rx.el.p(rx.cond(known, figure.value, "No data yet"), class_name="key-value", data_known=known),
         rx.el.span(rx.foreach(figure.days, _bar), class_name="key-days", aria_hidden="true"),
-        rx.el.p(
-            rx.match(figure.direction, ("up", icon("arrow-up")), ("down", icon("arrow-down")), rx.fragment()),
-            rx.cond(known & (figure.change == ""), "No earlier data", figure.change),
-            class_name="key-change",
-            data_tone=figure.tone,
-        ),
+        rx.el.p(figure.note, class_name="key-change", data_tone=figure.tone),
         rx.el.p(rx.cond(figure.practice != "", f"Practice: {figure.practice}", ""), class_name="key-practice"),
         title=figure.meaning,
         data_figure=figure.key,
@@ -55,4 +49,4 @@ def _figure(figure: KeyFigure) -> rx.Component:
 
 
 def _bar(percent: int) -> rx.Component:
-    return rx.el.span(style={"--height": f"{percent}%"}, data_empty=percent <= 0)
+    return rx.el.span(style={"--height": f"{percent}%"}, data_empty=percent == 0)

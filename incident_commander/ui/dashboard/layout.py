@@ -19,6 +19,7 @@ def dashboard() -> rx.Component:
         rx.el.div(
             incident_list(PATHS["list"], _first_choices()),
             rx.el.div(demo_panel(), class_name="dashboard-demo"),
+            rx.cond(LiveState.only_practice, _next_step()),
             class_name="dashboard-main",
         ),
         rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
@@ -34,20 +35,28 @@ def _first_choices() -> rx.Component:
         _choice(
             "play",
             "See the agents work",
-            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
+            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. It notifies nobody.",
             demo_button("primary"),
         ),
         _choice(
             "plug",
             "Bring your own incidents",
             "Send alerts from Alertmanager, Prometheus, CloudWatch or Grafana. Related alerts become one incident.",
-            rx.el.a("Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+            rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
         ),
         id="first-choices",
         aria_label="There are no incidents yet",
     )
     own = rx.el.p("Your services have had no incidents.", class_name="panel empty")
     return rx.cond(LiveState.health_summary.state != "", choices, own)
+
+
+def _next_step() -> rx.Component:
+    return rx.el.div(
+        rx.el.p("No real alert has arrived yet."),
+        rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+        class_name="dashboard-next",
+    )
 
 
 def _choice(sign: str, title: str, explanation: str, button: rx.Component) -> rx.Component:

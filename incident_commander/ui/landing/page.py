@@ -9,9 +9,9 @@ from ..ops.demo import demo_button
 from .state import LandingState
 
 _STEPS = (
-    ("stethoscope", "Diagnose", "Related alerts become one incident, with a root cause and the evidence for it."),
+    ("stethoscope", "Diagnose", "Related alerts become one incident, with its root cause and evidence."),
     ("vote", "Decide", "Five agents vote on a fix, each from its own evidence. A fix needs four votes."),
-    ("wrench", "Fix", "The fix runs only if your policy allows it. You choose which fixes need an approval."),
+    ("wrench", "Fix", "Your policy decides which fixes may run, and which need an approval."),
     ("shield-check", "Verify", "If the metrics do not recover, the fix is rolled back and a person is notified."),
 )
 _DASHBOARDS = (
@@ -21,7 +21,7 @@ _DASHBOARDS = (
     ),
     (
         "/demo", "presentation", "Demo", "For executives",
-        "Compare the duration and cost of a simulated outage with and without the agents.",
+        "Compare a simulated outage with and without the agents.",
     ),
     (
         "/transparency", "scan-search", "Transparency", "For engineers who ask why",

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 from ...domain.base import IncidentId
 from ...domain.event import EventKind
@@ -15,7 +15,7 @@ from ..ops import OpsView
 from ..pages.address import is_within
 from .cards import agent_cards, is_running
 from .health import HealthSummary, health_summary
-from .key_figures import DAYS, key_figures
+from .key_figures import key_figures
 from .tiles import AiWork, ai_tiles
 from .vote import vote_view
 
@@ -115,17 +115,17 @@ class Dashboard:
     async def _read_totals(self) -> OpsView:
         operations, now = self._operations, datetime.now(UTC)
         if self._within is not None:
-            async with operations.database.read() as unit:
-                own = await unit.incidents.real_ids(now - timedelta(2 * DAYS), self._within)
-            figures = await key_figures(operations.results, now, own)
-            return OpsView(key_figures=figures, tiles=(), health_summary=HealthSummary())
+            figures = await key_figures(operations.results, now, self._within)
+            return OpsView(key_figures=figures, tiles=(), only_practice=False, health_summary=HealthSummary())
         async with operations.database.read() as unit:
             runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
+            real = await unit.incidents.page(limit=1, practice=False)
             recalls = await unit.ledger.recent("memory.recalled", _RECALLS)
         usage, learned = await operations.usage.report(), await operations.memory.learned()
         work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
         return OpsView(
             key_figures=await key_figures(operations.results, now),
+            only_practice=not real,
             tiles=ai_tiles(work),
             health_summary=health_summary(await operations.health()),
         )

@@ -144,7 +144,7 @@ def _memory(work: AiWork) -> Tile:
     aws, world, rows = _of_aws("memory", work, "Agent memory")
     tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
     if (learned := _learned(work)) is None:
-        return tile.updated({"note": "The agents learn from each resolved incident."})
+        return tile.updated({"note": "It fills as incidents end."})
     worked = sum(each.proven for each in learned.patterns)
     tried = worked + sum(each.refuted for each in learned.patterns)
     stored = sum(row.calls - row.failed for row in rows if row.task == "remember")
@@ -185,7 +185,7 @@ def _bedrock(work: AiWork) -> Tile:
 
 
 def _local_usage(work: AiWork) -> Tile:
-    note = "No data is sent to Bedrock."
+    note = "No Bedrock model is called."
     practice, events = _real_first(work.runs)
     if not events:
         return Tile(name="bedrock", note=note)

@@ -103,9 +103,9 @@ async def test_key_figures_are_those_of_the_results_with_their_trend_and_without
     found = {each.key: each for each in await key_figures(results, now)}
     mttr = found["mttr"]
     assert (await results.of(period_of("7d", now))).live.figures["mttr"].value == 15 * 60
-    assert (mttr.value, mttr.change, mttr.tone) == ("15 min", "Down from 30 min", "good")
-    assert mttr.days == (-1, -1, -1, -1, -1, 100, 50)
-    assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "", "")
+    assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "Down 50% from the week before", "better")
+    assert mttr.days == (0, 0, 0, 0, 0, 100, 50)
+    assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "neutral", "")
 
 
 @pytest.mark.parametrize(
