@@ -82,6 +82,12 @@ class Demos:
             await (self.practise if first else self.company.end)(run.id)
             return run if first else None
 
+    async def reset(self) -> None:
+        """End all practice runs, and stop showing the last demo."""
+        await self.company.reset()
+        async with self.database.write() as unit:
+            await unit.values.delete(_NEWEST)
+
     async def hurry(self) -> None:
         """Let a demo that is paced only until it is read go on at full speed, and wait while it makes up lost time."""
         async with self.database.read() as unit:

@@ -5,17 +5,17 @@ from datetime import UTC, datetime
 
 from ..domain.ballot import Voter
 from ..domain.event import INSTALLATION, NewEvent
-from ..sandbox import PracticeCompany
 from ..store import Database
+from .demo import Demos
 from .faults import Faults
 
 
-async def reset_agents(database: Database, faults: Faults, company: PracticeCompany, by: str) -> tuple[Voter, ...]:
+async def reset_agents(database: Database, faults: Faults, demos: Demos, by: str) -> tuple[Voter, ...]:
     """Reset the agents, and record `agents.reset`. Returns the voters whose injected fault was removed."""
     faulty = tuple(await faults.live())
     for voter in faulty:
         await faults.inject(voter, None, by, "The agents were reset.")
-    await company.reset()
+    await demos.reset()
     async with database.write() as unit:
         await unit.ledger.append(
             NewEvent(

@@ -1,6 +1,5 @@
 """The demo incident: paced for people, at full speed for programs, and with the same result either way."""
 
-
 import httpx
 import pytest
 

@@ -30,7 +30,7 @@ class ResetState(OperatorState):
             held = {each.voter for each in await operations.quarantine.held()}
             chosen = [voter for voter in VOTERS if voter in held and form.get(RELEASE + voter) in (True, "on")]
             why = reason_of(str(form.get("reason") or ""), required=bool(chosen))
-            await reset_agents(operations.database, operations.faults, operations.company, by)
+            await reset_agents(operations.database, operations.faults, operations.demos, by)
             for voter in chosen:
                 await operations.quarantine.release(voter, by, why)
             if still := len(held) - len(chosen):

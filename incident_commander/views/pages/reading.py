@@ -64,7 +64,7 @@ class Pages:
         """What /ops shows next to the list to viewers of these services, whatever their filters."""
         if within not in self._dashboards:
             self._dashboards[within] = Dashboard(self.operations, within)
-        return await self._dashboards[within].view()
+        return await self._dashboards[within].view() | await self._demo(within)
 
     async def page(self, address: Address) -> OpsView:
         """What one page shows below the bar."""
@@ -72,8 +72,8 @@ class Pages:
             case "list" | "practice":
                 async with self.operations.database.read() as unit:
                     listing, groups, rows = await incident_list(unit, address, await moment(unit, datetime.now(UTC)))
-                    demo, demo_plot = await demo_views(unit, datetime.now(UTC), address.within)
-                return OpsView(listing=listing, groups=groups, incidents=rows, demo=demo, demo_plot=demo_plot)
+                view = OpsView(listing=listing, groups=groups, incidents=rows)
+                return view | await self._demo(address.within) if address.page == "practice" else view
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
             case "automation":
@@ -118,6 +118,11 @@ class Pages:
                 for group in GROUPS
                 for incident in await unit.incident_list.page(filters, now, group, "newest", limit)
             ]
+
+    async def _demo(self, within: tuple[str, ...] | None) -> OpsView:
+        async with self.operations.database.read() as unit:
+            demo, demo_plot = await demo_views(unit, datetime.now(UTC), within)
+        return OpsView(demo=demo, demo_plot=demo_plot)
 
     async def _incident(self, address: Address) -> OpsView:
         try:
