@@ -1,9 +1,12 @@
 """From the landing page to a fixed demo incident in one click, and back to idle agents."""
 
+from collections.abc import Iterator
+from pathlib import Path
+
 import pytest
 from playwright.sync_api import expect
 
-from tests.e2e.conftest import Viewer
+from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import sign_in
 
 pytestmark = pytest.mark.e2e
@@ -20,8 +23,22 @@ WATCH = """() => {
 ORDER = ["detection", "diagnosis", "prediction", "resolution", "verification", "communication"]
 
 
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[Server]:
+    """A new installation with a short demo. The incidents of other tests would keep the agents busy."""
+    server = Server(tmp_path)
+    try:
+        server.start(IC_DEMO_SECONDS="6")
+        yield server
+    finally:
+        server.stop()
+
+
 def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> None:
-    page = viewer.open("/")
+    page = viewer.open("/ops")
+    expect(page.locator("#first-choices")).to_contain_text("Connect your alerts")
+    expect(page.locator("#key-figures [data-known=false]")).to_have_text(["No data yet"] * 5)
+    page.get_by_role("link", name="Incident Commander, overview").click()
     expect(page.locator("#installation")).to_contain_text("database")
     page.evaluate(WATCH)
     page.get_by_role("button", name="Run a demo incident").click()
@@ -49,5 +66,6 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     page.get_by_role("button", name="Reset agents").click()
     page.locator("#reset-agents").get_by_role("button", name="Reset agents").click()
     expect(demo).to_have_count(0)
-    expect(page.locator(":is(#agents, #vote) .clock")).to_have_count(0)
+    expect(page.locator("[data-agent][data-state=idle]")).to_have_count(6)
+    expect(page.locator("#vote")).to_have_attribute("data-state", "none")
     assert viewer.errors == []
