@@ -80,7 +80,7 @@ class _PacedContext(StageContext):
     async def pause(self, usual_seconds: float, *, plot: bool = False) -> None:
         """Wait, less the time of the work since the last pause. The stage's recorded duration leaves the wait out."""
         began = time.perf_counter()
-        if plot and await self._is_watched():
+        if plot and (self.stage == "communicate" or await self._is_watched()):
             await follow_metrics(self._database, self)
         ends = self._resumed + usual_seconds * self._scale
         while time.perf_counter() < ends and await self._is_watched():  # noqa: ASYNC110 - any worker may change it

@@ -1,5 +1,6 @@
 """The running services, and what is computed from several of them: practice runs, and the business figures."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -42,6 +43,8 @@ from .live_vote import LiveVote, live_vote
 from .rounds import quarantine_text
 from .usage import UsageReports
 
+FIRST_ALERT_SECONDS = 60.0
+"""How long a page waits for the incident of a scenario that it started. It usually takes about a second."""
 LOOKED_THROUGH = 10
 """How many recent real incidents are searched for one with a vote."""
 
@@ -129,6 +132,16 @@ class Operations:
         async with self.database.read() as unit:
             found = await unit.incidents.page(limit=100, practice_run=run_id)
         return found[-1] if found else None
+
+    async def first_incident(self, run_id: RunId) -> Incident | None:
+        """Wait for the first incident of a practice run; None if the run ends without one. Raises TimeoutError."""
+        async with asyncio.timeout(FIRST_ALERT_SECONDS):
+            while True:
+                async with self.database.read() as unit:
+                    ended = (await unit.practice.get(run_id)).ended
+                if (incident := await self.incident_of(run_id)) or ended:
+                    return incident
+                await asyncio.sleep(0.1)
 
     async def run_report(self, run_id: RunId) -> RunReport | None:
         """The judged report of a practice run; None while the run or its response continues.

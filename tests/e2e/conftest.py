@@ -48,6 +48,7 @@ class Server:
         self._env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))} | {
             "IC_DATA_DIR": str(folder / "data"),
             "IC_OPERATOR_TOKEN": TOKEN,
+            "IC_DEMO_SECONDS": "0",
         }
         self._command: list[str | Path] = [tools / "incident-commander", "up", "--port", str(self.port)]
         self._running: ProcessGroup | None = None

@@ -38,6 +38,5 @@ def start_for_a_person(page: Page, scenario: str, seed: int) -> str:
 
 
 def question_of(page: Page, incident: str) -> Locator:
-    """The question that an incident waits with, reached from a list."""
-    page.locator(f"#incidents [data-incident='{incident}']").get_by_role("link", name="Review").click()
+    """The question that an incident waits with, on its page."""
     return page.locator(f".approval[data-incident='{incident}']")

@@ -8,7 +8,6 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import Server, Viewer
-from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e
 
@@ -80,9 +79,7 @@ def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_che
     viewer, server
 ) -> None:
     page = viewer.open("/ops/practice")
-    run = start_scenario(page, "memory_leak", 1)
-    (incident,) = wait_until(lambda: server.get(f"/api/incidents?practice_run={run}").json()["incidents"], 90, run)
-    page.locator(f"[data-incident='{incident['id']}']").get_by_role("link").first.click()
+    start_scenario(page, "memory_leak", 1)
     expect(page.locator("#incident .clock[data-state=simulated]")).to_be_visible()
     page.get_by_role("link", name="Decision").click()
     expect(page.locator(".votes > li")).to_have_count(5)
@@ -139,15 +136,12 @@ def test_everything_can_be_reached_and_seen_by_keyboard(viewer: Viewer) -> None:
 
 
 def start_scenario(page: Page, scenario: str, seed: int) -> str:
-    """Start one as a person does; returns the practice run's id."""
-    notice = page.locator(".practice-notice")
-    before = notice.inner_text()
+    """Start one as a person does, which leads to its incident; returns the practice run's id."""
     page.get_by_label("Scenario").select_option(scenario)
     page.get_by_label("Case number").fill(str(seed))
     page.get_by_role("button", name="Start scenario").click()
-    expect(notice).not_to_have_text(before)
-    expect(notice).to_contain_text(f"started: {scenario}, case {seed}")
-    return notice.locator("code").inner_text()
+    page.wait_for_url("**/ops/incidents/*")
+    return page.request.get(page.url.replace("/ops/", "/api/")).json()["incident"]["practice_run"]
 
 
 def is_dark(page: Page) -> bool:

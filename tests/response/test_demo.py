@@ -1,19 +1,28 @@
 """The demo incident: paced for people, at full speed for programs, and with the same result either way."""
 
+import asyncio
+
 import httpx
 import pytest
+from pydantic import SecretStr
 
+from incident_commander.domain.record import IncidentRecord
 from incident_commander.response.demo import CASES
+from incident_commander.response.stage_context import load_record
+from incident_commander.store.incident_list import Moment
+from incident_commander.views.pages.attention import News, newest_news
 from incident_commander.views.pages.demo import demo_views
 
-from .serving import begun, commander, ended
+from ..api.acting import ACTING, TOKEN
+from ..http_server import QuietHandler, http_server
+from .serving import begun, commander, ended, first, post
 
-NEVER_ENDS = 10**6
+ENDLESS = 10**6
 """A length with which the first pause outlasts the test."""
 
 
 def client_of(serving) -> httpx.AsyncClient:
-    return httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://test")
+    return httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://test", headers=ACTING)
 
 
 async def panel(serving, within=None):
@@ -21,13 +30,98 @@ async def panel(serving, within=None):
         return await demo_views(unit, serving.database.now(), within)
 
 
-def course(record) -> list[tuple[object, ...]]:
+def course(record: IncidentRecord) -> list[tuple[object, ...]]:
     return [(event.kind, event.actor, event.occurred_at) for event in record.events]
 
 
+@pytest.fixture
+def channels(tmp_path):
+    """Settings with a route, a channel for everything and Slack, and the paths at which they were notified."""
+    notified: list[str] = []
+
+    class Handler(QuietHandler):
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["content-length"]))
+            notified.append(self.path)
+            self.send_response(200)
+            self.send_header("content-length", "2")
+            self.end_headers()
+            self.wfile.write(b"ok")
+
+    with http_server(Handler) as url:
+        channel, routes = url.replace("http", "json"), tmp_path / "routes.toml"
+        routes.write_text(f'[channels]\nteam = "{channel}/route"\n[[routes]]\nnotify = "team"\n')
+        settings = {"notify_urls": [SecretStr(f"{channel}/all")], "slack_webhook_url": SecretStr(f"{url}/slack")}
+        yield settings | {"notify_file": routes}, notified
+
+
+async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_notifies_nobody(home, channels):
+    settings, notified = channels
+    async with commander(home, demo_seconds=0.5, **settings) as serving:
+        operations, ballots = serving.operations, set()
+        await operations.trust.put("rollback", "practice", "approve", "Ada", "so that the demo asks for an approval")
+        started = await asyncio.gather(*(operations.demos.start(quiet=True) for _ in range(3)))
+        (run,) = filter(None, started)
+        incident = await begun(serving, run.id, "detect")
+
+        async def watch() -> IncidentRecord | None:
+            record = await load_record(serving.database, incident)
+            ballots.add(len(record.ballots))
+            assert await operations.approvals.of_incident(record.incident) is None
+            async with serving.database.read() as unit:
+                assert await newest_news(unit, Moment(serving.database.now())) == News()
+            return record if record.stage_event("stage.finished", "learn") else None
+
+        record = await first(serving, watch)
+        assert record.request is not None
+        assert ballots - {0, 5}
+        view, plot = await panel(serving)
+        assert (view.state, {step.state for step in view.steps}) == ("resolved", {"done"})
+        assert [mark.text.lower() for mark in plot.marks][-2:] == ["alert", "action"]
+        assert plot.bands
+        assert len(view.model_dump_json() + plot.model_dump_json()) < 4000
+        assert (await panel(serving, within=("gateway",)))[0].state == ""
+        assert notified == []
+
+        await post(serving, {"alertname": "Down", "service": "shop", "severity": "critical"})
+        async with asyncio.timeout(60):
+            while not {"/route", "/all"} <= {*notified}:  # noqa: ASYNC110 - a thread fills it
+                await asyncio.sleep(0.05)
+
+
+async def test_a_bare_post_is_paced_and_can_be_acknowledged_until_a_program_asks_for_its_report(home):
+    async with commander(home, demo_seconds=ENDLESS, operator_token=SecretStr(TOKEN)) as serving:
+        client = client_of(serving)
+        run = (await client.post("/api/incidents/demo")).json()["run_id"]
+        incident = await begun(serving, run, "detect")
+        for route, body in (("take", {}), ("notes", {"text": "Looking at the pool."})):
+            (await client.post(f"/api/incidents/{incident}/{route}", json=body)).raise_for_status()
+        view, _ = await panel(serving)
+        assert (view.state, view.run, view.steps[0].state) == ("running", run, "active")
+
+        await client.get(f"/api/practice/{run}")
+        record = await ended(serving, incident)
+        assert (record.incident.status, record.incident.taken_by) == ("resolved", "Ada Lovelace")
+        assert record.latest("incident.noted").occurred_at == record.events[0].occurred_at
+
+
+async def test_a_reset_ends_a_paused_demo_and_the_next_one_starts(home):
+    async with commander(home, demo_seconds=ENDLESS) as serving:
+        run = await serving.operations.demos.start(quiet=True)
+        incident = await begun(serving, run.id, "detect")
+        await serving.company.reset()
+        assert await serving.operations.demos.start(quiet=True) is not None
+
+        async def closed() -> bool | None:
+            return (await load_record(serving.database, incident)).incident.status == "closed" or None
+
+        await first(serving, closed)
+
+
 @pytest.mark.full
-async def test_five_demos_in_a_row_end_like_the_same_cases_at_full_speed(home):
-    async with commander(home, demo_seconds=0.5) as serving:
+@pytest.mark.parametrize("memory", ["own", "shared"])
+async def test_five_demos_in_a_row_end_like_the_same_cases_at_full_speed(home, memory):
+    async with commander(home, demo_seconds=0.5, memory=memory) as serving:
         unpaced = {}
         for case in CASES:
             run = await serving.operations.start_scenario(*case)
@@ -36,5 +130,5 @@ async def test_five_demos_in_a_row_end_like_the_same_cases_at_full_speed(home):
             run = await serving.operations.demos.start(quiet=True)
             record = await ended(serving, await begun(serving, run.id, "detect"))
             same = unpaced[run.scenario, run.seed]
-            assert (record.incident.status, record.request) == ("resolved", None)
-            assert (course(record), record.comparison) == (course(same), same.comparison)
+            assert (record.incident.status, record.request, record.comparison) == ("resolved", None, same.comparison)
+            assert memory == "shared" or course(record) == course(same)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from typing import TypeVar
+from unittest.mock import AsyncMock
 
 import pytest
 import reflex as rx
@@ -12,6 +13,7 @@ from incident_commander.ui import services
 from incident_commander.ui.landing.state import LandingState, summary
 from incident_commander.ui.live import Broadcaster
 from incident_commander.ui.ops.state import LinkState, OpsState, parse_seed
+from tests.store.databases import incident
 from tests.ui.doubles import RecordedSockets, ToldOperations
 
 
@@ -20,6 +22,7 @@ class Running:
 
     def __init__(self) -> None:
         self.operations = ToldOperations(until=9)
+        self.operations.first_incident = AsyncMock(return_value=incident("inc-1"))
         self.sockets = RecordedSockets()
 
 
@@ -37,7 +40,6 @@ async def test_entering_ops_joins_the_live_room_with_a_snapshot(running: Running
     await handler(state, "enter")
     assert list(running.sockets.rooms.values()) == [{"sid-1"}]
     assert running.sockets.browsers["sid-1"]["loaded"] is True
-    assert state.scenarios == ["database_cascade", "memory_leak"]
 
 
 async def test_a_socket_that_is_on_another_page_gets_the_bar_and_no_incident(running: Running) -> None:
@@ -66,24 +68,26 @@ class Background:
 
     def __init__(self, busy: str = "") -> None:
         self.busy = busy
-        self.notice = self.started = self.problem = ""
+        self.notice = self.problem = ""
 
     async def __aenter__(self) -> None: ...
 
     async def __aexit__(self, *error: object) -> None: ...
 
 
-async def background(name: str, state: Background, *arguments: object) -> None:
+async def background(name: str, state: Background, *arguments: object):
     """Run a background handler to its end."""
-    await OpsState.event_handlers[name].fn(state, *arguments)
+    return await OpsState.event_handlers[name].fn(state, *arguments)
 
 
-async def test_starting_a_scenario_tells_which_run_it_is(running: Running) -> None:
-    state = Background()
-    await background("start_scenario", state, {"scenario": "database_cascade", "seed": "7"})
+async def test_starting_a_scenario_leads_to_its_incident_or_says_that_there_is_none(running: Running) -> None:
+    state, form = Background(), {"scenario": "database_cascade", "seed": "7"}
+    assert '"/ops/incidents/inc-1"' in str((await background("start_scenario", state, form)).args)
     assert running.operations.company.start.await_args.args == ("database_cascade", 7)
-    assert (state.notice, state.started) == ("Practice run started: database_cascade, case 7, as", "run-1")
-    assert (state.busy, state.problem) == ("", "")
+    assert (state.busy, state.notice, state.problem) == ("", "", "")
+    running.operations.first_incident.return_value = None
+    assert await background("start_scenario", state, form) is None
+    assert state.notice.startswith("No alert fired in case 7")
 
 
 async def test_leaving_the_form_empty_lets_the_practice_company_choose(running: Running) -> None:

@@ -1,4 +1,4 @@
-"""Notes on real incidents, and corrections of them. Each raises UnknownIncident or NotPossible."""
+"""Notes on incidents, and corrections of real ones. Each raises UnknownIncident or NotPossible."""
 
 from ...domain.base import IncidentId
 from ...domain.record import IncidentRecord
@@ -11,8 +11,10 @@ from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
     """Write a note on the timeline."""
     async with database.write() as unit:
-        await real(unit, incident_id)
-        await append(unit, incident_id, "incident.noted", by, {"text": asked.text})
+        incident = await unit.incidents.get(incident_id)
+        # A simulated clock is not read here: the note takes the time of the last event.
+        at = (await unit.ledger.of_incident(incident_id))[-1].occurred_at if incident.clock == "simulated" else None
+        await append(unit, incident_id, "incident.noted", by, {"text": asked.text}, simulated_at=at)
 
 
 async def edit(database: Database, incident_id: IncidentId, by: str, asked: EditAsked) -> None:

@@ -29,16 +29,24 @@ async def unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
     return incident
 
 
-async def append(unit: Unit, incident_id: IncidentId, kind: EventKind, by: str, payload: JsonObject) -> None:
-    """Record what a person does now."""
+async def append(
+    unit: Unit,
+    incident_id: IncidentId,
+    kind: EventKind,
+    by: str,
+    payload: JsonObject,
+    *,
+    simulated_at: datetime | None = None,
+) -> None:
+    """Record what a person does now, which in a practice incident is `simulated_at`."""
     await unit.ledger.append(
         NewEvent(
             key=f"{incident_id}/{kind}/{secrets.token_hex(8)}",
             incident_id=incident_id,
             kind=kind,
             actor=by,
-            clock="wall",
-            occurred_at=datetime.now(UTC),
+            clock="simulated" if simulated_at else "wall",
+            occurred_at=simulated_at or datetime.now(UTC),
             payload=payload,
         )
     )

@@ -18,6 +18,7 @@ from .demo import demo_button
 from .frame import live_page, page_title
 from .incident_list import incident_list
 from .memory import memory
+from .practice import scenario_form
 from .results import report, results
 from .state import LiveState, OpsState
 
@@ -62,10 +63,10 @@ def automation() -> rx.Component:
 def practice() -> rx.Component:
     """The practice company and its incidents."""
     listed = incident_list(
-        PATHS["practice"], empty("No practice incident yet. Start a scenario; nothing real is touched.")
+        PATHS["practice"], empty("There are no practice incidents yet. Start a scenario to get one.")
     )
     return live_page(
-        PATHS["practice"], page_title("Practice"), rx.el.div(board.practice(), listed, class_name="side-and-main")
+        PATHS["practice"], page_title("Practice"), rx.el.div(scenario_form(), listed, class_name="side-and-main")
     )
 
 

@@ -80,10 +80,8 @@ class OpsState(rx.State):
     """One viewer's choices on /ops and their results."""
 
     origin: str = "http://127.0.0.1:8000"
-    scenarios: list[str] = []
     busy: str = ""
     notice: str = ""
-    started: str = ""
     problem: str = ""
     demo_starting: bool = False
     demo_problem: str = ""
@@ -105,7 +103,6 @@ class OpsState(rx.State):
             self.waiting = str(error) if address.within is None else "The server's log says why."
             return OpsState.enter_when_running
         self.waiting = ""
-        self.scenarios = list(services.operations.scenario_names())
         await services.live.show(self.router.session.session_id, address, url.path)
         return None
 
@@ -149,30 +146,36 @@ class OpsState(rx.State):
         return None if problem else rx.redirect(PATH) if elsewhere else rx.call_script(_SHOW_DEMO)
 
     @rx.event(background=True)
-    async def start_scenario(self, form: dict[str, str]) -> None:
-        """Start a practice run. Its incident is shown by the live updates, like any other."""
+    async def start_scenario(self, form: dict[str, str]) -> EventSpec | None:
+        """Start a practice run, and go to its incident as soon as there is one."""
         scenario = str(form.get("scenario", "")) or None
         approver: ApproverKind = "person" if form.get("approver") else "modelled"
         try:
             seed = parse_seed(str(form.get("seed", "")))
         except ValueError as error:
             async with self:
-                self.notice, self.started, self.problem = "", "", str(error)
-            return
+                self.notice, self.problem = "", str(error)
+            return None
         async with self:
             if self.busy:
-                return
-            self.busy, self.notice, self.started, self.problem = "Starting", "", "", ""
-        notice = started = problem = ""
+                return None
+            self.busy, self.notice, self.problem = "Starting…", "", ""
+        notice, problem, incident = "", "", None
         try:
+            operations = running().operations
             async with access().place_for_a_run(CALLER.get()):
-                run = await running().operations.start_scenario(scenario, seed, approver=approver)
-            notice, started = f"Practice run started: {run.scenario}, case {run.seed}, as", run.id
+                run = await operations.start_scenario(scenario, seed, approver=approver, watched=True)
+            if (incident := await operations.first_incident(run.id)) is None:
+                notice = f"No alert fired in case {run.seed}, so there is no incident. Try another case number."
+        except TimeoutError:
+            notice = "The scenario is running. Its incident will appear in the list when the first alert fires."
         except Exception as error:  # show any error to the viewer, and enable the control again
             log.exception("scenario=<%s>, seed=<%s> | practice run did not start", scenario, seed)
             problem = f"The practice run did not start: {error}"
         async with self:
-            self.busy, self.notice, self.started, self.problem = "", notice, started, problem
+            stayed = bool(self.busy)  # `enter` clears it when the viewer goes to another page
+            self.busy, self.notice, self.problem = "", notice, problem
+        return rx.redirect(incident_href(incident.id)) if incident and stayed else None
 
 
 def parse_seed(written: str) -> int | None:
@@ -186,6 +189,7 @@ def parse_seed(written: str) -> int | None:
         return None
     if not (digits.isascii() and digits.isdigit() and len(digits) <= 10 and int(digits) < SEED_LIMIT):
         raise ValueError(
-            f"The seed {digits[:40]!r} is not a whole number from 0 to {SEED_LIMIT - 1}; leave it empty for any."
+            f"The case number {digits[:40]!r} is not a whole number from 0 to {SEED_LIMIT - 1}. "
+            "Leave it empty for a random case."
         )
     return int(digits)

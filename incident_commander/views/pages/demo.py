@@ -90,7 +90,7 @@ def _sentence(record: IncidentRecord) -> str:
     fix = text.plan_text(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
-            return "The demo ended before the incident was fixed."
+            return f"The demo ended without a fix: {record.status_reason.removesuffix('.')}."
         lasted = text.time_between(record.began_at, incident.ended_at)
         return f"The agents fixed the incident {lasted} after the alert, in simulated time. Root cause: {found}."
     match started.payload["stage"] if started else "detect":
