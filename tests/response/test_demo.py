@@ -15,7 +15,7 @@ from incident_commander.views.pages.demo import demo_views
 
 from ..api.acting import ACTING, TOKEN
 from ..http_server import QuietHandler, http_server
-from .serving import begun, commander, ended, first, post
+from .serving import begun, commander, ended, first, handed_over, post
 
 ENDLESS = 10**6
 """A length with which the first pause outlasts the test."""
@@ -51,7 +51,7 @@ def channels(tmp_path):
     with http_server(Handler) as url:
         channel, routes = url.replace("http", "json"), tmp_path / "routes.toml"
         routes.write_text(f'[channels]\nteam = "{channel}/route"\n[[routes]]\nnotify = "team"\n')
-        settings = {"notify_urls": [SecretStr(f"{channel}/all")], "slack_webhook_url": SecretStr(f"{url}/slack")}
+        settings = {"notify_urls": [f"{channel}/all"], "slack_webhook_url": SecretStr(f"{url}/slack")}
         yield settings | {"notify_file": routes}, notified
 
 
@@ -70,7 +70,7 @@ async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_noti
             assert await operations.approvals.of_incident(record.incident) is None
             async with serving.database.read() as unit:
                 assert await newest_news(unit, Moment(serving.database.now())) == News()
-            return record if record.stage_event("stage.finished", "learn") else None
+            return record if record.stage_event("stage.finished", "communicate") else None
 
         record = await first(serving, watch)
         assert record.request is not None
@@ -100,22 +100,15 @@ async def test_a_bare_post_is_paced_and_can_be_acknowledged_until_a_program_asks
         assert (view.state, view.run, view.steps[0].state) == ("running", run, "active")
 
         await client.get(f"/api/practice/{run}")
-        record = await ended(serving, incident)
+        record = await handed_over(serving, incident)
         assert (record.incident.status, record.incident.taken_by) == ("resolved", "Ada Lovelace")
         assert record.latest("incident.noted").occurred_at == record.events[0].occurred_at
 
-
-async def test_a_reset_ends_a_paused_demo_and_the_next_one_starts(home):
-    async with commander(home, demo_seconds=ENDLESS) as serving:
         run = await serving.operations.demos.start(quiet=True)
         incident = await begun(serving, run.id, "detect")
         await serving.company.reset()
-        assert await serving.operations.demos.start(quiet=True) is not None
-
-        async def closed() -> bool | None:
-            return (await load_record(serving.database, incident)).incident.status == "closed" or None
-
-        await first(serving, closed)
+        assert (await handed_over(serving, incident)).incident.status == "closed", "a reset ends the pause"
+        assert await serving.operations.demos.running() is None
 
 
 @pytest.mark.full
