@@ -65,7 +65,7 @@ export function SignIn({ ways, onSignedIn }) {
     problem,
     passwords
       ? button(byToken ? "Use a password" : "Use the operator token", "link-button", () => setPreferToken(!byToken))
-      : h("p", { className: "muted" }, "The token is shown once, at the first start."),
+      : h("p", { className: "muted" }, "The token is in the terminal in which the server was first started, after “Operator token:”."),
   );
 }
 

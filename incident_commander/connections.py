@@ -18,13 +18,14 @@ from .notify import Slack, SlackOverHttps, channels_of
 from .notify.on_call import OnCall
 from .notify.routing import Routing
 from .notify.routing_file import load_routing
+from .onboarding.saved import NOTHING_SAVED, Saved
 from .reasoning.costs.budget import Limits
 from .reasoning.costs.prices import load_prices
 from .reasoning.models import load_models
 from .store import Database
 from .telemetry.connected import connected_sources
 from .telemetry.repositories import EarlierDeploys
-from .telemetry.sources import Sources, with_aws, with_kubernetes
+from .telemetry.sources import Sources, with_aws, with_kubernetes, with_prometheus
 from .telemetry.unconfigured import WallClock
 from .views.usage import UsageReports
 
@@ -40,8 +41,10 @@ if TYPE_CHECKING:
     from .telemetry.kubernetes import KubernetesSource
 
 
-def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None) -> Sources:
-    """The configured telemetry sources.
+def sources_of(
+    settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None, saved: Saved = NOTHING_SAVED
+) -> Sources:
+    """The configured telemetry sources, and the saved one.
 
     Args:
         changes: The changes that were reported to the endpoints.
@@ -51,7 +54,8 @@ def sources_of(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys
         SourceMisconfigured, ResourcesError, ClustersError: a setting, or a file that it names, is invalid.
     """
     sources = with_aws(connected_sources(settings, changes, earlier), aws_sources_of(settings))
-    return with_kubernetes(sources, _clusters(settings))
+    sources = with_kubernetes(sources, _clusters(settings))
+    return with_prometheus(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
 
 
 def live_environment_of(
@@ -99,14 +103,14 @@ def executor_of(
     return kubernetes if aws is None else RoutingExecutor(aws, kubernetes, database)
 
 
-def routing_of(settings: Settings) -> Routing:
+def routing_of(settings: Settings, saved: Saved = NOTHING_SAVED) -> Routing:
     """Who is notified of what.
 
     Raises:
         RoutingError: IC_NOTIFY_FILE is invalid.
         BadChannel: apprise does not know a notification URL.
     """
-    always = channels_of(settings.notify_urls, "correct IC_NOTIFY_URLS")
+    always = channels_of(settings.notify_urls, "correct IC_NOTIFY_URLS") or [each.channel() for each in saved.channels]
     if settings.notify_file is None:
         return Routing(always)
     file = load_routing(settings.notify_file)

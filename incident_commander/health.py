@@ -5,19 +5,23 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from .domain.health import HealthRow
+from .domain.health import SETUP_PATH, HealthRow
 from .domain.settings import Settings
+from .domain.texts.wording import counted
+from .onboarding.checks import NO_POLICY, source_rows
+from .onboarding.live import LiveConnections
 from .response.notifying.service import Notifications
 from .response.slack.questions import SlackAsking
 from .response.workers import Workers
 from .store import Database, DatabaseClosed, shown_url
 from .telemetry.source import SourceState
-from .telemetry.sources import Sources
 
 if TYPE_CHECKING:
     from .ingest.sqs import QueueState, SqsConsumers
     from .reasoning.ai_services import AiServices
     from .reasoning.model_catalogue import EndOfLifeCheck
+
+_ACTIONS = f"{SETUP_PATH}#actions"
 
 
 async def health(
@@ -25,7 +29,7 @@ async def health(
     database: Database,
     analysts: Workers,
     asking: SlackAsking | None,
-    sources: Sources,
+    sources: LiveConnections,
     queues: "SqsConsumers | None",
     ai_services: "AiServices | None",
     end_of_life: "EndOfLifeCheck | None",
@@ -39,50 +43,45 @@ async def health(
         events = newest[0].sequence if newest else 0
         notifying = await notifications.state()
         stored = HealthRow(name="database", state="ok", detail=shown_url(settings.resolved_database_url()))
-        ledger = HealthRow(
-            name="ledger", state="ok", detail=f"{events} events; `incident-commander ledger verify` checks them"
-        )
+        ledger = HealthRow(name="ledger", state="ok", detail=f"It holds {counted(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:
         stored = HealthRow(name="database", state="down", detail=f"{type(error).__name__}: {error}"[:300])
-        ledger = HealthRow(name="ledger", state="down", detail="it is stored in the database, which is down")
-        detail = "they are stored in the database, which is down"
+        ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")
+        detail = "They are stored in the database, which is down."
         notifying = (HealthRow(name="notifications", state="down", detail=detail),)
     return (
         stored,
         ledger,
         *exports.values(),
-        HealthRow(name="analysis", state="ok", detail=f"{analysts.processes} worker process(es)"),
+        HealthRow(name="analysis", state="ok", detail=f"It runs in {counted(analysts.processes, 'worker')}."),
         *notifying,
         _slack(settings, asking),
         *telemetry_rows(sources.seen()),
+        *sources.saved.problems(),
         *(queue_rows(queues.seen()) if queues is not None else ()),
         *(faculty_rows(ai_services) if ai_services is not None else ()),
         *((outlook_row(end_of_life),) if end_of_life is not None else ()),
-        HealthRow(name="policy", state="ok", detail=str(settings.policy_file))
-        if settings.policy_file
-        else HealthRow(name="policy", state="off", detail="no action on real systems is allowed; set IC_POLICY_FILE"),
+        HealthRow(name="policy", state="ok", detail=str(settings.policy_file)) if settings.policy_file else NO_POLICY,
     )
 
 
 def _slack(settings: Settings, asking: SlackAsking | None) -> HealthRow:
     if asking is None:
-        return HealthRow(
-            name="slack", state="off", detail="approval requests are only on /ops; set IC_SLACK_WEBHOOK_URL"
-        )
+        return HealthRow(name="slack", state="off", detail="Approval requests are not sent to Slack.", link=_ACTIONS)
     if asking.trouble:
         return HealthRow(name="slack", state="degraded", detail=asking.trouble)
     if settings.slack_signing_secret is None:
-        detail = "approval requests are sent, but buttons do not work; set IC_SLACK_SIGNING_SECRET"
-        return HealthRow(name="slack", state="degraded", detail=detail)
-    return HealthRow(name="slack", state="ok", detail="approval requests can be answered in Slack")
+        detail = "Approval requests are sent, but their buttons do not work until IC_SLACK_SIGNING_SECRET is set."
+        return HealthRow(name="slack", state="degraded", detail=detail, link=_ACTIONS)
+    return HealthRow(name="slack", state="ok", detail="Approval requests can be answered in Slack.")
 
 
 def telemetry_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
     """A row for each telemetry source of real incidents."""
     if not states:
-        detail = "no live source; docs/telemetry.md shows how to connect one. Practice runs do not need one"
-        return (HealthRow(name="telemetry", state="off", detail=detail),)
-    return tuple(HealthRow(name=each.name, state=each.state, detail=each.detail) for each in states)
+        detail = "No metrics are connected, so real incidents get no root cause."
+        return (HealthRow(name="telemetry", state="off", detail=detail, link=f"{SETUP_PATH}#metrics"),)
+    return source_rows(states)
 
 
 def queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
@@ -94,9 +93,9 @@ def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:
     """A row for the AI services, with the state of their last calls."""
     resting = ai_services.resting()
     if resting:
-        detail = f"{'; '.join(resting)} failed at the last call; local analysis is used instead. The usage log says why"
-        return (HealthRow(name="models", state="degraded", detail=detail),)
-    return (HealthRow(name="models", state="ok", detail="AWS AI services are used in addition to local analysis"),)
+        detail = f"{'; '.join(resting)} failed at the last call, so local analysis is used instead."
+        return (HealthRow(name="models", state="degraded", detail=detail, link=f"{SETUP_PATH}#ai"),)
+    return (HealthRow(name="models", state="ok", detail="AWS AI services are used in addition to local analysis."),)
 
 
 def outlook_row(end_of_life: "EndOfLifeCheck") -> HealthRow:

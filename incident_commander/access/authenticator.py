@@ -10,7 +10,7 @@ from .token import LONGEST, KeptToken, TokenSource, digest_of
 
 LONGEST_NAME = 64
 _ALL = Rights.everywhere(*RIGHTS)
-MAKE_ONE = "create one with `incident-commander operator-token --new`, or set IC_OPERATOR_TOKEN and restart"
+MAKE_ONE = 'run "incident-commander operator-token --new" on the server, or set IC_OPERATOR_TOKEN and restart'
 
 
 class Unauthenticated(Exception):
@@ -69,8 +69,8 @@ class Authenticator:
             raise Unauthenticated(
                 "token",
                 "this is not the operator token",
-                "use the one that was shown when it was created, or create one with "
-                "`incident-commander operator-token --new`",
+                "copy it from the terminal in which the server was first started, or create a new one with "
+                '"incident-commander operator-token --new"',
             )
         self._attempts.succeeded(client)
         return Operator(_name(name), shown)

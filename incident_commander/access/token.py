@@ -96,7 +96,7 @@ class KeptToken:
         return None if kept is None else kept.made_at
 
     def _read(self) -> _Kept | None:
-        remedy = "create a new one with `incident-commander operator-token --new`"
+        remedy = 'create a new one with "incident-commander operator-token --new"'
         try:
             with self.path.open("rb") as file:
                 mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)

@@ -128,6 +128,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         case "override.set" | "override.removed":
             did = "added" if event.kind == "override.set" else "removed"
             return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
+        case "settings.changed":
+            return EventText(f"{event.actor} {_string(payload, 'change')}")
         case "routes.loaded":
             return EventText("The routes file was loaded", _string(payload, "changes"))
         case "routes.refused":

@@ -62,6 +62,10 @@ class Assessor:
         self._refused: tuple[Costs, float] | None = None
         self._lock = asyncio.Lock()
 
+    def use(self, live: Environment) -> None:
+        """Read other telemetry from now on."""
+        self._live = live
+
     async def read_prices(self) -> None:
         """Record the cost file if it has changed. A wrong file is reported, and the recorded prices stay."""
         async with self._database.read() as unit:

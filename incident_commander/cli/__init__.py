@@ -10,6 +10,7 @@ import typer
 
 COMMANDS = (
     "up",
+    "init",
     "worker",
     "secret-key",
     "operator-token",
@@ -81,6 +82,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .up import up
 
             app.command(command)(up)
+        case "init":
+            from .init import init
+
+            app.command(command)(init)
         case "worker":
             from .worker import worker
 

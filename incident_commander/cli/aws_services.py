@@ -8,25 +8,21 @@ from pathlib import Path
 import typer
 
 from ..actions.policy import DenyAll
-from ..aws import Aws, AwsError, Handlers, Limits
+from ..aws import Aws, AwsError, Handlers
 from ..aws.fixtures import FixtureRecorder
 from ..connections import aws_sources_of
 from ..domain.permission import policy_document
 from ..domain.settings import Settings
 from ..domain.usage import Cost
-from ..reasoning.costs.prices import load_prices
-from ..reasoning.models import load_models
-from ..reasoning.services_check import Check, ServicesCheck, checkup
+from ..onboarding.checks import check_ai_services
+from ..reasoning.services_check import Check, ServicesCheck
 from ..response.observe import observe
 from ..telemetry.sources import Sources, with_aws
-
-PATIENCE = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
-"""Without retries, so that a latency is that of one call."""
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:
     """Check the services and print the result. Returns whether all services that are switched on work."""
-    found = asyncio.run(_asked(settings, handlers))
+    found = asyncio.run(check_ai_services(settings, handlers))
     typer.echo(found.model_dump_json(indent=2) if as_json else "\n".join(told(found)))
     return found.well
 
@@ -68,14 +64,6 @@ async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
     finally:
         await sources.close()
     return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
-
-
-async def _asked(settings: Settings, handlers: Handlers | None) -> ServicesCheck:
-    aws = Aws(settings.ai_region or None, PATIENCE, handlers=handlers)
-    try:
-        return await checkup(aws, settings.model_dump(), load_models(), load_prices())
-    finally:
-        aws.close()
 
 
 def told(found: ServicesCheck) -> list[str]:

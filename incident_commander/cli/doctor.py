@@ -6,7 +6,7 @@ import os
 import shutil
 import sqlite3
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import httpx
@@ -16,16 +16,17 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import SetToken, TokenUnusable, WeakToken, token_source
 from ..access.open_intake import intake_row
-from ..actions.catalogue import load_catalogue
-from ..actions.policy_file import PolicyError, load_policy
 from ..connections import queues_of, sources_of
 from ..consensus.keys import FileKeys
 from ..consensus.known_keys import UnusableKey, known_keys
 from ..domain.ballot import VOTERS
 from ..domain.health import HealthRow
 from ..domain.settings import BadSettings, Settings, read_settings
+from ..domain.texts.wording import counted
 from ..health import queue_rows, telemetry_rows
 from ..ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from ..onboarding.checks import account_rows, policy_row, resources_row
+from ..onboarding.saved import Saved
 from ..operating.keys import database_of
 from ..operating.preflight import CHECKS, ignored_settings, port_problem
 from ..reasoning.services import configured
@@ -34,6 +35,7 @@ from ..store.database import has_events
 from ..telemetry.unconfigured import NoTelemetry
 from .checks.costs import cost_row
 from .checks.notifications import notifications
+from .installed import saved_settings
 
 
 def doctor(
@@ -96,7 +98,8 @@ def doctor(
         typer.echo(codec.dumps({"checks": [row.model_dump() for row in rows]}))
     else:
         for row in rows:
-            typer.echo(f"{row.state:9} {row.name:16} {row.detail}")
+            link = f" See {settings.resolved_public_url()}{row.link}" if row.link else ""
+            typer.echo(f"{row.state:9} {row.name:16} {row.detail}{link}")
     raise typer.Exit(1 if any(row.state == "down" for row in rows) else 0)
 
 
@@ -146,6 +149,7 @@ def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
 
 
 def _examine(settings: Settings) -> tuple[HealthRow, ...]:
+    saved = saved_settings(settings)
     return (
         HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
         _node(),
@@ -155,15 +159,16 @@ def _examine(settings: Settings) -> tuple[HealthRow, ...]:
         _database(settings),
         *_ledger_key(settings),
         _voters(settings),
-        _policy(settings.policy_file),
-        cost_row(settings),
-        _resources(settings.resources_file, settings.runbook_secrets),
-        *_accounts(settings.resources_file),
+        *saved.problems(),
+        policy_row(settings.policy_file),
+        cost_row(settings, saved),
+        resources_row(settings.resources_file, settings.runbook_secrets),
+        *asyncio.run(account_rows(settings.resources_file)),
         _operator_token(settings),
         intake_row(settings),
         _pagerduty(settings.pagerduty_routing_keys),
-        *notifications(settings),
-        *_telemetry(settings),
+        *notifications(settings, saved),
+        *_telemetry(settings, saved),
         *_queues(settings),
         _models(settings),
         *_services(settings),
@@ -221,11 +226,11 @@ def _services(settings: Settings) -> tuple[HealthRow, ...]:
     return tuple(rows)
 
 
-def _telemetry(settings: Settings) -> tuple[HealthRow, ...]:
+def _telemetry(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
     """A row for each live telemetry source, checked now."""
     try:
         # Changes reported to the endpoints are in the database, which has its own row.
-        sources = sources_of(settings, NoTelemetry())
+        sources = sources_of(settings, NoTelemetry(), None, saved)
     except ValueError as error:  # a setting, or a file that it names, is invalid; the message says which
         return (HealthRow(name="telemetry", state="down", detail=str(error)),)
 
@@ -293,7 +298,9 @@ def _pagerduty(keys: Sequence[SecretStr]) -> HealthRow:
             f"{wrong} of IC_PAGERDUTY_ROUTING_KEYS do not have {ROUTING_KEY_CHARACTERS} characters and cannot be used"
         )
         return HealthRow(name="routing keys", state="degraded", detail=detail)
-    return HealthRow(name="routing keys", state="ok", detail=f"{len(keys)} routing key(s) may send to /v2/enqueue")
+    return HealthRow(
+        name="routing keys", state="ok", detail=f"{counted(len(keys), 'routing key')} may send to /v2/enqueue"
+    )
 
 
 def _database(settings: Settings) -> HealthRow:
@@ -305,56 +312,3 @@ def _database(settings: Settings) -> HealthRow:
     shown = shown_url(settings.resolved_database_url())
     version = f"; SQLite {sqlite3.sqlite_version}" if shown.startswith("sqlite") else ""
     return HealthRow(name="database", state="ok", detail=shown + version)
-
-
-def _resources(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
-    if path is None:
-        return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
-    from ..actions.aws import ResourcesError, load_resources
-
-    try:
-        resources = load_resources(path)
-    except ResourcesError as error:
-        return HealthRow(name="actions", state="down", detail=str(error))
-    unsigned = resources.secrets - secrets.keys()
-    if unsigned:
-        return HealthRow(name="actions", state="down", detail=f"IC_RUNBOOK_SECRETS lacks {', '.join(sorted(unsigned))}")
-    live = f"live: {', '.join(resources.live)}" if resources.live else "all actions are dry runs"
-    return HealthRow(name="actions", state="ok", detail=f"{path}: {len(resources.resources)} resource(s), {live}")
-
-
-def _accounts(path: Path | None) -> tuple[HealthRow, ...]:
-    """A row for each AWS account in the resources file: whether its credentials work, and the permissions needed."""
-    if path is None:
-        return ()
-    from ..actions.aws import Accounts, ResourcesError, WrongAccount, load_resources, permissions_in
-    from ..aws import Aws, AwsError, Limits
-
-    try:
-        resources = load_resources(path)
-    except ResourcesError:
-        return ()  # reported in the row of the resources file
-
-    async def asked(name: str) -> HealthRow:
-        account = resources.accounts[name]
-        accounts = Accounts(lambda each: Aws(each.region, Limits(reads=1), account=each))
-        needed = ", ".join(permissions_in(resources, name, load_catalogue())) or "nothing"
-        try:
-            await accounts.prove(account)
-        except (WrongAccount, AwsError) as error:
-            return HealthRow(name=f"aws {name}", state="down", detail=str(error))
-        finally:
-            accounts.close()
-        return HealthRow(name=f"aws {name}", state="ok", detail=f"{account.id}, {account.region}; it needs {needed}")
-
-    return tuple(asyncio.run(asked(name)) for name in resources.accounts)
-
-
-def _policy(path: Path | None) -> HealthRow:
-    if path is None:
-        return HealthRow(name="policy", state="off", detail="no action on real systems is allowed; set IC_POLICY_FILE")
-    try:
-        load_policy(path)
-    except (PolicyError, OSError) as error:
-        return HealthRow(name="policy", state="down", detail=str(error))
-    return HealthRow(name="policy", state="ok", detail=str(path))

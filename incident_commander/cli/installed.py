@@ -1,16 +1,21 @@
 """Helpers for commands that use the installation's database directly. Whoever can write it needs no operator token."""
 
 import asyncio
+import contextlib
 import getpass
-from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import TYPE_CHECKING, TypeVar
 
 import typer
+from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import BadReason, reason_of
-from ..domain.settings import read_settings
-from ..operating.keys import database_of
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
+from ..domain.settings import BadSettings, Settings, read_settings
+from ..operating.keys import LEDGER_FILE, database_of
+from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+
+if TYPE_CHECKING:
+    from ..onboarding.saved import Saved
 
 T = TypeVar("T")
 
@@ -60,3 +65,33 @@ def why(reason: str) -> str:
     except BadReason as error:
         typer.echo(f"{error}; give it with --reason", err=True)
         raise typer.Exit(2) from error
+
+
+@contextlib.asynccontextmanager
+async def existing_database(settings: Settings) -> AsyncIterator[Database | None]:
+    """The open database; None if there is none yet or it cannot be used, which `doctor` reports. Creates nothing."""
+    database = None
+    if settings.secret_key is not None or (settings.keys_dir / LEDGER_FILE).exists():
+        with contextlib.suppress(SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
+            found = database_of(settings)
+            if found.file is None or found.file.exists():
+                await found.open()
+                database = found
+    try:
+        yield database
+    finally:
+        if database is not None:
+            await database.close()
+
+
+def saved_settings(settings: Settings) -> "Saved":
+    """What was saved on the Setup page or with `init`; nothing if there is no usable database."""
+    from ..onboarding.saved import NOTHING_SAVED, load_saved  # Apprise loads slowly
+
+    async def read() -> "Saved":
+        async with existing_database(settings) as database:
+            with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
+                return NOTHING_SAVED if database is None else await load_saved(database, settings)
+        return NOTHING_SAVED
+
+    return asyncio.run(read())

@@ -18,7 +18,7 @@ from ..notify.trial import UnknownRecipient, send_test
 from ..response.notifying.explaining import Period, explain
 from ..response.notifying.history import Condition
 from .checks.notifications import stored_state
-from .installed import person
+from .installed import person, saved_settings
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 
@@ -26,13 +26,16 @@ app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 @app.command("test")
 def trial(
     name: Annotated[
-        str, typer.Argument(metavar="PERSON|CHANNEL", help="A person, channel or schedule of the routes file.")
+        str,
+        typer.Argument(
+            metavar="PERSON|CHANNEL", help="A saved channel, or a person, channel or schedule of the routes file."
+        ),
     ],
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
 ) -> None:
     """Send a real page with critical priority, and report whether each channel accepted it. Exits with 1 if not."""
     settings = read_settings()
-    routing = routing_of(settings)
+    routing = routing_of(settings, saved_settings(settings))
     if routing.file is not None and name.lower() in map(str.lower, routing.file.schedules):
         asyncio.run(stored_state(settings, routing))
     try:
@@ -52,7 +55,7 @@ def explain_command(
 ) -> None:
     """Print who would be paged for an alert, when, and by which route, if nobody acknowledged. Sends nothing."""
     settings, began_at = read_settings(), _time(at)
-    routing = routing_of(settings)
+    routing = routing_of(settings, saved_settings(settings))
     alert = _alert(labels, settings, began_at)
     condition, periods = explain(alert, routing, asyncio.run(stored_state(settings, routing)).silences, began_at)
     typer.echo(_read_as(condition, began_at))
@@ -113,7 +116,7 @@ def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str
         yield f"{start}{period.silence.by} has silenced it until {period.silence.ends_at:%d %b %H:%M} UTC."
         return
     if routing.file is None:
-        yield "There is no routes file, so only IC_NOTIFY_URLS applies."
+        yield "There is no routes file, so only the saved channels or IC_NOTIFY_URLS apply."
     else:
         number = next(number for number, each in enumerate(routing.file.routes, 1) if each is period.route)
         yield f"{start}Route {number} matches ({period.route.conditions or 'it has no conditions'})."

@@ -11,6 +11,7 @@ from pydantic.fields import FieldInfo
 
 from ..domain.settings import RECORDINGS, Settings, read_settings, variable_of
 from ..operating.preflight import ignored_settings
+from .installed import saved_settings
 
 CHECKOUT = RECORDINGS.parents[1]
 _PAGE = """\
@@ -19,6 +20,7 @@ _PAGE = """\
 Set them as environment variables or as lines of a `.env` file in the working directory. Lists and objects are JSON.
 An empty value means unset. An unknown `IC_` name is reported with the nearest known one.
 `incident-commander settings` prints what they are set to, and `incident-commander doctor` what each missing one costs.
+Prometheus and notification channels can also be saved on the [Setup page](setup.md). A variable takes precedence.
 
 | variable | default | |
 |---|---|---|
@@ -45,10 +47,28 @@ def settings(
         )
         typer.echo(_PAGE + "\n".join(lines))
         return
-    for row in _rows(read_settings()):
-        typer.echo(f"{row.variable} = {row.is_now or row.default or '(empty)'}\n    {row.description}")
+    current = read_settings()
+    saved = _saved(current)
+    for row in _rows(current):
+        value = row.is_now or saved.get(row.variable) or row.default or "(empty)"
+        typer.echo(f"{row.variable} = {value}\n    {row.description}")
     for ignored in ignored_settings():
         typer.echo(ignored, err=True)
+
+
+def _saved(current: Settings) -> dict[str, str]:
+    """What is shown for the variables whose values were saved on the Setup page or with `init`."""
+    saved = saved_settings(current)
+    for problem in saved.problems():
+        typer.echo(problem.detail, err=True)
+    prometheus = saved.prometheus
+    values = {
+        "prometheus_url": prometheus,
+        "prometheus_token": prometheus and prometheus.token,
+        "prometheus_basic_auth": prometheus and prometheus.basic_auth,
+        "notify_urls": saved.channels,
+    }
+    return {variable_of(name): "(saved in the database, not shown)" for name, value in values.items() if value}
 
 
 def _rows(current: Settings) -> Iterator[_Row]:

@@ -2,8 +2,6 @@
 
 import os
 import re
-import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -18,6 +16,7 @@ import typer
 from ..access import KeptToken, token_source
 from ..access.bind import is_loopback
 from ..domain.settings import PROJECT, Settings, read_settings
+from ..onboarding.origins import program
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import ignored_settings, port_problem, require_startable
 from ..store import DatabaseUnusable, check_database, migrate
@@ -69,9 +68,9 @@ def first_shown(token: str) -> str:
     """The text that shows a new token."""
     return (
         f"\nOperator token:  {token}\n"
-        "Keep it: it is shown only once, and only its hash is stored. You need it for approvals, the kill switch,\n"
-        "trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
-        f"`{_program()} operator-token --new`.\n"
+        "Keep it: it is shown only once, and only its hash is stored. You need it for setup, approvals, the kill\n"
+        "switch, trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
+        f"`{program()} operator-token --new`.\n"
     )
 
 
@@ -109,14 +108,6 @@ def _find_settings() -> None:
         os.chdir(ROOT)
 
 
-def _program() -> str:
-    """How to call this program from the current folder."""
-    program = Path(sys.executable).with_name("incident-commander")
-    if shutil.which(program.name):
-        return program.name
-    return shlex.quote(str(program.relative_to(Path.cwd()) if program.is_relative_to(Path.cwd()) else program))
-
-
 def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
     """Stop the server when this process is signalled to stop.
 
@@ -151,10 +142,11 @@ def _announce(server: "subprocess.Popen[bytes]", host: str, port: int, public_ur
         f"\nIncident Commander serves at {bound}\n"
         f"  {address}/demo          what it saves: the same incident with and without it\n"
         f"  {address}/ops           your incidents, live\n"
+        f"  {address}/ops/setup     connect your alerts, metrics and notifications\n"
         f"  {address}/ops/practice  start an incident in a simulated company\n"
         f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
         f"  {address}/docs          the API\n"
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
-        f"  or run one now:  {_program()} scenario run memory_leak --seed 3 --server {address}\n"
+        f"  or run one now:  {program()} scenario run memory_leak --seed 3 --server {address}\n"
         "Ctrl-C stops it.\n"
     )

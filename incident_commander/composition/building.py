@@ -51,6 +51,9 @@ from ..ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
 from ..notify import AppriseNotifier, Slack
 from ..notify.pagerduty import alert_keys
 from ..notify.trackers import tracker_of
+from ..onboarding.changes import Changes
+from ..onboarding.live import LiveConnections
+from ..onboarding.service import Setup
 from ..operating.keys import database_of, given_voter_keys
 from ..reasoning.services import configured
 from ..replay.stored_votes import StoredVotes
@@ -86,6 +89,7 @@ from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
 from ..sandbox.topology import Company
 from ..store import Database, workflow_url
 from ..telemetry.recorded_changes import RecordedChanges
+from ..telemetry.sources import Sources
 from ..telemetry.unconfigured import blindfolded
 from ..ui.hosting.cache import cache_folder
 from ..views.operations import Operations
@@ -136,13 +140,19 @@ def build(
     reported = RecordedChanges(database)
     sources = sources_of(settings, reported, reported.deploys_before)
     live, executor = live_environment_of(settings, sources, catalogue, database, DenyAll())
+    routing = routing_of(settings)
+    connections = LiveConnections(database, settings, sources, live, routing)
+
+    def connect() -> Sources:
+        return sources_of(settings, reported, reported.deploys_before, connections.saved)
+
     own_endpoint = _OwnEndpoint()
     practice_policy = PersonForIrreversible(load_policy(POLICY_FILE), catalogue)
     hindsight = Hindsight(judges, cache_folder(settings) / "practice", services)
     company = PracticeCompany(
         database, practice_policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions, services
     )
-    environments = _Environments(live, company, without)
+    environments = _Environments(connections, company, without)
 
     voters = _voters(settings, analysts)
 
@@ -175,6 +185,7 @@ def build(
 
     exports: dict[str, HealthRow] = {}
     assessor = Assessor(database, live, settings.cost_file, service_names(settings).values(), exports)
+    connections.listeners.append(assessor.use)
     stages = Stages(
         database=database,
         analysts=analysts,
@@ -203,7 +214,6 @@ def build(
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, catalogue, lifecycle.answer_approval)
     page = f"{settings.resolved_public_url()}/ops"
-    routing = routing_of(settings)
     notifications = Notifications(
         database, routing, page, api=settings.backend_url.rstrip("/"), routes_file=settings.notify_file
     )
@@ -231,13 +241,14 @@ def build(
         usage=usage_of(settings, database),
         notifications=notifications,
         overrides=overrides,
+        setup=Setup(Changes(database, settings), connections, connect, intake, manual, notifications, catalogue),
         health=partial(
             health,
             settings,
             database,
             analysts,
             asking,
-            sources,
+            connections,
             queues,
             ai_services,
             end_of_life,
@@ -270,7 +281,7 @@ def build(
             permission=permission,
             overrides=overrides,
             notifications=notifications,
-            assistance=Assistance(stages, lambda: sources_of(settings, reported, reported.deploys_before), live.policy),
+            assistance=Assistance(stages, connect, live.policy),
             leads=lambda: lifecycle.engine.launched,
         )
     )
@@ -293,7 +304,7 @@ def build(
         api,
         executor,
         asking,
-        sources,
+        connections,
         queues,
         ai_services,
         end_of_life,
@@ -342,7 +353,7 @@ def _voters(settings: Settings, analysts: Workers) -> Voters:
 class _Environments:
     """Finds the environment of an incident."""
 
-    def __init__(self, live: Environment, company: PracticeCompany, without: frozenset[Signal]) -> None:
+    def __init__(self, live: LiveConnections, company: PracticeCompany, without: frozenset[Signal]) -> None:
         self._live = live
         self._company = company
         self._without = without
@@ -350,7 +361,7 @@ class _Environments:
     async def environment(self, run: RunId | None) -> Environment:
         """See the Environments port."""
         if run is None:
-            return self._live
+            return self._live.environment
         world = await self._company.environment(run)
         return blindfolded(world, self._without) if self._without else world
 

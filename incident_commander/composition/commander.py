@@ -11,6 +11,7 @@ from ..business.assessor import Assessor
 from ..domain.health import HealthRow
 from ..domain.settings import Settings
 from ..ingest import Intake
+from ..onboarding.live import LiveConnections
 from ..response.follow_up import FollowUp
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
@@ -22,7 +23,6 @@ from ..response.voting import Voters
 from ..response.workers import Workers
 from ..sandbox import PracticeCompany
 from ..store import Database
-from ..telemetry.sources import Sources
 from ..views.operations import Operations
 from ..views.recording.recorder import Recorder
 
@@ -55,7 +55,7 @@ class Commander:
     api: FastAPI
     executor: "JournalExecutor | RoutingExecutor | None"
     asking: SlackAsking | None
-    sources: Sources
+    sources: LiveConnections
     queues: "SqsConsumers | None"
     ai_services: "AiServices | None"
     end_of_life: "EndOfLifeCheck | None"

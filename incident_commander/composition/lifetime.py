@@ -8,6 +8,7 @@ from functools import partial
 
 from ..backtest import shadow
 from ..business.assessor import PRICES_SECONDS
+from ..onboarding.live import RELOAD_SECONDS
 from ..operating import retention
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import Job, every, in_background
@@ -45,6 +46,7 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(database.close)
         await commander.overrides.load()  # before anybody is paged
+        await commander.sources.reload()
         for pool in (commander.analysts, commander.judges):
             pool.open()
             stack.callback(pool.close)
@@ -52,6 +54,7 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
             every(OTHERS_SECONDS, database.announce_others),
             every(TIDY_SECONDS, commander.company.tick),
             every(LOAD_SECONDS, commander.overrides.load),
+            every(RELOAD_SECONDS, commander.sources.reload),
             commander.analysts.warm,
             commander.sources.check,
             commander.lost_alerts.run,
@@ -92,6 +95,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         lambda: follow_up.watch(commander.sources),
+        every(RELOAD_SECONDS, commander.sources.investigate_again),
     ]
     if (url := commander.settings.heartbeat_url) is not None:
         heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)

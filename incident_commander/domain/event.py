@@ -20,6 +20,7 @@ EventKind = Literal[
     "order.given",
     "order.accepted",
     "access.changed",
+    "settings.changed",
     "routes.loaded",
     "routes.refused",
     "silence.set",

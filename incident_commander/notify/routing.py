@@ -109,6 +109,13 @@ class Routing:
             self.on_call.configure(file.schedules, file.people)
             await self.on_call.refresh()
 
+    def replace_always(self, always: Sequence[Channel]) -> None:
+        """Use other channels for every update."""
+        of_file = {name: channel for name, channel in self.channels.items() if name not in self._always}
+        self._always = {channel.name: channel for channel in always}
+        self.always, self.channels = tuple(self._always), self._always | of_file
+        self._revision += 1
+
     def route_for(self, criteria: RouteCriteria, now: datetime) -> Route:
         """The first route that matches an alert at this time."""
         routes = self.file.routes if self.file else ()
@@ -136,7 +143,7 @@ class Routing:
     def state_at(self, now: datetime) -> Hashable:
         """A value that changes whenever routes or chains do: with the file, the routes' hours and the shifts."""
         if self.file is None:
-            return None
+            return self._revision or None
         on_call = tuple(self.recipients_of(name, now) for name in self.file.schedules)
         return self._revision, tuple(route.applies_at(now) for route in self.file.routes), on_call
 

@@ -38,7 +38,9 @@ async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tupl
 def _channels(routing: Routing, name: str, now: datetime) -> list[str]:
     known = [*routing.named, *(routing.file.schedules if routing.file else ()), *routing.always]
     if not known:
-        raise UnknownRecipient("no channel is configured; set IC_NOTIFY_FILE or IC_NOTIFY_URLS")
+        raise UnknownRecipient(
+            "no channel is configured; add one on the Setup page, or set IC_NOTIFY_FILE or IC_NOTIFY_URLS"
+        )
     found = name if name in known else next((each for each in known if each.lower() == name.lower()), None)
     if found is None:
         raise UnknownRecipient(f"there is no person, channel or schedule {name[:80]!r}{nearest(name[:80], known)}")

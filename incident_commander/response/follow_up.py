@@ -17,7 +17,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..store import Database, Unit
 from ..store.backlog import Waiting
-from ..telemetry.sources import Sources
+from ..telemetry.source import SourceGroup
 from .last_check import last_check
 from .workflows.queue import InvestigationQueue, Rank
 
@@ -178,7 +178,7 @@ class FollowUp:
             self._due[incident_id] = now + RETRY_AFTER
             _log.exception("incident=<%s> | could not be checked, trying again", incident_id)
 
-    async def watch(self, sources: Sources) -> None:
+    async def watch(self, sources: SourceGroup) -> None:
         """Investigate waiting incidents again when a telemetry source that was down answers. Runs until cancelled."""
         silent: set[str] = set()
         while True:

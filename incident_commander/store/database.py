@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import structlog
+from cryptography.fernet import Fernet
 from sqlalchemy import func, select
 from sqlalchemy.exc import (
     DatabaseError,
@@ -275,6 +276,11 @@ class Database:
     def file(self) -> Path | None:
         """The file of a SQLite database; None for PostgreSQL."""
         return sqlite_file(self._url)
+
+    @property
+    def cipher(self) -> Fernet:
+        """Encrypts and decrypts secrets with the installation's key, the same on all workers."""
+        return self._opened()[1].cipher
 
     def seal(self, message: bytes) -> str:
         """An HMAC of a message in hex, the same on all workers. Begin the message with what it is for."""

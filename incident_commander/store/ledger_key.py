@@ -3,12 +3,13 @@
 import hmac
 import os
 import secrets
-from base64 import b64decode, b64encode
+from base64 import b64decode, b64encode, urlsafe_b64encode
 from binascii import Error as Base64Error
 from contextlib import suppress
 from pathlib import Path
 
 from cryptography.exceptions import InvalidSignature
+from cryptography.fernet import Fernet
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from .upkeep.private_files import private_folder
@@ -21,7 +22,7 @@ class LedgerKeyUnusable(Exception):
 
 
 class LedgerKey:
-    """Signs and seals messages of the ledger, and checks signatures and seals."""
+    """Signs and seals messages of the ledger, and checks signatures and seals. `cipher` encrypts saved secrets."""
 
     def __init__(self, private_key: Ed25519PrivateKey) -> None:
         self._private = private_key
@@ -29,6 +30,8 @@ class LedgerKey:
         self._last_signed: tuple[bytes, str] | None = None
         # A derived key, so that seals reveal nothing about the signing key.
         self._sealing = hmac.digest(private_key.private_bytes_raw(), b"incident-commander ledger seal", "sha256")
+        encrypting = hmac.digest(private_key.private_bytes_raw(), b"incident-commander saved secrets", "sha256")
+        self.cipher = Fernet(urlsafe_b64encode(encrypting))
 
     @classmethod
     def load(cls, path: Path) -> "LedgerKey":

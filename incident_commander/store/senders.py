@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import bindparam, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
+from sqlmodel import col
 
 from .dialect import insert_all
 from .tables import SenderRow, SenderValueRow
@@ -50,6 +51,11 @@ class Senders:
         """When a sender last reported, up to 15 seconds too early; None if it never did."""
         row = await self._sender(sender)
         return None if row is None else row.heard_at
+
+    async def newest(self, but: str) -> SenderRow | None:
+        """The sender that reported last, apart from one; None if no other has reported."""
+        others = select(SenderRow).where(col(SenderRow.id) != but)
+        return (await self._session.scalars(others.order_by(col(SenderRow.heard_at).desc()).limit(1))).first()
 
     async def counts(self, sender: str, values: Collection[str]) -> Counts:
         """How common some label values are in a sender's alerts."""

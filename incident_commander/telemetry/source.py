@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Literal, Protocol
 
 State = Literal["ok", "degraded", "down", "off"]
+NOT_ASKED = "not asked yet"
 
 
 class SourceMisconfigured(ValueError):
@@ -36,11 +37,23 @@ class Source(Protocol):
         ...
 
 
+class SourceGroup(Protocol):
+    """Several telemetry sources."""
+
+    def seen(self) -> tuple[SourceState, ...]:
+        """The last known state of each, without a network call."""
+        ...
+
+    async def check(self) -> tuple[SourceState, ...]:
+        """Query each now."""
+        ...
+
+
 class LastSeen:
     """Stores the state of a source after its last use."""
 
     def __init__(self, name: str) -> None:
-        self._state = SourceState(name, "ok", "not asked yet")
+        self._state = SourceState(name, "ok", NOT_ASKED)
 
     @property
     def state(self) -> SourceState:
@@ -50,5 +63,5 @@ class LastSeen:
     def note(self, state: State, detail: str) -> SourceState:
         """Store the present state."""
         at = datetime.now(UTC)
-        self._state = SourceState(self._state.name, state, f"{detail} (at {at:%H:%M:%S})")
+        self._state = SourceState(self._state.name, state, f"{detail} (at {at:%H:%M:%S} UTC)")
         return self._state

@@ -18,6 +18,7 @@ from ..domain.ports import (
 )
 from ..domain.telemetry import Change, Window
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
+from .prometheus import PrometheusSource
 from .repositories import DeployDiffs
 from .source import Source, SourceState
 from .unconfigured import live_environment
@@ -34,6 +35,7 @@ class Sources:
     Attributes:
         every: All sources, without duplicates.
         diffs: Adds the diffs of deploys to the changes; None: no repositories are configured.
+        infrastructure: The AWS accounts and Kubernetes clusters among them.
     """
 
     every: tuple[Source, ...] = ()
@@ -43,6 +45,7 @@ class Sources:
     changes: tuple[ChangesPort, ...] = ()
     topology: tuple[TopologyPort, ...] = ()
     diffs: DeployDiffs | None = None
+    infrastructure: tuple[Source, ...] = ()
 
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """The environment of live alerts, read through these sources."""
@@ -71,6 +74,16 @@ class Sources:
             await source.close()
 
 
+def with_prometheus(sources: Sources, prometheus: PrometheusSource) -> Sources:
+    """Add a Prometheus, which is preferred to the other sources."""
+    return replace(
+        sources,
+        every=(prometheus, *sources.every),
+        metrics=(prometheus, *sources.metrics),
+        topology=(prometheus, *sources.topology),
+    )
+
+
 def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
     """Add AWS accounts and regions to the other sources."""
     if not aws:
@@ -83,6 +96,7 @@ def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
         traces=(*sources.traces, *aws),
         changes=(*(_WhereReported(changes) for changes in sources.changes), *aws),
         topology=(*sources.topology, *aws),
+        infrastructure=(*sources.infrastructure, *aws),
     )
 
 
@@ -97,6 +111,7 @@ def with_kubernetes(sources: Sources, clusters: Sequence["KubernetesSource"]) ->
         logs=(*sources.logs, *clusters),
         changes=(_WhereReported(reported), *others, *clusters),
         topology=(*sources.topology, *clusters),
+        infrastructure=(*sources.infrastructure, *clusters),
     )
 
 

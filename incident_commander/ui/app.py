@@ -9,6 +9,7 @@ from starlette.applications import Starlette
 from starlette.types import ASGIApp
 
 from ..access.overview import ACCOUNT_PATH
+from ..domain.health import SETUP_PATH
 from ..domain.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
 from .account.page import account
@@ -26,8 +27,11 @@ from .on_call import state as on_call_state
 from .on_call.page import on_call
 from .operator import OperatorState
 from .ops.incident_page import one_incident
-from .ops.page import automation, ops, practice, system
+from .ops.page import automation, ops, practice
 from .ops.state import LIVE_STATE, OpsState
+from .ops.system import system
+from .setup.page import setup
+from .setup.state import SetupState
 from .transparency import address as transparency_address
 from .transparency import state as transparency_state
 from .transparency.live_faults_state import LiveFaultsState
@@ -51,6 +55,7 @@ def app_of(
             "/dashboard.css",
             "/landing.css",
             "/on-call.css",
+            "/setup.css",
             "/memory.css",
             "/ai.css",
             "/charts.css",
@@ -101,6 +106,9 @@ def app_of(
         route=on_call_state.PATH,
         title="On call · Incident Commander",
         on_load=[*bar, on_call_state.OnCallState.look],
+    )
+    app.add_page(
+        setup, route=SETUP_PATH, title="Setup · Incident Commander", on_load=[*bar, SetupState.enter, SetupState.look]
     )
     app.add_page(account, route=ACCOUNT_PATH, title="Account · Incident Commander", on_load=[*bar, AccountState.enter])
     app.add_page(

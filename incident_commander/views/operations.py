@@ -18,6 +18,7 @@ from ..domain.ports import Environments
 from ..domain.practice import ApproverKind, Pacing, PracticeRun
 from ..domain.record import IncidentRecord
 from ..ingest import Intake
+from ..onboarding.service import Setup
 from ..reasoning.services import ServiceState
 from ..replay.run_report import LedgerState, RunReport, judge_run
 from ..replay.stored_votes import StoredVotes
@@ -73,6 +74,7 @@ class Operations:
     usage: UsageReports
     notifications: Notifications
     overrides: Overrides
+    setup: Setup
     health: Callable[[], Awaitable[tuple[HealthRow, ...]]]
     public_keys: Callable[[], Mapping[Voter, str]]
     rule: QuorumRule

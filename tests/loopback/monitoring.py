@@ -38,11 +38,12 @@ class Server:
 
 
 @contextmanager
-def alertmanager(folder: Path, webhook: str, pagerduty: str = "") -> Iterator[Server]:
+def alertmanager(folder: Path, webhook: str = "", pagerduty: str = "", text: str = "") -> Iterator[Server]:
     """Alertmanager that delivers every alert, one group for each, and its resolution to `webhook` within seconds.
 
     Args:
         pagerduty: An address to send PagerDuty's events to as well; empty: none.
+        text: The content of alertmanager.yml, to use instead.
     """
     program = require_program("prometheus-alertmanager")
     folder.mkdir(parents=True)
@@ -62,10 +63,11 @@ def alertmanager(folder: Path, webhook: str, pagerduty: str = "") -> Iterator[Se
         },
         "receivers": [receiver],
     }
+    (folder / "alertmanager.yml").write_text(text or json.dumps(config, indent=2))
     url = f"http://127.0.0.1:{free_port()}"
     command = [
         program,
-        f"--config.file={_write(folder / 'alertmanager.yml', config)}",
+        f"--config.file={folder / 'alertmanager.yml'}",
         f"--storage.path={folder / 'data'}",
         f"--web.listen-address={urlsplit(url).netloc}",
         "--cluster.listen-address=",

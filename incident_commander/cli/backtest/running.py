@@ -25,6 +25,7 @@ from ...domain.alert import Alert
 from ...domain.base import utc_now
 from ...domain.settings import Settings
 from ...domain.telemetry import Window
+from ...onboarding.saved import load_saved
 from ...operating.data_folder import prepare_data_folder
 from ...operating.keys import database_of
 from ...process import log_to_stderr
@@ -72,7 +73,7 @@ async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> As
     async with contextlib.AsyncExitStack() as stack:
         database = await stack.enter_async_context(_installation(settings))
         reported, patience = RecordedChanges(database), Patience()
-        sources = sources_of(settings, reported, reported.deploys_before)
+        sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
         stack.push_async_callback(sources.close)
         environment, executor = live_environment_of(settings, sources, load_catalogue(), database, ASK_FIRST)
         if executor is not None:

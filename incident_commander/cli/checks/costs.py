@@ -10,16 +10,17 @@ from ...connections import service_names, sources_of
 from ...domain.health import HealthRow
 from ...domain.settings import Settings
 from ...domain.texts.wording import counted
+from ...onboarding.saved import Saved
 from ...telemetry.unconfigured import NoTelemetry
 
 
-def cost_row(settings: Settings) -> HealthRow:
+def cost_row(settings: Settings, saved: Saved) -> HealthRow:
     """Whether the file can be read, and names only services that the telemetry knows."""
     if settings.cost_file is None:
         detail = f"a minute of outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}; set IC_COST_FILE"
         return HealthRow(name=ROW, state="off", detail=detail)
     try:
-        known = asyncio.run(_known(settings))
+        known = asyncio.run(_known(settings, saved))
     except ValueError:  # the rows of the telemetry and of the actions say what is wrong
         known = frozenset()
     try:
@@ -30,8 +31,8 @@ def cost_row(settings: Settings) -> HealthRow:
     return HealthRow(name=ROW, state="ok", detail=f"{settings.cost_file}: {counted(len(prices), 'price')}{unchecked}")
 
 
-async def _known(settings: Settings) -> frozenset[str]:
-    sources = sources_of(settings, NoTelemetry())
+async def _known(settings: Settings, saved: Saved) -> frozenset[str]:
+    sources = sources_of(settings, NoTelemetry(), None, saved)
     try:
         return await known_services(sources.live(DenyAll()), service_names(settings).values())
     finally:

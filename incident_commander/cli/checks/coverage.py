@@ -10,20 +10,22 @@ from ...actions.policy import DenyAll
 from ...connections import sources_of
 from ...domain.settings import Settings
 from ...domain.telemetry import Observations
+from ...onboarding.saved import Saved
 from ...response.observe import observe
 from ...telemetry.unconfigured import NoTelemetry
 from ...views.coverage import coverage_of, coverage_text
+from ..installed import saved_settings
 
 
 def print_coverage(settings: Settings, *, as_json: bool) -> bool:
     """Print the telemetry of each service; returns whether any service was found."""
-    coverage = coverage_of(asyncio.run(_last_hour(settings)))
+    coverage = coverage_of(asyncio.run(_last_hour(settings, saved_settings(settings))))
     typer.echo(coverage.model_dump_json() if as_json else coverage_text(coverage))
     return bool(coverage.services)
 
 
-async def _last_hour(settings: Settings) -> Observations:
-    sources, now = sources_of(settings, NoTelemetry()), datetime.now(UTC)
+async def _last_hour(settings: Settings, saved: Saved) -> Observations:
+    sources, now = sources_of(settings, NoTelemetry(), None, saved), datetime.now(UTC)
     try:
         seen, _ = await observe(sources.live(DenyAll()), now, now)
     finally:

@@ -10,21 +10,21 @@ from ...connections import routing_of
 from ...domain.health import HealthRow
 from ...domain.manual import Silence
 from ...domain.notification import Notification
-from ...domain.settings import BadSettings, Settings
+from ...domain.settings import Settings
 from ...notify import BadChannel
 from ...notify.routing import Routing
 from ...notify.routing_file import RoutingError
-from ...operating.keys import LEDGER_FILE, database_of
+from ...onboarding.saved import Saved
 from ...response.notifying.state import NAME, notification_rows
 from ...response.on_call.overrides import load_overrides
 from ...response.people.silences import silences
-from ...store import DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+from ..installed import existing_database
 
 
-def notifications(settings: Settings) -> tuple[HealthRow, ...]:
+def notifications(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
     """The rows for notifications. Reads the on-call schedules and notifies nobody."""
     try:
-        routing = routing_of(settings)
+        routing = routing_of(settings, saved)
     except (BadChannel, RoutingError) as error:
         return (HealthRow(name=NAME, state="down", detail=str(error)),)
 
@@ -42,21 +42,13 @@ async def stored_state(settings: Settings, routing: Routing) -> Stored:
     """Read the schedules, and what the database adds; nothing if it cannot be read, which `doctor` reports."""
     if routing.on_call is not None:
         await routing.on_call.refresh()
-    if settings.secret_key is None and not (settings.keys_dir / LEDGER_FILE).exists():
-        return Stored()
-    try:
-        database = database_of(settings)
-        if database.file and not database.file.exists():
+    async with existing_database(settings) as database:
+        if database is None:
             return Stored()
-        await database.open()
-    except (SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
-        return Stored()
-    try:
-        if routing.on_call is not None:
-            await load_overrides(database, routing.on_call)
-        async with database.read() as unit:
-            return Stored(await unit.outbox.waiting(), await silences(unit, database.now()))
-    except SQLAlchemyError:  # an older schema, which the next start migrates
-        return Stored()
-    finally:
-        await database.close()
+        try:
+            if routing.on_call is not None:
+                await load_overrides(database, routing.on_call)
+            async with database.read() as unit:
+                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()))
+        except SQLAlchemyError:  # an older schema, which the next start migrates
+            return Stored()

@@ -15,3 +15,10 @@ def some_of(names: Sequence[str], most: int) -> str:
     """`checkout, cart and 3 more`, with at most `most` names."""
     more = f" and {len(names) - most} more" if len(names) > most else ""
     return f"{', '.join(names[:most])}{more}"
+
+
+def as_sentence(text: str) -> str:
+    """The text with a full stop, and with a capital letter unless it begins with a name such as a path."""
+    first = text.partition(" ")[0]
+    capital = text[:1].upper() + text[1:] if first.rstrip(",;").isalpha() else text
+    return capital if not text or text.endswith((".", "?", "!")) else f"{capital}."

@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
-from ...domain.health import HealthRow
+from ...domain.health import SETUP_PATH, HealthRow
 from ...domain.notification import Notification
 from ...domain.texts import wording as text
+from ...domain.texts.messages import as_sentence
 from ...notify.routing import RouteCriteria, Routing
 
 NAME = "notifications"
@@ -25,15 +26,16 @@ def notification_rows(
         stalled: What is wrong with the watcher or the courier; empty if nothing is.
     """
     if not routing.channels:
-        detail = "messages stay on the timeline; set IC_NOTIFY_URLS or IC_NOTIFY_FILE"
-        return (HealthRow(name=NAME, state="off", detail=detail),)
+        detail = "No channel is connected, so nobody is notified."
+        return (HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),)
     since = oldest_page_at(waiting.values(), undecided_since)
     age = datetime.now(UTC) - since if since else timedelta()
     problems = [each for each in (stalled, *_failing(tuple(waiting.values()))) if each]
-    details = problems or [f"{len(routing.channels)} channel(s)"]
+    details = problems or [f"notifications go to {text.counted(len(routing.channels), 'channel')}"]
     if since is not None:
         details = [*details, f"the oldest undelivered page is {text.duration(max(0, age.total_seconds()))} old"]
-    row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail="; ".join(details))
+    detail = as_sentence("; ".join(details))
+    row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail=detail)
     return (row,) if routing.on_call is None else (row, _on_call(routing))
 
 
@@ -62,7 +64,7 @@ def _on_call(routing: Routing) -> HealthRow:
     told = routing.recipients(RouteCriteria("critical"), datetime.now(UTC))
     turns = [" and ".join(turn) for turn in told.then]
     after = f"; then {', '.join(turns)}, one every {text.duration(told.every.total_seconds())}" if turns else ""
-    detail = f"a critical alert would notify {', '.join(told.first) or 'nobody'}{after}"
+    detail = f"A critical alert would notify {', '.join(told.first) or 'nobody'}{after}"
     on_call, now = routing.on_call, datetime.now(UTC)
     problems = [
         f"Schedule {name}: {' '.join(found)}"
@@ -70,5 +72,5 @@ def _on_call(routing: Routing) -> HealthRow:
         if on_call and (found := on_call.problems(name, now))
     ]
     if not problems:
-        return HealthRow(name="on call", state="ok", detail=detail)
+        return HealthRow(name="on call", state="ok", detail=f"{detail}.")
     return HealthRow(name="on call", state="degraded", detail=f"{detail}. {' '.join(problems)}")

@@ -7,7 +7,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, NoReturn, TypeVar
+from typing import Literal, NamedTuple, NoReturn, TypeVar
 from urllib.parse import quote, urlsplit
 
 import httpx
@@ -88,6 +88,7 @@ class PrometheusClient:
         http: The client with the credentials for every request; the caller closes it.
         seconds: How long one request may take.
         cloudwatch: Whether the server is CloudWatch, which has only a part of the API.
+        is_saved: Whether the URL was entered in a form. It may then be that of any server, so errors quote no answer.
     """
 
     def __init__(
@@ -97,7 +98,11 @@ class PrometheusClient:
         seconds: float = 15.0,
         breaker: Breaker | None = None,
         cloudwatch: bool = False,
+        *,
+        is_saved: bool = False,
     ) -> None:
+        self._is_saved = is_saved
+        self._remedies = _SAVED if is_saved else _CONFIGURED
         self.cloudwatch = cloudwatch
         self._url = url.rstrip("/")
         self._http = http
@@ -175,14 +180,16 @@ class PrometheusClient:
                 async with asyncio.timeout(self._seconds):
                     answer = await answer_to(self._http, request, MOST_BYTES)
             except BreakerOpen as rest:
-                raise PrometheusError(str(rest), _REACH, down=True) from rest
+                raise PrometheusError(str(rest), self._remedies.reach, down=True) from rest
             except TooLarge as size:
                 remedy = "restrict what is read with IC_PROMETHEUS_MATCH or IC_PROMETHEUS_QUERIES"
                 raise PrometheusError(f"an answer of {self.name} is {size}", remedy) from size
             except (httpx.HTTPError, TimeoutError) as error:
                 reason = no_answer(self.name, error, self._seconds)
+                if self._is_saved and isinstance(error, httpx.ProtocolError | httpx.DecodingError):
+                    reason = f"{self.name} did not give a valid HTTP response"
                 self._breaker.failed(reason)
-                raise PrometheusError(reason, _REACH, down=True) from error
+                raise PrometheusError(reason, self._remedies.reach, down=True) from error
         self._breaker.worked()
         if answer.status != 200:
             self._refuse(answer.status, answer.body)
@@ -192,7 +199,7 @@ class PrometheusClient:
         if status in (401, 403):
             raise PrometheusError(
                 f"{self.name} refused the credentials with {status}",
-                "set IC_PROMETHEUS_TOKEN, IC_PROMETHEUS_BASIC_AUTH or IC_PROMETHEUS_HEADERS",
+                self._remedies.credentials,
                 down=True,
             )
         if status == 429:
@@ -200,26 +207,39 @@ class PrometheusClient:
         try:
             told = _Refusal.model_validate_json(body)
         except ValidationError:
-            raise PrometheusError(
-                f"{self.name} answered with status {status}", "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus"
-            ) from None
-        remedy = "correct the query in IC_PROMETHEUS_QUERIES" if status in (400, 422) else _REACH
-        raise PrometheusError(f"{self.name} answered {told.kind}: {told.error[:300]}", remedy)
+            raise PrometheusError(f"{self.name} answered with status {status}", self._remedies.url) from None
+        remedy = "correct the query in IC_PROMETHEUS_QUERIES" if status in (400, 422) else self._remedies.reach
+        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {told.error[:300]}"
+        raise PrometheusError(f"{self.name} answered {answer}", remedy)
 
     def _read(self, kind: type[A], document: bytes) -> A:
         try:
             return kind.model_validate_json(document)
         except ValidationError as error:
-            raise PrometheusError(
-                f"{self.name} gave an answer that does not match its API: {first_mistake(error, 'the answer')}",
-                "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus",
-            ) from error
+            mistake = "" if self._is_saved else f": {first_mistake(error, 'the answer')}"
+            reason = f"{self.name} gave an answer that does not match its API{mistake}"
+            raise PrometheusError(reason, self._remedies.url) from error
 
     def _patience(self) -> dict[str, str]:
         return {} if self.cloudwatch else {"timeout": f"{max(1.0, self._seconds - 1):g}s"}
 
 
-_REACH = "check the server, the network and IC_PROMETHEUS_URL"
+class _Remedies(NamedTuple):
+    reach: str
+    credentials: str
+    url: str
+
+
+_CONFIGURED = _Remedies(
+    "check the server, the network and IC_PROMETHEUS_URL",
+    "set IC_PROMETHEUS_TOKEN, IC_PROMETHEUS_BASIC_AUTH or IC_PROMETHEUS_HEADERS",
+    "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus",
+)
+_SAVED = _Remedies(
+    "check the URL, and that Incident Commander can reach it",
+    "enter a valid token, or a user and password",
+    "check that the URL is that of Prometheus, without a path such as /graph",
+)
 
 
 class _Sample(BaseModel):

@@ -119,13 +119,13 @@ class PrometheusMetrics:
         grid = Grid.of(window, server.pace, self._now())
         return await self._readings.get(grid, lambda: self._read(grid, server))
 
-    async def found(self) -> tuple[int, int, float]:
+    async def found(self, *, anew: bool = False) -> tuple[int, int, float]:
         """The number of metrics that are available, the number that are defined, and the scrape interval in seconds.
 
         Raises:
             PrometheusError: the server does not answer.
         """
-        server = await self._server.get(None, self._ask_server)
+        server = await (self._ask_server() if anew else self._server.get(None, self._ask_server))
         there = {*server.recorded, *(reading.metric for reading in server.readings)}
         return len(there), len(self._queries.metrics), server.pace.interval
 

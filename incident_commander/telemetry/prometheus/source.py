@@ -34,6 +34,7 @@ class PrometheusAt:
         queries: A user's file of queries.
         run: The practice run whose metrics to read; empty: those of no practice run.
         sigv4: The AWS service and region to sign for, as `aps:eu-west-1`; empty: those in the URL, if any.
+        is_saved: Whether it was entered on the Setup page or with `init`, and not in the environment.
     """
 
     url: str
@@ -44,6 +45,7 @@ class PrometheusAt:
     queries: Path | None = None
     run: str = ""
     sigv4: str = ""
+    is_saved: bool = False
 
 
 class PrometheusSource:
@@ -84,7 +86,7 @@ class PrometheusSource:
         self._signer = SigV4(signing) if signing else None
         auth = (user, password) if at.basic_auth else self._signer
         self._http = httpx.AsyncClient(headers=headers, auth=auth, timeout=None)
-        self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch)
+        self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch, is_saved=at.is_saved)
         self._match = world
         self._metrics = PrometheusMetrics(self._client, queries, world)
         self._topology = PrometheusTopology(self._client, queries, world)
@@ -115,10 +117,10 @@ class PrometheusSource:
         """See Source."""
         return self._last.state
 
-    async def check(self) -> SourceState:
-        """See Source."""
+    async def check(self, *, anew: bool = False) -> SourceState:
+        """See Source. `anew`: do not use an answer of the last minutes."""
         try:
-            there, every, interval = await self._metrics.found()
+            there, every, interval = await self._metrics.found(anew=anew)
         except PrometheusError as error:
             return self._last.note("down", f"{error.reason}; {error.remedy}")
         if not there:

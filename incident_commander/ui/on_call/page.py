@@ -2,9 +2,11 @@
 
 import reflex as rx
 
+from ...domain.health import SETUP_PATH
 from ..components.badges import chip
 from ..components.browser import Every, LocalTime
 from ..components.chrome import page
+from ..components.commands import command
 from ..components.dialogs import opener
 from ..components.operator import closed, for_operators, hidden, may, outcome
 from ..components.panels import empty, expandable, panel, placeholder, rows
@@ -15,6 +17,7 @@ from .rows import OverrideRow, RecipientRow, ScheduleCard, TurnRow
 from .state import PATH, TEST, ChangeRow, OnCallState
 
 LOOK_SECONDS = 5
+_SETUP = f"{SETUP_PATH}#notifications"
 
 _PERSON = """[people.ana]
 notify = "ntfys://ntfy.example.com/ana"
@@ -76,7 +79,9 @@ def _without_file() -> rx.Component:
             rx.el.code("notify.toml"),
             " with your own people, set ",
             rx.el.code("IC_NOTIFY_FILE=notify.toml"),
-            " and restart the server. You can then send each person a test page from here.",
+            " and restart the server. To notify a shared channel such as Slack, you need no file: ",
+            rx.el.a("add it in Setup", href=_SETUP),
+            ".",
         ),
         _PERSON + _SCHEDULE,
     )
@@ -86,15 +91,14 @@ def _example(title: str, explanation: rx.Component, text: str) -> rx.Component:
     return panel(
         title,
         explanation,
-        rx.el.pre(rx.el.code(text), tab_index=0),
+        command(text.strip(), label="Example of a routes file"),
         rx.el.p(
-            "A schedule can also come from a calendar or from PagerDuty. See ",
-            rx.el.code("docs/schedules.md"),
+            "A schedule can also come from a calendar or from PagerDuty. You can test every channel in ",
+            rx.el.a("Setup", href=_SETUP),
             ".",
             class_name="muted",
         ),
         name="example",
-        aside=rx.el.button("Copy the example", type="button", class_name="secondary", data_copy=text),
     )
 
 
@@ -109,7 +113,15 @@ def _with_file() -> rx.Component:
         rx.el.div(
             panel(
                 "People",
-                rows(OnCallState.people, _recipient, empty("The routes file lists no people.")),
+                rows(
+                    OnCallState.people,
+                    _recipient,
+                    empty(
+                        "The routes file lists no people. You can add shared channels in ",
+                        rx.el.a("Setup", href=_SETUP),
+                        ".",
+                    ),
+                ),
                 for_operators(to="add overrides and send test pages"),
                 name="people",
                 aside=rx.cond(may("administer"), opener("Reset calendar links", "reset-links", "quiet-button")),

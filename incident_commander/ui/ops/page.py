@@ -1,16 +1,13 @@
-"""Builds /ops and its pages for automation, practice and the system."""
+"""Builds /ops and its pages for automation and practice."""
 
 import reflex as rx
 
-from ...access.overview import ACCOUNT_PATH
-from ...ingest.sources import ENDPOINTS
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
 from ..components.icons import icon
-from ..components.panels import columns, empty, panel, tabs
+from ..components.panels import empty, tabs
 from ..dashboard.agents import agents_tab
 from ..dashboard.layout import dashboard
-from ..hosting.links import server_link
 from . import board, controls
 from .ai import ai
 from .backtest import backtest, shadow
@@ -20,7 +17,7 @@ from .incident_list import incident_list
 from .memory import memory
 from .practice import scenario_form
 from .results import report, results
-from .state import LiveState, OpsState
+from .state import LiveState
 
 
 def ops() -> rx.Component:
@@ -68,26 +65,3 @@ def practice() -> rx.Component:
     return live_page(
         PATHS["practice"], page_title("Practice"), rx.el.div(scenario_form(), listed, class_name="side-and-main")
     )
-
-
-def system() -> rx.Component:
-    """The health of the installation, where alerts go, and who is signed in."""
-    sources = panel(
-        "Where to send alerts",
-        rx.el.ul(
-            *(
-                rx.el.li(rx.el.code(OpsState.origin, each.path), rx.el.p(each.takes, class_name="muted"))
-                for each in ENDPOINTS
-            ),
-            class_name="rows",
-        ),
-        name="sources",
-        aside=server_link("All routes", "/docs", class_name="quiet-button"),
-    )
-    operators = panel(
-        "People",
-        rx.el.p("People have accounts with roles. The operator token is an admin's: keep it for emergencies."),
-        name="operators",
-        aside=rx.el.a("Account and people", href=ACCOUNT_PATH, class_name="quiet-button"),
-    )
-    return live_page(PATHS["system"], page_title("System"), columns([board.health()], [sources, operators]))

@@ -1,0 +1,170 @@
+"""`incident-commander init`: connects Prometheus and notifications, and writes starter files."""
+
+import json
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ..connections import routing_of, sources_of
+from ..domain.health import SETUP_PATH
+from ..domain.settings import Settings, read_settings, variable_of
+from ..onboarding.changes import Changes
+from ..onboarding.checks import Discovery, discover
+from ..onboarding.entries import NotSaved
+from ..onboarding.origins import origin_of
+from ..onboarding.saved import load_saved
+from ..onboarding.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
+from ..onboarding.starter_files import StarterFile, starter_files
+from ..operating.data_folder import prepare_data_folder
+from ..store import Database, migrate
+from ..store.upkeep.private_files import written_whole
+from ..telemetry.unconfigured import NoTelemetry
+from .installed import on_database, person, saved_settings
+
+_FROM_FILE = "@FILE reads it from a file."
+
+
+def init(
+    prometheus_url: Annotated[str, typer.Option(help=f"Prometheus, optionally with user:password@. {_FROM_FILE}")] = "",
+    prometheus_token: Annotated[str, typer.Option(help=f"Its bearer token. {_FROM_FILE}")] = "",
+    notify_url: Annotated[list[str] | None, typer.Option(help=f"A notification URL; repeatable. {_FROM_FILE}")] = None,
+    service: Annotated[list[str] | None, typer.Option(help="A service that has no metrics; repeatable.")] = None,
+    folder: Annotated[Path, typer.Option(help="Where to write the starter files.")] = Path(),
+    test: Annotated[bool, typer.Option(help="Test each connection before it is saved.")] = True,
+    overwrite: Annotated[bool, typer.Option("--overwrite", help="Replace existing files without asking.")] = False,
+    no_input: Annotated[bool, typer.Option("--no-input", help="Ask no questions. A URL option implies this.")] = False,
+    by: Annotated[str, typer.Option(help="Who makes the changes. [default: the current user]")] = "",
+) -> None:
+    """Connect Prometheus and notifications, and write starter files. Exits with 1 if something was not saved."""
+    if prometheus_token and not prometheus_url:
+        raise typer.BadParameter("give --prometheus-url too", param_hint="--prometheus-token")
+    url, token, notify_urls = _value(prometheus_url), _value(prometheus_token), list(map(_value, notify_url or ()))
+    settings, asks = read_settings(), not (no_input or url or notify_urls)
+    prepare_data_folder(settings)
+    migrate(settings.resolved_database_url())
+    steps = _Steps(settings, person(by), test)
+    if asks:
+        steps.ask_for_prometheus()
+        steps.ask_for_channels()
+    saved = [steps.connect(url, token)] if url else []
+    saved += [steps.add_channel(each) for each in notify_urls]
+    found = steps.discover()
+    services = sorted({*found.services, *filter(None, map(str.strip, service or ()))})
+    files = starter_files(services, found.topology)
+    written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
+    _print_next_steps(settings, folder, written)
+    raise typer.Exit(0 if all(saved) else 1)
+
+
+class _Steps:
+    """Saves connections as the Setup page does, and prints each result. A method returns whether it saved."""
+
+    def __init__(self, settings: Settings, by: str, test: bool) -> None:
+        self._settings, self._by, self._test = settings, by, test
+        self._taken = tuple(routing_of(settings).named)
+
+    def ask_for_prometheus(self) -> None:
+        if self._settings.prometheus_url:
+            typer.echo(f"Prometheus is set by {origin_of('prometheus_url')}.")
+            return
+        if saved := saved_settings(self._settings).prometheus:
+            typer.echo(f"Prometheus is connected at {saved.url}.")
+        while url := _ask("Prometheus URL, such as http://prometheus:9090 (Enter to skip)"):
+            user = _ask("User (Enter for none)")
+            secret = _ask("Password" if user else "Bearer token (Enter for none)", hidden=True)
+            if self.connect(url, user=user, password=secret) if user else self.connect(url, secret):
+                return
+
+    def ask_for_channels(self) -> None:
+        if self._settings.notify_urls:
+            typer.echo(f"Notification channels are set by {origin_of('notify_urls')}.")
+            return
+        typer.echo("\nA notification URL looks like one of these:")
+        for name, example in NOTIFICATION_EXAMPLES.items():
+            typer.echo(f"  {name:8} {example}")
+        if saved := saved_settings(self._settings).channels:
+            typer.echo(f"These channels are saved: {', '.join(each.name for each in saved)}.")
+        while url := _ask("Notification URL, hidden as you type (Enter to continue)", hidden=True):
+            self.add_channel(url)
+
+    def connect(self, url: str, token: str = "", user: str = "", password: str = "") -> bool:
+        async def change(changes: Changes) -> str:
+            await changes.connect_prometheus(self._by, url, token, user, password, test=self._test)
+            return "Prometheus answered and is saved." if self._test else "Prometheus is saved without a test."
+
+        return self._apply(change)
+
+    def add_channel(self, url: str) -> bool:
+        async def change(changes: Changes) -> str:
+            name = (await changes.add_channel(self._by, url, taken=self._taken, test=self._test)).name
+            return f"{name} accepted a test notification and is saved." if self._test else f"{name} is saved."
+
+        return self._apply(change)
+
+    def discover(self) -> Discovery:
+        async def search(database: Database) -> Discovery:
+            sources = sources_of(self._settings, NoTelemetry(), None, await load_saved(database, self._settings))
+            try:
+                return await discover(sources)
+            finally:
+                await sources.close()
+
+        found = on_database("the services cannot be discovered", search)
+        for row in found.rows:
+            typer.echo(f"{row.name}: {row.detail}", err=row.state != "ok")
+        typer.echo(_printable(found.summary) if found.rows else "No metrics are connected, so no service was found.")
+        return found
+
+    def _apply(self, change: Callable[[Changes], Awaitable[str]]) -> bool:
+        try:
+            typer.echo(on_database("nothing was saved", lambda database: change(Changes(database, self._settings))))
+        except NotSaved as error:
+            typer.echo(str(error), err=True)
+            return False
+        return True
+
+
+def _ask(question: str, *, hidden: bool = False) -> str:
+    return str(typer.prompt(question, default="", show_default=False, hide_input=hidden))
+
+
+def _value(written: str) -> str:
+    """An option's value, or the content of the file that it names after an @."""
+    try:
+        return Path(written[1:]).expanduser().read_text("utf-8-sig").strip() if written.startswith("@") else written
+    except (OSError, UnicodeError) as error:
+        raise typer.BadParameter(f"the file after @ cannot be read: {type(error).__name__}") from None
+
+
+def _write(path: Path, text: str, *, overwrite: bool, asks: bool) -> bool:
+    """Write a file, and return whether it has the text now. Only its owner can read it, since it may get secrets."""
+    exists = path.exists() or path.is_symlink()
+    if exists and not overwrite and not (asks and typer.confirm(f"{path} exists. Replace it?")):
+        typer.echo(f"{path} exists and was not changed. Use --overwrite to replace it.")
+        return False
+    try:
+        with written_whole(path) as file:
+            file.write(text.encode("utf-8", "replace"))
+    except OSError as error:
+        raise typer.BadParameter(f"{path} cannot be written: {error.strerror}", param_hint="--folder") from error
+    typer.echo(f"Wrote {path}.")
+    return True
+
+
+def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile]) -> None:
+    typer.echo("\nSaved connections take effect within seconds, without a restart.")
+    if written:
+        typer.echo("To use the files, review them, add these lines to .env and restart the server:\n")
+        for each in written:
+            path = json.dumps(str((folder / each.name).resolve()), ensure_ascii=False)
+            typer.echo(f"{variable_of(each.setting)}={path}")
+    origin = settings.backend_url.rstrip("/") or settings.resolved_public_url()
+    typer.echo("\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager:\n")
+    typer.echo(alertmanager_config(origin, with_secret=bool(settings.alert_secrets)))
+    typer.echo(f"\nThe status of each step is at {settings.resolved_public_url()}{SETUP_PATH}.")
+
+
+def _printable(text: str) -> str:
+    return "".join(each if each.isprintable() else "?" for each in text)

@@ -1,0 +1,116 @@
+"""Tests and saves a Prometheus connection and notification channels, for the Setup page and for `init`."""
+
+import secrets
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from ..domain.event import INSTALLATION
+from ..domain.settings import Settings
+from ..notify.routing import Routing
+from ..response.notifying.service import Notifications
+from ..response.people.events import append
+from ..store import Database, Unit
+from ..telemetry.sources import Sources, with_prometheus
+from .checks import Discovery, discover
+from .entries import NotSaved, channel_entry, prometheus_entry
+from .origins import origin_of
+from .saved import SavedChannel, SavedValues, load_saved
+
+MOST_CHANNELS = 20
+NEW_METRICS = "saved/new metrics"
+"""The stored value that asks the leader to investigate open incidents again."""
+
+
+@dataclass(frozen=True, slots=True)
+class Changes:
+    """Changes the saved settings. Each method raises NotSaved, and records a change in the ledger without secrets."""
+
+    database: Database
+    settings: Settings
+
+    async def connect_prometheus(
+        self, by: str, url: str, token: str = "", user: str = "", password: str = "", *, test: bool = True
+    ) -> Discovery | None:
+        """Save a Prometheus if it answers, and return what it has; None without a test.
+
+        If no credentials are given, the saved ones are kept, but only if the URL is the same.
+        """
+        self._require_unset("prometheus_url")
+        entry = prometheus_entry(url, token, user, password)
+        before = (await load_saved(self.database, self.settings)).prometheus
+        if before is not None and before.url == entry.url and not (entry.token or entry.basic_auth):
+            entry = before
+        sources = with_prometheus(Sources(), entry.source(self.settings))
+        try:
+            found = await discover(sources) if test else None
+        finally:
+            await sources.close()
+        if found is not None and (failed := [row.detail for row in found.rows if row.state == "down"]):
+            raise NotSaved(f"Nothing was saved. {failed[0]}")
+        async with self.database.write() as unit:
+            await SavedValues(self.database, unit).put_prometheus(entry)
+            await unit.values.put(NEW_METRICS, {"id": secrets.token_hex(8)})
+            await _record(unit, by, f"connected {sources.seen()[0].name}")
+        return found
+
+    async def disconnect_prometheus(self, by: str) -> None:
+        """Remove the saved Prometheus with its credentials."""
+        self._require_unset("prometheus_url")
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            saved = await values.read(self.settings)
+            if saved.prometheus is None and "metrics" not in saved.unreadable:
+                raise NotSaved("No Prometheus is saved.")
+            await values.put_prometheus(None)
+            await _record(unit, by, "disconnected Prometheus")
+
+    async def add_channel(
+        self, by: str, url: str, name: str = "", *, taken: Collection[str] = (), test: bool = True
+    ) -> SavedChannel:
+        """Save a notification URL if it accepts a test notification. A URL that is already saved is only tested.
+
+        Args:
+            taken: The names in the routes file.
+        """
+        self._require_unset("notify_urls")
+        entry = _added((await load_saved(self.database, self.settings)).channels, url, name, taken)
+        if test:
+            alone = Notifications(self.database, Routing([entry.channel()]), self.settings.resolved_public_url())
+            (result,) = await alone.send_test(entry.name, by)
+            if result.failure:
+                raise NotSaved(f"Nothing was saved, because the test of {entry.name} failed: {result.failure}.")
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            channels = (await values.read(self.settings)).channels
+            entry = _added(channels, url, name, taken)  # another admin may have added one during the test
+            if entry not in channels:
+                await values.put_channels((*channels, entry))
+                await _record(unit, by, f"added the notification channel {entry.name}")
+        return entry
+
+    async def remove_channel(self, by: str, name: str) -> None:
+        """Remove a saved notification channel."""
+        self._require_unset("notify_urls")
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            channels = (await values.read(self.settings)).channels
+            if all(each.name != name for each in channels):
+                raise NotSaved("There is no saved channel with this name.")
+            await values.put_channels(tuple(each for each in channels if each.name != name))
+            await _record(unit, by, f"removed the notification channel {name}")
+
+    def _require_unset(self, setting: str) -> None:
+        if getattr(self.settings, setting):
+            raise NotSaved(f"This is set by {origin_of(setting)}, which takes precedence. Change it there.")
+
+
+def _added(channels: tuple[SavedChannel, ...], url: str, name: str, taken: Collection[str]) -> SavedChannel:
+    if known := next((each for each in channels if each.url == url.strip()), None):
+        return known
+    if len(channels) >= MOST_CHANNELS:
+        raise NotSaved(f"At most {MOST_CHANNELS} channels can be saved. Use a routes file for more.")
+    return channel_entry(url, name, (*taken, *(each.name for each in channels)))
+
+
+async def _record(unit: Unit, by: str, change: str) -> None:
+    await append(unit, INSTALLATION, "settings.changed", by, {"change": change})

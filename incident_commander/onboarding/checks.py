@@ -1,0 +1,158 @@
+"""Checks the connections and files of an installation, for `doctor`, `init` and the Setup page."""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pydantic import SecretStr
+
+from ..actions.catalogue import load_catalogue
+from ..actions.policy import DenyAll
+from ..actions.policy_file import PolicyError, load_policy
+from ..domain.base import ServiceName, utc_now
+from ..domain.health import SETUP_PATH, HealthRow
+from ..domain.ports import SourceUnavailable
+from ..domain.settings import Settings
+from ..domain.telemetry import Topology, Window
+from ..domain.texts.messages import as_sentence, some_of
+from ..domain.texts.wording import counted
+from ..telemetry.source import SourceState
+from ..telemetry.sources import Sources
+
+if TYPE_CHECKING:
+    from ..aws import Handlers
+    from ..reasoning.services_check import ServicesCheck
+
+DISCOVERY_SECONDS = 30.0
+"""How long the search for services may take in all."""
+DISCOVERY_WINDOW = timedelta(minutes=10)
+NO_POLICY = HealthRow(
+    name="policy",
+    state="off",
+    detail="There is no policy, so no action runs on your systems.",
+    link=f"{SETUP_PATH}#actions",
+)
+_MOST_NAMED = 12
+
+
+@dataclass(frozen=True, slots=True)
+class Discovery:
+    """The state of each source, and the services and calls that the sources know."""
+
+    rows: tuple[HealthRow, ...]
+    services: tuple[ServiceName, ...] = ()
+    topology: Topology = Topology()  # noqa: RUF009 - it is immutable
+
+    @property
+    def summary(self) -> str:
+        """The services that were found, as a sentence."""
+        if not self.services:
+            return f"No service was found in the metrics of the last {DISCOVERY_WINDOW.seconds // 60} minutes."
+        return f"Found {counted(len(self.services), 'service')}: {some_of(self.services, _MOST_NAMED)}."
+
+
+async def discover(sources: Sources) -> Discovery:
+    """Query each source, and read which services have recent metrics or are in the topology."""
+    rows: tuple[HealthRow, ...] = ()
+    names: set[ServiceName] = set()
+    topology, live, now = Topology(), sources.live(DenyAll()), utc_now()
+    try:
+        async with asyncio.timeout(DISCOVERY_SECONDS):
+            rows = source_rows(await sources.check())
+            if all(row.state == "down" for row in rows):
+                return Discovery(rows)
+            window = Window(start=now - DISCOVERY_WINDOW, end=now)
+            series, calls = await asyncio.gather(
+                live.metrics.metrics(window), live.topology.topology(), return_exceptions=True
+            )
+        for result in (series, calls):
+            if isinstance(result, BaseException) and not isinstance(result, SourceUnavailable):
+                raise result
+        if not isinstance(series, BaseException):
+            names |= {each.service for each in series}
+        elif sources.metrics:
+            rows = source_rows(sources.seen())  # they say why the metrics could not be read
+        topology = topology if isinstance(calls, BaseException) else calls
+    except TimeoutError:
+        detail = f"The search for services took longer than {DISCOVERY_SECONDS:g} seconds and was stopped."
+        rows += (HealthRow(name="services", state="degraded" if rows else "down", detail=detail),)
+    return Discovery(rows, tuple(sorted(names | {each.name for each in topology.services})), topology)
+
+
+def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
+    """A row for each state of a telemetry source."""
+    return tuple(HealthRow(name=each.name, state=each.state, detail=as_sentence(each.detail)) for each in states)
+
+
+def policy_row(path: Path | None) -> HealthRow:
+    """Whether the policy file can be loaded."""
+    if path is None:
+        return NO_POLICY
+    try:
+        load_policy(path)
+    except (PolicyError, OSError) as error:
+        return HealthRow(name="policy", state="down", detail=str(error))
+    return HealthRow(name="policy", state="ok", detail=str(path))
+
+
+def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
+    """Whether the resources file can be loaded, and which of its actions really run."""
+    if path is None:
+        return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
+    from ..actions.aws import ResourcesError, load_resources
+
+    try:
+        resources = load_resources(path)
+    except ResourcesError as error:
+        return HealthRow(name="actions", state="down", detail=str(error))
+    unsigned = resources.secrets - secrets.keys()
+    if unsigned:
+        return HealthRow(name="actions", state="down", detail=f"IC_RUNBOOK_SECRETS lacks {', '.join(sorted(unsigned))}")
+    live = f"live: {', '.join(resources.live)}" if resources.live else "all actions are dry runs"
+    detail = f"{path}: {counted(len(resources.resources), 'resource')}, {live}"
+    return HealthRow(name="actions", state="ok", detail=detail)
+
+
+async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
+    """A row for each AWS account in the resources file: whether its credentials work, and the permissions needed."""
+    if path is None:
+        return ()
+    from ..actions.aws import Accounts, ResourcesError, WrongAccount, load_resources, permissions_in
+    from ..aws import Aws, AwsError, Limits
+
+    try:
+        resources = load_resources(path)
+    except ResourcesError:
+        return ()  # reported in the row of the resources file
+
+    async def asked(name: str) -> HealthRow:
+        account = resources.accounts[name]
+        accounts = Accounts(lambda each: Aws(each.region, Limits(reads=1), account=each))
+        needed = ", ".join(permissions_in(resources, name, load_catalogue())) or "nothing"
+        try:
+            await accounts.prove(account)
+        except (WrongAccount, AwsError) as error:
+            return HealthRow(name=f"aws {name}", state="down", detail=str(error))
+        finally:
+            accounts.close()
+        return HealthRow(name=f"aws {name}", state="ok", detail=f"{account.id}, {account.region}; it needs {needed}")
+
+    return tuple([await asked(name) for name in resources.accounts])
+
+
+async def check_ai_services(settings: Settings, handlers: "Handlers | None" = None) -> "ServicesCheck":
+    """Call each AWS AI service that is switched on once. There are no retries, so a latency is that of one call."""
+    from ..aws import Aws, Limits
+    from ..reasoning.costs.prices import load_prices
+    from ..reasoning.models import load_models
+    from ..reasoning.services_check import checkup
+
+    limits = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
+    aws = Aws(settings.ai_region or None, limits, handlers=handlers)
+    try:
+        return await checkup(aws, settings.model_dump(), load_models(), load_prices())
+    finally:
+        aws.close()

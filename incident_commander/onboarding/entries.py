@@ -1,0 +1,107 @@
+"""Validates the URLs that an admin enters. It uses no network, and no error message repeats what was entered."""
+
+import re
+from collections.abc import Collection
+from itertools import count
+from urllib.parse import unquote, urlsplit
+
+import httpx
+from apprise import Apprise
+from apprise.plugins import url_to_dict
+from apprise.utils.parse import parse_urls
+
+from .saved import SavedChannel, SavedPrometheus
+
+LONGEST_URL = 2048
+LONGEST_SECRET = 8192
+LONGEST_NAME = 40
+
+_LOCAL_SCHEMES = frozenset({"blink1", "dbus", "gio", "glib", "gnome", "kde", "macosx", "qt", "syslog", "windows"})
+"""Apprise delivers these on the server itself: through a program, a device or a system service."""
+_FILE_PARAMETER = re.compile(r"template$|pgp|.*file$")
+"""The parameters with which Apprise reads a file of the server."""
+_SERVICES = {"JSON": "Webhook", "E-Mail": "Email"}
+"""The usual names of the services that Apprise calls differently."""
+
+
+class NotSaved(ValueError):
+    """An entry is invalid, failed its test or cannot be changed here. The message says what to do."""
+
+
+def prometheus_entry(url: str, token: str = "", user: str = "", password: str = "") -> SavedPrometheus:
+    """The connection to a Prometheus. A user and password in the URL become its credentials.
+
+    Raises:
+        NotSaved: the URL or the credentials are invalid.
+    """
+    url, token, user = _one_url(url), token.strip(), user.strip()
+    try:
+        parts = urlsplit(url if "://" in url else f"http://{url}")
+        address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl().rstrip("/")
+        is_valid = parts.scheme in ("http", "https") and parts.port != 0 and bool(httpx.URL(address).host)
+    except (ValueError, httpx.InvalidURL):
+        is_valid = False
+    # An @ after the host means that a password contains a slash, which would put a part of it into the address.
+    if not is_valid or parts.query or parts.fragment or "@" in address:
+        raise NotSaved("Enter the HTTP or HTTPS address of Prometheus, such as http://prometheus:9090.")
+    if parts.username is not None:
+        if user or password:
+            raise NotSaved("The URL already contains a user. Enter the user and the password only once.")
+        user, password = unquote(parts.username), unquote(parts.password or "")
+    if token and (user or password):
+        raise NotSaved("Enter either a bearer token or a user with a password, not both.")
+    if ":" in user or (password and not user):
+        raise NotSaved("Enter the user and the password in their own fields.")
+    if len(token + user + password) > LONGEST_SECRET:
+        raise NotSaved(f"The credentials can have at most {LONGEST_SECRET:,} characters.")
+    if not (token.isascii() and (token + user + password).isprintable()):
+        raise NotSaved("The credentials contain a line break or another invalid character. Copy them again.")
+    return SavedPrometheus(address, token, f"{user}:{password}" if user else "")
+
+
+def channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:
+    """A notification channel. Without a name, it is named after its service.
+
+    Args:
+        taken: The names that are in use.
+
+    Raises:
+        NotSaved: the name is invalid, or the URL is unknown to Apprise or would use the server's files or programs.
+    """
+    url, name, used = _one_url(url), name.strip(), {each.lower() for each in taken}
+    service = _service(url)
+    if len(name) > LONGEST_NAME or not name.isprintable() or ":" in name or "/" in name:
+        raise NotSaved(f"The name can have at most {LONGEST_NAME} characters, and no colon or slash.")
+    if name.lower() in used:
+        raise NotSaved(f"The name {name} is already in use. Choose another one.")
+    numbered = (service if number == 1 else f"{service} {number}" for number in count(1))
+    return SavedChannel(name or next(each for each in numbered if each.lower() not in used), service, url)
+
+
+def _one_url(written: str) -> str:
+    if not (url := written.strip()):
+        raise NotSaved("Enter a URL.")
+    if len(url) > LONGEST_URL:
+        raise NotSaved(f"The URL can have at most {LONGEST_URL:,} characters.")
+    if " " in url or not url.isprintable():
+        raise NotSaved("Enter one URL, without spaces. Write a space in a password as %20.")
+    return url
+
+
+def _service(url: str) -> str:
+    """The kind of a notification URL. It is checked before Apprise creates its plugin, which may open a file."""
+    unknown = NotSaved("This is not a supported notification URL. Compare it with the examples.")
+    try:
+        scheme = urlsplit(url).scheme
+        parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)
+    except (ValueError, TypeError):
+        raise unknown from None
+    if scheme in _LOCAL_SCHEMES or any(_FILE_PARAMETER.match(key.lower()) for key in (parsed or {}).get("qsd", ())):
+        raise NotSaved("This URL would use files or programs of the server, so it can only be set in IC_NOTIFY_URLS.")
+    if parsed is None and scheme in ("http", "https"):
+        raise NotSaved("For a webhook, replace https:// with jsons://, or http:// with json://.")
+    if len(parse_urls(url)) > 1:
+        raise NotSaved("Enter one URL at a time.")
+    if parsed is None or not (plugin := Apprise.instantiate(url)):
+        raise unknown
+    return _SERVICES.get(str(plugin.service_name), str(plugin.service_name))

@@ -1,0 +1,117 @@
+"""Keeps a worker's telemetry sources and notification channels equal to the saved settings."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from dataclasses import replace
+
+from ..domain.event import NewEvent
+from ..domain.ports import Environment
+from ..domain.settings import Settings
+from ..notify.routing import Routing
+from ..store import Database
+from ..telemetry.source import Source, SourceState
+from ..telemetry.sources import Sources, with_prometheus
+from .changes import NEW_METRICS
+from .saved import NOTHING_SAVED, SavedPrometheus, load_saved
+
+RELOAD_SECONDS = 1.0
+RETIRED_SECONDS = 3600.0
+"""How long a replaced source stays open, since a running investigation or verification may still read it."""
+_INCIDENTS_PER_TRANSACTION = 200
+
+
+class LiveConnections:
+    """The configured sources and channels together with the saved ones.
+
+    Args:
+        configured: The sources of the environment's settings, which `environment` reads.
+
+    Attributes:
+        environment: That of real incidents. It is replaced when another Prometheus is saved.
+        listeners: Are called with each new environment.
+    """
+
+    def __init__(
+        self, database: Database, settings: Settings, configured: Sources, environment: Environment, routing: Routing
+    ) -> None:
+        self._database = database
+        self._settings = settings
+        self._configured = self.sources = configured
+        self._routing = routing
+        self.environment = environment
+        self.saved = NOTHING_SAVED
+        self.listeners: list[Callable[[Environment], None]] = []
+        self._prometheus: Source | None = None
+        self._retired: list[tuple[float, Source]] = []
+        self._checking: asyncio.Task[SourceState] | None = None
+        self._lock = asyncio.Lock()
+
+    async def reload(self) -> None:
+        """Use the saved settings if they have changed. Every worker calls this regularly."""
+        async with self._lock:
+            saved = await load_saved(self._database, self._settings)
+            if saved.channels != self.saved.channels:
+                self._routing.replace_always([each.channel() for each in saved.channels])
+            if saved.prometheus != self.saved.prometheus:
+                self._use(saved.prometheus)
+            self.saved = saved
+            while self._retired and self._retired[0][0] < time.monotonic():
+                await self._retired.pop(0)[1].close()
+
+    async def investigate_again(self) -> None:
+        """After metrics were connected, request an investigation of each open incident without a root cause.
+
+        Only the leader calls this, because its investigations must already read the new metrics.
+        """
+        async with self._database.read() as unit:
+            if (request := await unit.values.get(NEW_METRICS)) is None:
+                return
+            incidents = await unit.incidents.unfinished(practice=False)
+        await self.reload()
+        waiting = [each.id for each in incidents if self.saved.prometheus and each.verdict in (None, "inconclusive")]
+        for start in range(0, len(waiting), _INCIDENTS_PER_TRANSACTION):
+            async with self._database.write() as unit:
+                for incident_id in waiting[start : start + _INCIDENTS_PER_TRANSACTION]:
+                    event = NewEvent(
+                        key=f"{incident_id}/investigation.requested/metrics/{request['id']}",
+                        incident_id=incident_id,
+                        kind="investigation.requested",
+                        actor="response",
+                        clock="wall",
+                        occurred_at=self._database.now(),
+                        payload={"reason": "metrics were connected"},
+                    )
+                    await unit.ledger.append_once(event)
+        async with self._database.write() as unit:
+            if await unit.values.get(NEW_METRICS) == request:
+                await unit.values.delete(NEW_METRICS)
+
+    def seen(self) -> tuple[SourceState, ...]:
+        """The last known state of each source, without a network call."""
+        return self.sources.seen()
+
+    async def check(self) -> tuple[SourceState, ...]:
+        """Query the state of each source."""
+        return await self.sources.check()
+
+    async def close(self) -> None:
+        """Close all sources. The next `reload` connects the saved Prometheus again."""
+        self._use(None)
+        self.saved = replace(self.saved, prometheus=None)
+        while self._retired:
+            await self._retired.pop()[1].close()
+        await self._configured.close()
+
+    def _use(self, prometheus: SavedPrometheus | None) -> None:
+        source = prometheus.source(self._settings) if prometheus else None
+        if self._prometheus is not None:
+            self._retired.append((time.monotonic() + RETIRED_SECONDS, self._prometheus))
+        if self._checking is not None:
+            self._checking.cancel()
+        self._prometheus, self._checking = source, asyncio.create_task(source.check()) if source else None
+        self.sources = with_prometheus(self._configured, source) if source else self._configured
+        ports = self.sources.live(self.environment.policy)
+        self.environment = replace(self.environment, metrics=ports.metrics, topology=ports.topology)
+        for listener in self.listeners:
+            listener(self.environment)

@@ -1,0 +1,24 @@
+"""Says where a setting comes from, and how the command line is called on this machine."""
+
+import os
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+from ..domain.settings import variable_of
+
+
+def origin_of(setting: str) -> str:
+    """Where a setting that is not saved has its value from: `IC_PORT in .env` or `IC_PORT in the environment`."""
+    variable = variable_of(setting)
+    exported = any(name.upper() == variable and value for name, value in os.environ.items())
+    return f"{variable} in {'the environment' if exported else '.env'}"
+
+
+def program() -> str:
+    """How to call this program from the current folder."""
+    path = Path(sys.executable).with_name("incident-commander")
+    if shutil.which(path.name):
+        return path.name
+    return shlex.quote(str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path))

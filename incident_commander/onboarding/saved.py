@@ -1,0 +1,116 @@
+"""Stores the settings that admins save, encrypted with the installation's key."""
+
+from dataclasses import dataclass, field
+from typing import Literal, TypeVar
+
+from cryptography.fernet import InvalidToken
+from pydantic import TypeAdapter, ValidationError
+
+from ..domain.health import SETUP_PATH, HealthRow
+from ..domain.settings import Settings
+from ..notify import Channel
+from ..store import Database, Unit
+from ..telemetry.prometheus import PrometheusAt, PrometheusSource
+
+Part = Literal["metrics", "notifications"]
+T = TypeVar("T")
+
+_UNREADABLE: dict[Part, str] = {
+    "metrics": "The saved Prometheus connection cannot be decrypted, so it is not used. Enter it again.",
+    "notifications": "The saved notification channels cannot be decrypted, so they are not notified. Add them again.",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class SavedPrometheus:
+    """A Prometheus URL without a user, and at most one kind of credentials. `basic_auth` is `user:password`."""
+
+    url: str
+    token: str = field(default="", repr=False)
+    basic_auth: str = field(default="", repr=False)
+
+    def source(self, settings: Settings) -> PrometheusSource:
+        """Its telemetry source. The credentials in the environment are for IC_PROMETHEUS_URL, and are left out."""
+        match, queries = settings.prometheus_match, settings.prometheus_queries
+        at = PrometheusAt(self.url, self.token, self.basic_auth, match=match, queries=queries, is_saved=True)
+        return PrometheusSource(at)
+
+
+@dataclass(frozen=True, slots=True)
+class SavedChannel:
+    """An Apprise URL, and the name that is shown in its place. `service` is its kind, such as `Slack`."""
+
+    name: str
+    service: str
+    url: str = field(repr=False)
+
+    def channel(self) -> Channel:
+        """Its notification channel. Raises BadChannel if Apprise does not support the URL."""
+        channel = Channel(self.url)
+        channel.name = self.name
+        return channel
+
+
+@dataclass(frozen=True, slots=True)
+class Saved:
+    """The saved settings that are in effect, and the parts that are stored but cannot be read."""
+
+    prometheus: SavedPrometheus | None = None
+    channels: tuple[SavedChannel, ...] = ()
+    unreadable: tuple[Part, ...] = ()
+
+    def problems(self) -> tuple[HealthRow, ...]:
+        """A health row for each part that cannot be read."""
+        return tuple(
+            HealthRow(name=f"saved {part}", state="down", detail=_UNREADABLE[part], link=f"{SETUP_PATH}#{part}")
+            for part in self.unreadable
+        )
+
+
+NOTHING_SAVED = Saved()
+_PROMETHEUS = TypeAdapter(SavedPrometheus)
+_CHANNELS = TypeAdapter(tuple[SavedChannel, ...])
+
+
+async def load_saved(database: Database, settings: Settings) -> Saved:
+    """Read the saved settings in a transaction of their own."""
+    async with database.read() as unit:
+        return await SavedValues(database, unit).read(settings)
+
+
+class SavedValues:
+    """The saved settings within one transaction. A URL and its credentials are encrypted as one value."""
+
+    def __init__(self, database: Database, unit: Unit) -> None:
+        self._cipher = database.cipher
+        self._values = unit.values
+
+    async def read(self, settings: Settings) -> Saved:
+        """The saved settings, without those that the environment overrides."""
+        unreadable: list[Part] = []
+
+        async def part(name: Part, adapter: TypeAdapter[T]) -> T | None:
+            try:
+                stored = await self._values.get(f"saved/{name}")
+                return None if stored is None else adapter.validate_json(self._cipher.decrypt(str(stored["encrypted"])))
+            except (InvalidToken, ValidationError, KeyError, ValueError):
+                unreadable.append(name)
+                return None
+
+        prometheus = None if settings.prometheus_url else await part("metrics", _PROMETHEUS)
+        channels = None if settings.notify_urls else await part("notifications", _CHANNELS)
+        return Saved(prometheus, channels or (), tuple(unreadable))
+
+    async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
+        """Replace or remove the Prometheus connection."""
+        await self._put("metrics", _PROMETHEUS.dump_json(prometheus) if prometheus else None)
+
+    async def put_channels(self, channels: tuple[SavedChannel, ...]) -> None:
+        """Replace all notification channels."""
+        await self._put("notifications", _CHANNELS.dump_json(channels) if channels else None)
+
+    async def _put(self, name: Part, document: bytes | None) -> None:
+        if document is None:
+            await self._values.delete(f"saved/{name}")
+        else:
+            await self._values.put(f"saved/{name}", {"encrypted": self._cipher.encrypt(document).decode("ascii")})

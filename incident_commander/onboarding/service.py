@@ -1,0 +1,101 @@
+"""What the Setup page can do in a running installation: change the saved settings, and test each step."""
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from ..actions.catalogue import Catalogue
+from ..domain.base import IncidentId, ServiceName
+from ..domain.health import HealthRow
+from ..domain.plan import ActionName
+from ..domain.settings import Settings
+from ..domain.texts.messages import as_sentence
+from ..ingest import Intake
+from ..notify.trial import Tested
+from ..response.manual import ManualControl
+from ..response.notifying.service import Notifications
+from ..telemetry.prometheus import PrometheusSource
+from ..telemetry.source import SourceState
+from ..telemetry.sources import Sources
+from ..telemetry.ttl_cache import TtlCache
+from .changes import Changes
+from .checks import Discovery, account_rows, check_ai_services, discover, resources_row, source_rows
+from .live import LiveConnections
+from .trials import policy_decisions, send_test_alert
+
+CHECK_SECONDS = 15.0
+"""How often Prometheus is queried while somebody looks at the page."""
+_WAIT_SECONDS = 0.25
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """The services behind the Setup page. After a change, `connections.reload` applies it in this worker at once.
+
+    Attributes:
+        connect: Creates new telemetry sources, which have no cached answers.
+    """
+
+    changes: Changes
+    connections: LiveConnections
+    connect: Callable[[], Sources]
+    intake: Intake
+    manual: ManualControl
+    notifications: Notifications
+    catalogue: Catalogue
+    _checks: TtlCache[PrometheusSource, SourceState] = field(default_factory=lambda: TtlCache(CHECK_SECONDS, most=1))
+
+    @property
+    def settings(self) -> Settings:
+        """The settings of the environment."""
+        return self.changes.settings
+
+    async def metrics_rows(self) -> tuple[HealthRow, ...]:
+        """The state of each source of metrics. It does not wait for a Prometheus that is slow to answer."""
+        sources = self.connections.sources
+        if prometheus := next((each for each in sources.every if isinstance(each, PrometheusSource)), None):
+            with contextlib.suppress(TimeoutError):  # the check goes on, and the next call shows its result
+                async with asyncio.timeout(_WAIT_SECONDS):
+                    await self._checks.get(prometheus, lambda: prometheus.check(anew=True))
+        with_metrics = [each for each in sources.every if callable(getattr(each, "metrics", None))]
+        return source_rows([each.seen() for each in with_metrics])
+
+    async def test_alerts(self, by: str) -> IncidentId:
+        """Send a test alert, and return its incident, which is closed again."""
+        return await send_test_alert(self.changes.database, self.intake, self.manual, by)
+
+    async def test_metrics(self) -> Discovery:
+        """Query all telemetry sources, and list the services that they know."""
+        sources = await asyncio.to_thread(self.connect)
+        try:
+            return await discover(sources)
+        finally:
+            await sources.close()
+
+    async def test_notifications(self, by: str, name: str) -> tuple[Tested, ...]:
+        """Send a test notification to a channel or person; without a name, to the channels that get everything."""
+        names = (name,) if name else self.notifications.routing.always
+        results = await asyncio.gather(*(self.notifications.send_test(each, by) for each in names))
+        return tuple(result for of_one in results for result in of_one)
+
+    async def test_infrastructure(self) -> tuple[HealthRow, ...]:
+        """Check each cluster and AWS account, as `doctor` does."""
+        file = self.settings.resources_file
+        checks = asyncio.gather(*(each.check() for each in self.connections.sources.infrastructure))
+        states, accounts = await asyncio.gather(checks, account_rows(file))
+        resources = (resources_row(file, self.settings.runbook_secrets),) if file else ()
+        return (*source_rows(states), *accounts, *resources)
+
+    async def test_actions(self, service: ServiceName) -> dict[str, list[ActionName]]:
+        """The actions on a service by what the policy would decide about them."""
+        return await policy_decisions(self.connections.environment, self.catalogue, service)
+
+    async def test_ai(self) -> tuple[HealthRow, ...]:
+        """Call each AWS AI service that is switched on, as `doctor --aws` does."""
+        found = await check_ai_services(self.settings)
+        rows = [HealthRow(name="Credentials", state="down", detail=as_sentence(found.trouble))] if found.trouble else []
+        for each in (each for each in found.checks if each.state != "off"):
+            detail = " ".join(as_sentence(part) for part in (each.detail, each.remedy) if part)
+            rows.append(HealthRow(name=f"{each.service} {each.subject}".strip(), state=each.state, detail=detail))
+        return tuple(rows)

@@ -1,0 +1,62 @@
+"""The configuration and commands that the Setup page and `init` offer to copy."""
+
+from urllib.parse import urlsplit
+
+SECRET = "YOUR_ALERT_SECRET"
+
+NOTIFICATION_EXAMPLES = {
+    "Slack": "https://hooks.slack.com/services/T000/B000/XXXX",
+    "Email": "mailtos://USER:PASSWORD@example.com?smtp=smtp.example.com&to=oncall@example.com",
+    "ntfy": "ntfys://ntfy.sh/YOUR_TOPIC",
+    "Webhook": "jsons://hooks.example.com/incidents",
+}
+
+AMTOOL = """amtool alert add TestAlert service=setup-test severity=warning \\
+  --annotation=summary='"This is a test."' \\
+  --alertmanager.url=http://localhost:9093"""
+
+CLUSTERS = """[clusters.prod]
+kubeconfig = "prod.kubeconfig"
+context = "prod"
+namespaces = ["shop"]  # Read these namespaces.
+act_in = ["shop"]      # Allow actions here. They are dry runs until you list them in live."""
+
+
+def alertmanager_config(origin: str, *, with_secret: bool) -> str:
+    """A valid alertmanager.yml, whose comments say how to merge it with an existing one."""
+    secret = f"\n        http_config:\n          authorization:\n            credentials: {SECRET}"
+    return f"""route:
+  receiver: default  # Keep your own default receiver.
+  routes:
+    - receiver: incident-commander  # Put this route first.
+      continue: true
+      group_by: [alertname]
+      group_wait: 1s
+      group_interval: 10s
+    # Your own routes go here.
+    - continue: false  # Put this last, so that your default receiver still gets alerts.
+receivers:
+  - name: default
+  - name: incident-commander
+    webhook_configs:
+      - url: {origin}/api/alerts/alertmanager
+        send_resolved: true{secret if with_secret else ""}"""
+
+
+def prometheus_config(origin: str, *, with_secret: bool) -> str:
+    """The lines of prometheus.yml that send alerts here without an Alertmanager."""
+    scheme, address, path, *_ = urlsplit(origin)
+    options = {
+        "scheme: https": scheme == "https",
+        f"path_prefix: {path}": bool(path),
+        f"authorization:\n        credentials: {SECRET}": with_secret,
+    }
+    lines = "".join(f"\n      {option}" for option, applies in options.items() if applies)
+    return f'alerting:\n  alertmanagers:\n    - static_configs:\n        - targets: ["{address}"]{lines}'
+
+
+def curl_command(origin: str, *, with_secret: bool) -> str:
+    """The command that sends an alert by hand."""
+    secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
+    body = '[{"labels": {"alertname": "TestAlert", "service": "setup-test", "severity": "warning"}}]'
+    return f"curl {origin}/api/v2/alerts \\\n  -H 'Content-Type: application/json' \\\n{secret}  -d '{body}'"

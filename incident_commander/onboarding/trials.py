@@ -1,0 +1,85 @@
+"""The tests of the Setup page that need the running services: a test alert, and what the policy would decide."""
+
+import secrets
+from collections import defaultdict
+from datetime import datetime, timedelta
+
+from ..actions.catalogue import Catalogue
+from ..domain.base import IncidentId, JsonObject, ServiceName
+from ..domain.incident import Incident
+from ..domain.plan import ActionName, Plan
+from ..domain.policy import Circumstances
+from ..domain.ports import Environment, SourceUnavailable
+from ..ingest import Intake, parse_alertmanager
+from ..response.manual import ManualControl
+from ..store import Database
+
+TEST_SOURCE = "setup_test"
+"""The source of test alerts, which do not count as alerts of a monitoring system."""
+_EXPIRES_AFTER = timedelta(minutes=1)
+"""A test alert ends by itself after this time, in case the process dies before it has closed the incident."""
+
+
+async def send_test_alert(database: Database, intake: Intake, manual: ManualControl, by: str) -> IncidentId:
+    """Open an incident with a test alert, and close it as a false alarm. Its severity is low, so it notifies nobody.
+
+    Raises:
+        ValueError: the alert was not stored in an incident.
+    """
+    now = database.now()
+    body: JsonObject = {
+        "labels": {"alertname": "TestAlert", "severity": "low", "test": secrets.token_hex(4)},
+        "annotations": {"summary": f"This is a test. {by} sent it from the Setup page."},
+        "startsAt": now.isoformat(),
+    }
+    (parsed,) = parse_alertmanager({"alerts": [{"status": "firing", **body}]}, now).alerts
+    alert = parsed.updated({"source": TEST_SOURCE, "ends_at": now + _EXPIRES_AFTER})
+    (outcome,) = (await intake.accept([alert])).outcomes
+    if outcome.incident_id is None:
+        raise ValueError(f"The test alert did not open an incident: {outcome.reason}.")
+    async with database.read() as unit:
+        incident = await unit.incidents.get(outcome.incident_id)
+    if incident.sources == (TEST_SOURCE,) and incident.ended_at is None:
+        await manual.close(incident.id, by, "this was a test", "false_alarm", alerts_ended=True)
+    else:  # it was grouped with real alerts, whose incident must stay open
+        await intake.accept([alert.updated({"status": "resolved", "ends_at": database.now()})])
+    return incident.id
+
+
+async def policy_decisions(
+    environment: Environment, catalogue: Catalogue, service: ServiceName
+) -> dict[str, list[ActionName]]:
+    """What the policy would decide now about each action on a service with a confirmed root cause. Nothing runs.
+
+    Returns:
+        The actions by decision: `allow`, `needs_approval` or `deny`.
+    """
+    now = await environment.clock.now()
+    try:
+        topology = await environment.topology.topology()
+    except SourceUnavailable:
+        topology = None
+    incident, circumstances = _example(service, now), Circumstances(now, topology)
+    decided: defaultdict[str, list[ActionName]] = defaultdict(list)
+    for name, spec in catalogue.actions.items():
+        texts = (key for key, argument in spec.arguments.items() if argument.type == "text")
+        action = catalogue.action(name, service, dict.fromkeys(texts, "example"))
+        undo = catalogue.undo(action)
+        plan = Plan(action=action, addresses=None, undo=undo, reversible=undo is not None, checks=(), rationale="")
+        decided[environment.policy.authorise(incident, plan, circumstances).decision].append(name)
+    return decided
+
+
+def _example(service: ServiceName, now: datetime) -> Incident:
+    return Incident(
+        id=IncidentId("example"),
+        title="Example",
+        status="open",
+        severity="high",
+        verdict="confirmed",
+        services=(service,),
+        sources=(TEST_SOURCE,),
+        clock="wall",
+        began_at=now,
+        opened_at=now,
+    )

@@ -1,0 +1,27 @@
+"""A list of dependencies or checks, each with its state."""
+
+from collections.abc import Sequence
+
+import reflex as rx
+
+from ...domain.health import HealthRow
+from .panels import rows
+
+_STATES = (("ok", "Healthy"), ("degraded", "Degraded"), ("down", "Down"))
+
+
+def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Component:
+    """A line for each row, with a link to the page on which it is set up."""
+
+    def line(row: HealthRow) -> rx.Component:
+        link = rx.el.a("Set up", rx.el.span(" ", row.name, class_name="sr-only"), href=row.link)
+        state = rx.el.span(rx.match(row.state, *_STATES, "Not set up"), class_name="check-state")
+        return rx.el.li(
+            rx.el.span(class_name="dot", aria_hidden="true"),
+            rx.el.span(row.name, class_name="check-name"),
+            rx.el.span(row.detail, " ", rx.cond(row.link != "", link), class_name="check-detail"),
+            state if with_state else rx.fragment(),
+            data_state=row.state,
+        )
+
+    return rows(items, line, class_name="checks-list")

@@ -1,0 +1,199 @@
+"""The steps that need no restart: alerts, metrics and notifications."""
+
+import reflex as rx
+
+from ...ingest.sources import ENDPOINTS
+from ...onboarding import snippets
+from ...onboarding.entries import LONGEST_NAME
+from ...views.setup import ChannelRow
+from ..components.commands import command
+from ..components.dialogs import dialog, opener
+from ..components.operator import control_form, field, for_operators, problem, submit
+from ..components.panels import expandable, rows
+from ..hosting.links import server_link
+from .parts import IS_ADMIN, button, result, step, trial
+from .state import SetupState
+
+_VIEW = SetupState.view
+_SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
+_PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHEUS_TOKEN=...  if it needs one"
+
+
+def alerts() -> rx.Component:
+    """Where to send alerts."""
+    secret = rx.el.p("Replace ", rx.el.code(snippets.SECRET), " with one of the secrets in IC_ALERT_SECRETS.")
+    local = rx.el.p(
+        "This address works only on this machine. If Alertmanager runs elsewhere or in a container, set IC_HOST to "
+        "0.0.0.0 and IC_PUBLIC_URL to an address that it can reach, and restart.",
+        class_name="muted",
+    )
+    endpoints = (
+        rx.el.li(f"For {each.takes}:", command(SetupState.origin, each.path, label=f"Address for {each.takes}"))
+        for each in ENDPOINTS
+    )
+    return step(
+        "alerts",
+        "Incident Commander groups related alerts into incidents. Your current receivers keep working.",
+        rx.el.p("Merge this into ", rx.el.code("alertmanager.yml"), " and reload Alertmanager."),
+        command(SetupState.alertmanager, label="Configuration for alertmanager.yml"),
+        rx.cond(_VIEW.alerts_need_secret, secret),
+        rx.cond(SetupState.is_local, local),
+        trial("alerts", "Send a test alert"),
+        result("alerts"),
+        rx.el.div(
+            expandable(
+                "Send an alert through Alertmanager",
+                rx.el.p("This tests the whole path. It also reaches your other receivers, and ends after 5 minutes."),
+                command(snippets.AMTOOL, label="Command that sends an alert through Alertmanager"),
+            ),
+            expandable(
+                "Prometheus without Alertmanager",
+                rx.el.p("Merge this into ", rx.el.code("prometheus.yml"), " and reload Prometheus."),
+                command(SetupState.prometheus, label="Configuration for prometheus.yml"),
+            ),
+            expandable(
+                "Grafana, CloudWatch, curl and other senders",
+                rx.el.ul(
+                    *endpoints,
+                    rx.el.li(
+                        "To send an alert by hand:", command(SetupState.curl, label="Command that sends an alert")
+                    ),
+                    class_name="examples",
+                ),
+                rx.el.p("The ", server_link("API reference", "/docs"), " also covers Amazon SNS and PagerDuty."),
+            ),
+        ),
+    )
+
+
+def metrics() -> rx.Component:
+    """The form for Prometheus."""
+    kept = rx.el.p(
+        f"A {_VIEW.prometheus_credentials} is saved. Leave these fields empty to keep it for the same URL.",
+        class_name="muted",
+    )
+    is_next = _VIEW.metrics.state == "todo"
+    form = rx.el.form(
+        field(
+            "Prometheus URL",
+            "url",
+            required=True,
+            placeholder="http://prometheus:9090",
+            default_value=_VIEW.prometheus_url,
+            key=f"{SetupState.saves} {_VIEW.prometheus_url}",
+        ),
+        expandable(
+            "Credentials (optional)",
+            rx.cond(_VIEW.prometheus_credentials != "", kept),
+            rx.el.div(
+                field("Bearer token", "token", **_SECRET),
+                field("User", "user", wide=False),
+                field("Password", "password", wide=False, **_SECRET),
+                class_name="control-form",
+                key=SetupState.saves,
+            ),
+        ),
+        rx.el.div(
+            button("Test and save", "save metrics", rx.cond(is_next, "primary", "secondary")),
+            rx.cond(_VIEW.prometheus_url != "", opener("Disconnect", "disconnect", "quiet-button")),
+            class_name="buttons wide",
+        ),
+        on_submit=SetupState.connect_prometheus,
+        class_name="control-form",
+    )
+    return step(
+        "metrics",
+        "The agents read metrics to find the root cause. Prometheus, Thanos, Mimir and VictoriaMetrics all work.",
+        rx.cond(_VIEW.metrics.rows, trial("metrics", "Find services")),
+        rx.cond(
+            SetupState.ready & ~_VIEW.metrics_locked, for_operators(form, to="connect Prometheus", right="administer")
+        ),
+        result("metrics"),
+        expandable(
+            "Use environment variables instead",
+            rx.el.p("Add this to ", rx.el.code(".env"), " and restart. It takes precedence over what is saved here."),
+            command(_PROMETHEUS_VARIABLES, label="Variables for Prometheus"),
+        ),
+    )
+
+
+def notifications() -> rx.Component:
+    """The channels, and the form for another one."""
+    is_next = (_VIEW.metrics.state != "todo") & (_VIEW.notifications.state == "todo")
+    form = rx.el.form(
+        rx.el.div(
+            field("Notification URL", "url", wide=False, required=True, spell_check=False),
+            field("Name (optional)", "name", wide=False, max_length=LONGEST_NAME, placeholder="Team channel"),
+            class_name="control-form url-and-name",
+            key=SetupState.saves,
+        ),
+        rx.el.p(
+            "The URL is stored encrypted and never shown again. A new channel is also notified of open incidents.",
+            class_name="muted",
+        ),
+        rx.el.div(button("Test and save", "save notifications", rx.cond(is_next, "primary", "secondary"))),
+        on_submit=SetupState.add_channel,
+        class_name="channel-form",
+    )
+    examples = (
+        rx.el.li(name, command(url, label=f"Example URL for {name}"))
+        for name, url in snippets.NOTIFICATION_EXAMPLES.items()
+    )
+    return step(
+        "notifications",
+        "A channel that you save here is notified of every real incident of medium or higher severity.",
+        rows(_VIEW.channels, _channel, class_name="rows channels"),
+        rx.cond(_VIEW.channels_for_all > 1, trial("notifications", "Send a test to all")),
+        rx.cond(
+            SetupState.ready & ~_VIEW.notifications_locked, for_operators(form, to="add a channel", right="administer")
+        ),
+        result("notifications"),
+        expandable(
+            "Example URLs for Slack, email, ntfy and webhooks",
+            rx.el.ul(*examples, class_name="examples"),
+            rx.el.p(
+                "For a webhook without TLS, write json:// instead of jsons://. ",
+                rx.el.a("Apprise's list", href="https://appriseit.com/services/", target="_blank", rel="noreferrer"),
+                " has more than 100 other services. To page people in turn, set up ",
+                rx.el.a("on-call schedules", href="/ops/on-call"),
+                ".",
+            ),
+            open=_VIEW.notifications.state == "todo",
+        ),
+    )
+
+
+def dialogs() -> rx.Component:
+    """The confirmations before a saved secret is deleted."""
+    return rx.fragment(
+        dialog(
+            "disconnect",
+            "Disconnect Prometheus?",
+            rx.el.p("Its URL and credentials are deleted. Without metrics, incidents get no root cause and no fix."),
+            control_form(
+                problem("toast:disconnect"),
+                submit("Disconnect", "toast:disconnect", "danger"),
+                on_submit=SetupState.disconnect_prometheus,
+            ),
+        ),
+        dialog(
+            "remove-channel",
+            "Remove this channel?",
+            rx.el.p("It gets no more notifications, and its URL is deleted."),
+            control_form(
+                field("Channel", "name", read_only=True),
+                problem("toast:remove channel"),
+                submit("Remove", "toast:remove channel", "danger"),
+                on_submit=SetupState.remove_channel,
+            ),
+        ),
+    )
+
+
+def _channel(row: ChannelRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(rx.el.strong(row.name), rx.el.p(row.detail, class_name="muted")),
+        rx.cond(IS_ADMIN & row.is_saved, opener("Remove", "remove-channel", "quiet-button", name=row.name)),
+        trial("notifications", "Send a test", name=row.name),
+        data_channel=row.name,
+    )

@@ -1,0 +1,88 @@
+"""The steps that are configured in files, because they give access to your systems: infrastructure, actions, AI."""
+
+import reflex as rx
+
+from ...onboarding import snippets
+from ...onboarding.starter_files import ask_first_policy
+from ..components.commands import command
+from ..components.operator import field
+from ..components.panels import expandable
+from .parts import result, step, trial
+from .state import SetupState
+
+_SLACK = "IC_SLACK_WEBHOOK_URL=https://hooks.slack.com/services/T000/B000/XXXX\nIC_SLACK_SIGNING_SECRET=..."
+
+
+def infrastructure() -> rx.Component:
+    """How to connect Kubernetes and AWS."""
+    return step(
+        "infrastructure",
+        "The agents read deployments, events and logs there, and run the fixes that you allow.",
+        rx.el.div(
+            expandable(
+                "Kubernetes",
+                rx.el.p("Save this as ", rx.el.code("clusters.toml"), " with your own names."),
+                command(snippets.CLUSTERS, label="Content of clusters.toml"),
+                _variables("IC_KUBERNETES_FILE=clusters.toml", "Variable for Kubernetes"),
+                rx.el.p("Then grant the roles that it needs in the cluster."),
+                command(SetupState.program, " doctor --kubernetes | kubectl apply -f -", label="Command for the roles"),
+                open=True,
+            ),
+            expandable(
+                "AWS",
+                _variables("IC_AWS_REGIONS='[\"eu-west-1\"]'", "Variable for AWS"),
+                rx.el.p("The server uses its own AWS credentials. This prints the IAM policy that they need."),
+                command(SetupState.program, " doctor --iam", label="Command that prints the IAM policy"),
+                rx.el.p("This gives read access. To allow fixes, list your resources in IC_RESOURCES_FILE."),
+            ),
+        ),
+        trial("infrastructure", "Check the connection"),
+        result("infrastructure"),
+    )
+
+
+def actions() -> rx.Component:
+    """How to write a first policy, and what it would decide."""
+    service = field("Service", "service", wide=False, required=True, max_length=200, placeholder="checkout")
+    return step(
+        "actions",
+        "A policy says which fixes may run. Start with one that asks a person before every action.",
+        rx.el.p("Save this as ", rx.el.code("policy.toml"), "."),
+        command(ask_first_policy().strip(), label="Content of policy.toml"),
+        _variables("IC_POLICY_FILE=policy.toml", "Variable for the policy"),
+        trial("actions", "Test the policy", service),
+        result("actions"),
+        rx.el.div(
+            expandable(
+                "Generate starter files for my services",
+                rx.el.p("This writes the policy, routes and a topology for the services in your metrics."),
+                command(SetupState.program, " init", label="Command that writes starter files"),
+            ),
+            expandable(
+                "Approve actions in Slack",
+                rx.el.p("Create a Slack app with an incoming webhook, and set its interactivity URL to this address."),
+                command(SetupState.origin, "/api/slack/actions", label="Interactivity URL for Slack"),
+                _variables(_SLACK, "Variables for Slack"),
+            ),
+        ),
+    )
+
+
+def ai() -> rx.Component:
+    """How to switch on the AI services."""
+    return step(
+        "ai",
+        "Amazon Bedrock, Nova and Q Business add explanations and similar incidents. AWS charges for each call, "
+        "including those of the test.",
+        _variables("IC_AI=aws\nIC_AI_REGION=us-east-1\nIC_AI_BUDGET_DAY_USD=10", "Variables for the AI services"),
+        rx.el.p("This prints the IAM policy that the server's AWS credentials need."),
+        command(SetupState.program, " doctor --iam", label="Command that prints the IAM policy for the AI services"),
+        trial("ai", "Test the AI services"),
+        result("ai"),
+    )
+
+
+def _variables(lines: str, label: str) -> rx.Component:
+    return rx.fragment(
+        rx.el.p("Add this to ", rx.el.code(".env"), " and restart the server."), command(lines, label=label)
+    )

@@ -1,0 +1,89 @@
+"""Builds the Setup page: the checklist with its progress, how to sign in, and the steps."""
+
+import reflex as rx
+
+from ...domain.health import SETUP_PATH
+from ...views.setup import REQUIRED
+from ..components.browser import Every
+from ..components.chrome import page
+from ..components.commands import command
+from ..components.dialogs import opener
+from ..components.icons import icon
+from ..components.operator import SIGNED_IN, closed, may
+from ..components.panels import expandable
+from ..ops.connection import connection
+from . import connections, files
+from .parts import IS_ADMIN, STEPS, mark
+from .state import SetupState
+
+LOOK_SECONDS = 2
+
+
+def setup() -> rx.Component:
+    """The page."""
+    steps = rx.el.div(
+        rx.el.p(SetupState.trouble, class_name="problem", role="alert"),
+        rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
+        connections.alerts(),
+        connections.metrics(),
+        connections.notifications(),
+        files.infrastructure(),
+        files.actions(),
+        files.ai(),
+        class_name="column",
+    )
+    content = rx.el.div(
+        _checklist(),
+        steps,
+        connections.dialogs(),
+        rx.cond(SetupState.ready, rx.el.span(data_ready="", class_name="sr-only")),
+        class_name="console setup",
+    )
+    # Until the server has said who is signed in, the viewer has no rights at all.
+    shown = rx.cond(may("browse") & ~may("read"), closed(), content)
+    # `temporal` drops the event while the server is away, so that none pile up.
+    looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
+    return page(shown, looking, current=SETUP_PATH, status=connection())
+
+
+def _checklist() -> rx.Component:
+    done = SetupState.view.done
+    progress = rx.cond(SetupState.ready, f"{done} of {len(REQUIRED)} steps are done.", "Checking each step…")
+    return rx.el.div(
+        rx.el.h1("Setup"),
+        rx.el.p(progress, id="setup-progress", class_name="muted"),
+        rx.el.progress(value=done, max=len(REQUIRED), aria_labelledby="setup-progress"),
+        rx.el.nav(*(rx.el.a(mark(name), title, href=f"#{name}") for name, title in STEPS.items()), aria_label="Steps"),
+        class_name="checklist",
+    )
+
+
+def _sign_in() -> rx.Component:
+    created = rx.fragment(
+        rx.el.p(
+            "Look for the line ",
+            rx.el.code("Operator token:"),
+            " in the terminal in which you first started the server. Sign in with your name and that token.",
+        ),
+        expandable(
+            "I cannot find the token",
+            rx.el.p("Run this in the folder in which the server runs. The new token replaces the old one."),
+            command(SetupState.program, " operator-token --new", label="Command that creates a new operator token"),
+        ),
+    )
+    configured = rx.el.p(
+        "Sign in with an admin account, or with your name and the value of ", SetupState.token_origin, " of the server."
+    )
+    return rx.el.section(
+        rx.el.h2(icon("key-round"), "Sign in as an admin to test and save"),
+        rx.cond(
+            SIGNED_IN,
+            rx.el.p("Your role can see the status of each step. Ask an admin to make changes."),
+            rx.fragment(
+                rx.cond(SetupState.token_origin != "", configured, created),
+                rx.el.div(opener("Sign in as an admin", "operator", "primary")),
+            ),
+        ),
+        id="become-admin",
+        class_name="panel step",
+    )

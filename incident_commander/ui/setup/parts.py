@@ -1,0 +1,99 @@
+"""The parts that all steps of the Setup page have: the frame, the status, the test and its result."""
+
+import reflex as rx
+
+from ...views.setup import Configured, Step
+from ..components.health import health_rows
+from ..components.icons import icon
+from ..components.operator import hidden, may
+from ..components.panels import placeholder, rows
+from ..operator import OperatorState
+from .state import SetupState
+
+STEPS = {
+    "alerts": "Send your alerts",
+    "metrics": "Connect metrics",
+    "notifications": "Get notified",
+    "infrastructure": "Connect a cluster or AWS account",
+    "actions": "Allow actions",
+    "ai": "Use AWS AI services (optional)",
+}
+IS_ADMIN = may("administer")
+
+
+def status_of(name: str) -> Step:
+    """The var with the status of a step."""
+    step: Step = getattr(SetupState.view, name)
+    return step
+
+
+def mark(name: str) -> rx.Component:
+    """The sign of a step's state, which screen readers get in words."""
+    state = status_of(name).state
+    sign = rx.match(state, ("done", icon("circle-check")), ("problem", icon("circle-alert")), icon("circle-dashed"))
+    words = rx.match(state, ("done", "Done: "), ("problem", "Needs attention: "), "To do: ")
+    return rx.el.span(sign, rx.el.span(words, class_name="sr-only"), class_name="step-mark", data_state=state)
+
+
+def step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
+    """A step with its live status. It is there before its data, so that a link to it finds it."""
+    found = status_of(name)
+    status = rx.el.div(
+        rx.el.p(found.status),
+        health_rows(found.rows),
+        rows(found.configured, _configured, class_name="configured"),
+        class_name="step-status",
+        data_state=found.state,
+    )
+    return rx.el.section(
+        rx.el.h2(mark(name), STEPS[name], id=f"{name}-title"),
+        rx.el.p(purpose, class_name="muted"),
+        rx.cond(SetupState.ready, status, placeholder(1)),
+        *content,
+        id=name,
+        class_name="panel step",
+        aria_labelledby=f"{name}-title",
+    )
+
+
+def button(label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "secondary") -> rx.Component:
+    """The button that submits a form of a step."""
+    return rx.el.button(
+        rx.cond(OperatorState.busy == control, "Testing…", label),
+        type="submit",
+        class_name=kind,
+        aria_disabled=OperatorState.busy != "",  # `disabled` would drop the focus
+    )
+
+
+def trial(step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] | str = "") -> rx.Component:
+    """The form that runs a step's test, for admins."""
+    form = rx.el.form(
+        hidden("step", step_name),
+        hidden("name", name),
+        *fields,
+        button(label, f"test {step_name} {name}"),
+        on_submit=SetupState.test,
+        class_name="step-test",
+    )
+    return rx.cond(IS_ADMIN, form)
+
+
+def result(name: str) -> rx.Component:
+    """The result of the last test or change of a step."""
+    outcome, control = SetupState.outcome, OperatorState.told_by
+    failed = (control.startswith(f"test {name} ") | (control == f"save {name}")) & (OperatorState.problem != "")
+    passed = rx.el.div(
+        rx.el.p(outcome.summary, " ", rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href))),
+        health_rows(outcome.rows, with_state=name != "actions"),
+    )
+    return rx.el.div(
+        rx.cond(failed, rx.el.p(OperatorState.problem, class_name="problem"), rx.cond(outcome.step == name, passed)),
+        role="status",
+        class_name="step-result",
+    )
+
+
+def _configured(setting: Configured) -> rx.Component:
+    value = rx.cond(setting.value != "", rx.fragment(": ", rx.el.code(setting.value)))
+    return rx.el.li(icon("lock"), rx.el.span("Read-only, set by ", setting.origin, value))

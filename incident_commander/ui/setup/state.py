@@ -1,0 +1,208 @@
+"""The event handlers of the Setup page. What is entered in its forms is never stored in a state."""
+
+from collections.abc import Awaitable, Callable
+from urllib.parse import urlsplit
+
+import reflex as rx
+from sqlalchemy.exc import SQLAlchemyError
+
+from ...access.bind import is_loopback
+from ...domain.base import ServiceName, Value
+from ...domain.health import HealthRow
+from ...domain.texts import wording as text
+from ...onboarding import snippets
+from ...onboarding.checks import Discovery
+from ...onboarding.origins import origin_of, program
+from ...onboarding.service import Setup
+from ...store import DatabaseClosed
+from ...views.operations import Operations
+from ...views.pages.address import LONGEST, incident_href
+from ...views.setup import SetupView, setup_view
+from ..hosting.links import server_url
+from ..operator import OperatorState, act, sentence
+from ..services import NotRunning, access, running
+
+Form = dict[str, str]
+_DECISIONS = {
+    "allow": ("Allowed", "An action still needs approval until its trust level is high enough."),
+    "needs_approval": ("Needs approval", ""),
+    "deny": ("Refused", ""),
+}
+
+
+class Outcome(Value):
+    """The result of a test or a change: a sentence, the details, and a page that shows more."""
+
+    step: str = ""
+    summary: str = ""
+    rows: tuple[HealthRow, ...] = ()
+    href: str = ""
+
+
+class SetupState(OperatorState):
+    """The checklist as one viewer last read it, and the result of their last test.
+
+    Attributes:
+        token_origin: Where the operator token is set; empty if the first start created it.
+        is_local: Whether only this machine can reach the server at `origin`.
+        saves: Counts the saved forms, which are then emptied.
+    """
+
+    ready: bool = False
+    trouble: str = ""
+    view: SetupView = SetupView()
+    outcome: Outcome = Outcome()
+    saves: int = 0
+    token_origin: str = ""
+    program: str = "incident-commander"
+    origin: str = ""
+    is_local: bool = False
+    alertmanager: str = ""
+    prometheus: str = ""
+    curl: str = ""
+
+    @rx.event()
+    def enter(self) -> None:
+        """Fill in the snippets, and find out how an admin signs in."""
+        settings = access().identity.settings
+        self.origin, self.program, self.outcome = server_url(self.router), program(), Outcome()
+        self.token_origin = origin_of("operator_token") if settings.operator_token else ""
+        self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
+        with_secret = bool(settings.alert_secrets)
+        self.alertmanager = snippets.alertmanager_config(self.origin, with_secret=with_secret)
+        self.prometheus = snippets.prometheus_config(self.origin, with_secret=with_secret)
+        self.curl = snippets.curl_command(self.origin, with_secret=with_secret)
+
+    @rx.event()
+    async def look(self) -> None:
+        """Read the status of each step, on load and every few seconds."""
+        await self._read()
+
+    @rx.event(background=True)
+    async def test(self, form: Form) -> None:
+        """Run the test of a step."""
+        step = _field(form, "step")[:LONGEST]
+        await _apply(self, step, f"test {step} {_field(form, 'name')[:LONGEST]}", lambda *of: _test(step, form, *of))
+
+    @rx.event(background=True)
+    async def connect_prometheus(self, form: Form) -> None:
+        """Test a Prometheus, and save it if it answers."""
+
+        async def change(setup: Setup, by: str) -> Outcome:
+            entered = (_field(form, name) for name in ("url", "token", "user", "password"))
+            found = await setup.changes.connect_prometheus(by, *entered)
+            return Outcome(summary=f"Prometheus is saved. {found.summary if found else ''}")
+
+        await _apply(self, "metrics", "save metrics", change)
+
+    @rx.event(background=True)
+    async def disconnect_prometheus(self, form: Form) -> None:
+        """Remove the saved Prometheus."""
+
+        async def change(setup: Setup, by: str) -> Outcome:
+            await setup.changes.disconnect_prometheus(by)
+            return Outcome(summary="Prometheus is disconnected, and its credentials are deleted.")
+
+        await _apply(self, "metrics", "toast:disconnect", change)
+
+    @rx.event(background=True)
+    async def add_channel(self, form: Form) -> None:
+        """Send a test notification to a URL, and save the URL if it accepts it."""
+
+        async def change(setup: Setup, by: str) -> Outcome:
+            taken = tuple(setup.notifications.routing.named)
+            added = await setup.changes.add_channel(by, _field(form, "url"), _field(form, "name"), taken=taken)
+            return Outcome(summary=f"{added.name} accepted a test notification and is saved.")
+
+        await _apply(self, "notifications", "save notifications", change)
+
+    @rx.event(background=True)
+    async def remove_channel(self, form: Form) -> None:
+        """Remove a saved channel."""
+
+        async def change(setup: Setup, by: str) -> Outcome:
+            await setup.changes.remove_channel(by, _field(form, "name"))
+            return Outcome(summary=f"{_field(form, 'name')} is removed, and its URL is deleted.")
+
+        await _apply(self, "notifications", "toast:remove channel", change)
+
+    async def _read(self) -> None:
+        try:
+            view = await setup_view(running().operations)
+        except NotRunning as error:
+            self.trouble = f"{sentence(str(error))}."
+            return
+        except (SQLAlchemyError, DatabaseClosed) as error:
+            self.trouble = f"The database could not answer: {type(error).__name__}."
+            return
+        for name, value in {"ready": True, "trouble": "", "view": view}.items():
+            if getattr(self, name) != value:  # Reflex sends every var that is assigned
+                setattr(self, name, value)
+
+
+async def _apply(state: SetupState, step: str, control: str, work: Callable[[Setup, str], Awaitable[Outcome]]) -> None:
+    async def run(operations: Operations, by: str) -> str:
+        async with state:
+            state.outcome = Outcome()
+        outcome = await work(operations.setup, by)
+        await operations.setup.connections.reload()
+        async with state:
+            state.outcome = outcome.updated({"step": step})
+            state.saves += control.startswith("save")
+            await state._read()
+        return ""
+
+    await act(state, control, run)
+
+
+async def _test(step: str, form: Form, setup: Setup, by: str) -> Outcome:
+    match step:
+        case "alerts":
+            summary = "The test alert opened an incident, which was closed again. Nobody was notified."
+            return Outcome(summary=summary, href=incident_href(await setup.test_alerts(by)))
+        case "metrics":
+            return _discovered(await setup.test_metrics())
+        case "notifications":
+            rows = tuple(
+                HealthRow(name=each.channel, state="down", detail=f"{sentence(each.failure)}.")
+                if each.failure
+                else HealthRow(name=each.channel, state="ok", detail="It accepted the test notification.")
+                for each in await setup.test_notifications(by, _field(form, "name"))
+            )
+            return _checked(rows, "There is no channel that gets all notifications.")
+        case "infrastructure":
+            return _checked(await setup.test_infrastructure(), "No cluster or AWS account is configured yet.")
+        case "actions":
+            return await _decisions(setup, _field(form, "service").strip())
+        case "ai":
+            return _checked(await setup.test_ai(), "No AWS AI service is switched on.")
+    raise ValueError("There is no such step.")
+
+
+def _discovered(found: Discovery) -> Outcome:
+    if not found.rows:
+        raise ValueError("No metrics are connected yet.")
+    return Outcome(summary=found.summary, rows=tuple(row for row in found.rows if row.state != "ok"))
+
+
+def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> Outcome:
+    if not rows:
+        raise ValueError(if_empty)
+    passed = sum(row.state == "ok" for row in rows)
+    return Outcome(summary=f"{passed} of {text.counted(len(rows), 'test')} passed.", rows=rows)
+
+
+async def _decisions(setup: Setup, service: str) -> Outcome:
+    if not 0 < len(service) <= LONGEST:
+        raise ValueError(f"Enter the name of a service, with at most {LONGEST} characters.")
+    decided = await setup.test_actions(ServiceName(service))
+    rows = tuple(
+        HealthRow(name=name, state="off", detail=f"{sentence(', '.join(map(text.words, decided[key])))}. {note}")
+        for key, (name, note) in _DECISIONS.items()
+        if key in decided
+    )
+    return Outcome(summary=f"If a root cause were confirmed in {service} now, the policy would decide this:", rows=rows)
+
+
+def _field(form: Form, name: str) -> str:
+    return str(form.get(name) or "")

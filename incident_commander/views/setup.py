@@ -1,0 +1,193 @@
+"""The checklist of the Setup page: the status of each step, and what is configured where."""
+
+from collections.abc import Sequence
+from typing import Literal
+
+from ..domain.base import Value
+from ..domain.health import HealthRow
+from ..domain.settings import Settings
+from ..domain.texts import wording as text
+from ..domain.texts.messages import as_sentence
+from ..onboarding.checks import NO_POLICY, source_rows
+from ..onboarding.origins import origin_of
+from ..onboarding.trials import TEST_SOURCE
+from ..response.notifying.state import NAME as NOTIFICATIONS
+from ..telemetry.source import NOT_ASKED
+from .on_call.overview import service_of
+from .operations import Operations
+
+State = Literal["todo", "done", "problem"]
+REQUIRED = ("alerts", "metrics", "notifications", "infrastructure", "actions")
+
+_SENDERS = {
+    "alertmanager": "Alertmanager", "prometheus": "Prometheus", "sns": "Amazon SNS", "pagerduty": "a PagerDuty sender",
+    "eventbridge": "Amazon EventBridge", "generic": "a webhook",
+}  # fmt: skip
+_READ_ONLY = {
+    "metrics": ("prometheus_url", "topology_file"),
+    "notifications": ("notify_urls", "notify_file"),
+    "infrastructure": ("kubernetes_file", "resources_file", "aws_regions"),
+    "actions": ("policy_file",),
+}
+
+
+class Configured(Value):
+    """A setting that the page cannot change, and where it is set. `value` is empty if it is a secret."""
+
+    origin: str
+    value: str = ""
+
+
+class Step(Value):
+    """The status of one step, with the state of its sources and its read-only settings."""
+
+    state: State = "todo"
+    status: str = ""
+    rows: tuple[HealthRow, ...] = ()
+    configured: tuple[Configured, ...] = ()
+
+
+class ChannelRow(Value):
+    """A channel or person that can be notified. `is_saved` channels can be removed on the page."""
+
+    name: str
+    detail: str
+    is_saved: bool = False
+
+
+class SetupView(Value):
+    """Everything that the page shows before a test.
+
+    Attributes:
+        done: How many of the required steps are done.
+        channels_for_all: How many of the channels get every notification.
+        prometheus_url: The saved one, which contains no credentials; empty if none is saved.
+        prometheus_credentials: The kind of the saved credentials; empty if there are none.
+        metrics_locked, notifications_locked: Whether the environment sets what the step's form would save.
+        alerts_need_secret: Whether senders must prove one of IC_ALERT_SECRETS.
+    """
+
+    alerts: Step = Step()
+    metrics: Step = Step()
+    notifications: Step = Step()
+    infrastructure: Step = Step()
+    actions: Step = Step()
+    ai: Step = Step()
+    done: int = 0
+    channels: tuple[ChannelRow, ...] = ()
+    channels_for_all: int = 0
+    prometheus_url: str = ""
+    prometheus_credentials: str = ""
+    metrics_locked: bool = False
+    notifications_locked: bool = False
+    alerts_need_secret: bool = False
+
+
+async def setup_view(operations: Operations) -> SetupView:
+    """Read the status of each step. It contains no secret."""
+    setup = operations.setup
+    settings, saved = setup.settings, setup.connections.saved
+    unreadable = dict(zip(saved.unreadable, saved.problems(), strict=True))
+    steps = {
+        "alerts": await _alerts(operations),
+        "metrics": _of_sources(
+            await setup.metrics_rows(), "No metrics are connected, so incidents get no root cause and no fix."
+        ),
+        "notifications": await _notifications(operations),
+        "infrastructure": _infrastructure(operations),
+        "actions": _actions(operations),
+        "ai": _ai(operations),
+    }
+    for name, row in unreadable.items():
+        steps[name] = steps[name].updated({"state": "problem", "status": row.detail})
+    for name, fields in _READ_ONLY.items():
+        configured = tuple(_configured(settings, each) for each in fields if getattr(settings, each))
+        steps[name] = steps[name].updated({"configured": configured})
+    prometheus = saved.prometheus
+    credentials = prometheus and ("bearer token" if prometheus.token else "password" if prometheus.basic_auth else "")
+    return SetupView().updated(
+        {
+            **steps,
+            "done": sum(steps[name].state == "done" for name in REQUIRED),
+            "channels": _channels(operations),
+            "channels_for_all": len(operations.notifications.routing.always),
+            "prometheus_url": prometheus.url if prometheus else "",
+            "prometheus_credentials": credentials or "",
+            "metrics_locked": bool(settings.prometheus_url),
+            "notifications_locked": bool(settings.notify_urls),
+            "alerts_need_secret": bool(settings.alert_secrets),
+        }
+    )
+
+
+async def _alerts(operations: Operations) -> Step:
+    async with operations.database.read() as unit:
+        newest = await unit.senders.newest(but=TEST_SOURCE)
+    if newest is None:
+        return Step(status="No alert has arrived from your monitoring yet.")
+    source, age = newest.id.partition(" ")[0], (operations.database.now() - newest.heard_at).total_seconds()
+    sender = _SENDERS.get(source, text.words(source))
+    return Step(state="done", status=f"Last alert {text.duration(max(1, age))} ago, from {sender}.")
+
+
+def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> Step:
+    if not rows:
+        return Step(status=otherwise)
+    if failing := [row.name for row in rows if row.state != "ok"]:
+        return Step(state="problem", status=f"There is a problem with {', '.join(failing)}.", rows=tuple(rows))
+    names = ", ".join(row.name for row in rows)
+    if any(row.detail == as_sentence(NOT_ASKED) for row in rows):
+        return Step(status=f"Connecting to {names}…")
+    return Step(state="done", status=f"Connected to {names}.", rows=tuple(rows))
+
+
+async def _notifications(operations: Operations) -> Step:
+    row = next(row for row in await operations.notifications.state() if row.name == NOTIFICATIONS)
+    states: dict[str, State] = {"ok": "done", "off": "todo"}
+    return Step(state=states.get(row.state, "problem"), status=row.detail)
+
+
+def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
+    routing = operations.notifications.routing
+    saved = {each.name: each.service for each in operations.setup.connections.saved.channels}
+    rows = [
+        ChannelRow(name=name, detail=f"{saved[name]}, saved on this page", is_saved=True)
+        if name in saved
+        else ChannelRow(name=name, detail="From IC_NOTIFY_URLS")
+        for name in routing.always
+    ]
+    for name, recipient in routing.named.items():
+        channels = (channel for contact in recipient.contacts for channel in contact.channels)
+        services = dict.fromkeys(service_of(channel.removeprefix(f"{name}: ")) for channel in channels)
+        rows.append(ChannelRow(name=name, detail=f"{', '.join(services)}, from the routes file"))
+    return tuple(rows)
+
+
+def _infrastructure(operations: Operations) -> Step:
+    rows = source_rows([each.seen() for each in operations.setup.connections.sources.infrastructure])
+    if not rows and operations.setup.settings.resources_file is not None:
+        return Step(state="done", status="The resources file is loaded.")
+    return _of_sources(rows, "No Kubernetes cluster or AWS account is connected.")
+
+
+def _actions(operations: Operations) -> Step:
+    if operations.setup.settings.policy_file is None:
+        return Step(status=NO_POLICY.detail)
+    if operations.setup.connections.environment.executor is None:
+        status = "The policy is loaded. Actions can run once a cluster or AWS account allows changes."
+        return Step(state="done", status=status)
+    return Step(state="done", status="The policy is loaded and decides about every action.")
+
+
+def _ai(operations: Operations) -> Step:
+    if operations.setup.settings.ai == "off":
+        return Step(status="AWS AI services are off. All analysis runs locally.")
+    if failing := operations.paused_ai_services():
+        return Step(state="problem", status=f"The last call failed for: {', '.join(failing)}.")
+    on = sum(each.on for each in operations.ai_services)
+    return Step(state="done", status=f"{on} of {len(operations.ai_services)} AWS AI services are switched on.")
+
+
+def _configured(settings: Settings, name: str) -> Configured:
+    value = getattr(settings, name) if Settings.model_fields[name].repr else ""
+    return Configured(origin=origin_of(name), value=", ".join(value) if isinstance(value, list) else str(value))

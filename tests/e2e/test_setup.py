@@ -1,0 +1,84 @@
+"""From a fresh installation to a real notification, with only what the Setup page shows and the real programs."""
+
+import re
+import time
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.conftest import Server, Viewer
+from tests.loopback.monitoring import Rule, alertmanager, prometheus
+from tests.loopback.receiver import receiving
+from tests.running import wait_until
+
+pytestmark = pytest.mark.e2e
+
+MEMORY = 'process_resident_memory_bytes{service="checkout"} 9e8'
+RULE = Rule("MemoryHigh", "process_resident_memory_bytes > 5e8", "0s", {"severity": "critical"}, {"summary": "Full."})
+
+
+@pytest.fixture
+def fresh(browser, tmp_path):
+    server = Server(tmp_path)
+    viewer = Viewer(browser, server.url)
+    try:
+        server.start(IC_OPERATOR_TOKEN="")
+        yield viewer
+    finally:
+        viewer.close()
+        server.stop()
+
+
+def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
+    page, frames = fresh.open("/ops/system"), []
+    page.on("websocket", lambda socket: socket.on("framereceived", lambda frame: frames.append(str(frame))))
+    page.goto(page.url.removesuffix("/").removesuffix("/system") + "/setup")
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    expect(page.locator("#setup-progress")).to_have_text("0 of 5 steps are done.")
+
+    hint = page.locator("#become-admin p code").first.inner_text()
+    (token,) = re.findall(rf"^{hint}\s+(\S+)", (tmp_path / "server.log").read_text(), re.MULTILINE)
+    page.get_by_role("button", name="Sign in as an admin").click()
+    page.locator("#operator").get_by_label("Name").fill("Ada")
+    page.get_by_label("Operator token", exact=True).fill(token)
+    page.keyboard.press("Enter")
+    alerts, metrics, notifications = map(page.locator, ("#alerts", "#metrics", "#notifications"))
+    alerts.get_by_role("button", name="Send a test alert").click()
+    expect(alerts.get_by_role("link", name="View the incident")).to_be_visible()
+    expect(alerts).to_contain_text("No alert has arrived")
+
+    with receiving() as receiver:
+        notifications.get_by_label("Notification URL").fill(receiver.url.replace("http", "json") + "/s3cret")
+        notifications.get_by_role("button", name="Test and save").click()
+        expect(notifications).to_contain_text("Webhook accepted a test notification and is saved.")
+        expect(notifications.get_by_label("Notification URL")).to_be_empty()
+
+        alerts.get_by_role("button", name="Copy: Configuration for alertmanager.yml").click()
+        copied = wait_until(lambda: page.evaluate("navigator.clipboard.readText()"), 45, "the copied snippet")
+        receiver.exposition, now = f"{MEMORY}\n", int(time.time())
+        history = "".join(f"{MEMORY} {at}\n" for at in range(now - 600, now, 15)) + "# EOF\n"
+        with (
+            alertmanager(tmp_path / "alertmanager", text=copied) as notifier,
+            prometheus(
+                tmp_path / "prometheus",
+                scrape=f"{receiver.url}/metrics",
+                rules=[RULE],
+                alertmanagers=[notifier.url],
+                history=history,
+            ) as monitoring,
+        ):
+            expect(alerts).to_contain_text(re.compile(r"Last alert \d+ s ago, from Alertmanager\."))
+            metrics.get_by_label("Prometheus URL").fill(monitoring.url.replace("//", "//ada:s3cret@"))
+            metrics.get_by_role("button", name="Test and save").click()
+            expect(metrics).to_contain_text("Prometheus is saved. Found 1 service: checkout.")
+            expect(metrics.get_by_label("Prometheus URL")).to_have_value(monitoring.url)
+            wait_until(lambda: "MemoryHigh" in str(receiver.posted("/s3cret")), 60, "the first real notification")
+            expect(page.locator("#setup-progress")).to_have_text("3 of 5 steps are done.")
+            assert axe(page) == []
+
+    notifications.get_by_role("button", name="Remove").click()
+    page.locator("dialog[open]").get_by_role("button", name="Remove").click()
+    expect(notifications).to_contain_text("No channel is connected")
+    assert any("Webhook" in frame for frame in frames)
+    assert "s3cret" not in "".join(frames) + (tmp_path / "server.log").read_text()
+    assert fresh.errors == []

@@ -1,0 +1,60 @@
+"""What is entered is validated without any request, and is never repeated in an error."""
+
+import pytest
+
+from incident_commander.onboarding.entries import NotSaved, channel_entry, prometheus_entry
+from incident_commander.onboarding.snippets import NOTIFICATION_EXAMPLES
+
+
+def test_each_example_is_accepted_and_named_after_its_service():
+    assert [channel_entry(url, "", ()).name for url in NOTIFICATION_EXAMPLES.values()] == list(NOTIFICATION_EXAMPLES)
+    assert channel_entry("json://localhost/a", "", ["webhook"]).name == "Webhook 2"
+
+
+@pytest.mark.parametrize(
+    ("url", "advice"),
+    [
+        ("file:///s3cret", "not a supported"),
+        ("json://[s3cret", "not a supported"),
+        ("SYSLOG://s3cret", "files or programs"),
+        ("macosx://s3cret", "files or programs"),
+        ("slack://a/b/s3cret?Template=message.json", "files or programs"),
+        ("slack://a/b/s3cret?%74emplate=message.json", "files or programs"),
+        ("https://hooks.slack.com/services/T0/B0/s3cret?template=message.json", "files or programs"),
+        ("fcm://s3cret/device?keyfile=key.json", "files or programs"),
+        ("mailto://user:s3cret@localhost?pgpkey=key.asc", "files or programs"),
+        ("json://localhost/s3cret,syslog://", "one URL"),
+        ("json://localhost/s3cret syslog://", "one URL"),
+        ("https://localhost/s3cret", "jsons://"),
+        ("json://localhost/" + "s3cret" * 400, "at most 2,048"),
+    ],
+    ids=lambda text: text[:60],
+)
+def test_a_notification_url_is_refused_with_advice(url, advice):
+    with pytest.raises(NotSaved, match=advice) as refusal:
+        channel_entry(url, "", ())
+    assert "s3cret" not in str(refusal.value)
+
+
+def test_a_user_in_the_prometheus_url_becomes_its_credentials():
+    entry = prometheus_entry(" ana:s3cret%21@localhost:9090/prom/ ")
+    assert (entry.url, entry.basic_auth) == ("http://localhost:9090/prom", "ana:s3cret!")
+    assert "s3cret" not in repr(entry)
+
+
+@pytest.mark.parametrize(
+    "entered",
+    [
+        ("file:///s3cret",),
+        ("http://localhost?token=s3cret",),
+        ("http://ana:s3cret/x@localhost",),
+        ("http://localhost:1/s3cret@localhost",),
+        ("http://localhost:s3cret",),
+        ("http://ana:s3cret@localhost", "token"),
+        ("http://localhost", "s3cret\nHost: other"),
+    ],
+)
+def test_an_invalid_prometheus_is_refused(entered):
+    with pytest.raises(NotSaved) as refusal:
+        prometheus_entry(*entered)
+    assert "s3cret" not in str(refusal.value)

@@ -1,0 +1,116 @@
+"""Saved settings in a running installation: they apply without a restart, and their secrets stay secret."""
+
+import asyncio
+
+import pytest
+
+from incident_commander.composition import build
+from incident_commander.domain.event import INSTALLATION
+from incident_commander.domain.settings import Settings
+from incident_commander.onboarding.changes import Changes
+from incident_commander.onboarding.entries import NotSaved
+from incident_commander.onboarding.saved import load_saved
+from incident_commander.onboarding.starter_files import ask_first_policy
+from incident_commander.response.observe import has_telemetry
+from incident_commander.views.setup import setup_view
+
+from ..response.serving import commander, first, handed_over, post
+from ..store.databases import opened, sqlite_home
+
+ALERT = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
+
+
+async def test_what_another_worker_saves_investigates_and_notifies_an_open_incident(tmp_path, prometheus, receiver):
+    async with commander(sqlite_home(tmp_path)) as leader:
+        (incident,) = await post(leader, ALERT)
+        await handed_over(leader, incident)
+        other = build(leader.settings)
+        await other.database.open()
+        await other.operations.setup.changes.connect_prometheus("Ada", prometheus.url, "s3cret")
+        await other.operations.setup.changes.add_channel("Ada", f"{receiver.webhook}/s3cret")
+        await other.database.close()
+
+        record = await handed_over(leader, incident, investigations=2)
+        assert "metrics were connected" in [each.payload["reason"] for each in record.of_kind("round.opened")]
+        assert "orders-db" in (await leader.operations.setup.test_metrics()).services
+        assert "topology" not in {gap.signal for gap in record.diagnosis.gaps}
+
+        async def paged():
+            return next((each for each in receiver.posted("/s3cret") if "HighErrorRatio" in str(each)), None)
+
+        await first(leader, paged)
+        view, health = await setup_view(leader.operations), await leader.operations.health()
+        assert view.alerts.status.endswith("ago, from Alertmanager.")
+        assert (view.notifications.state, view.prometheus_credentials) == ("done", "bearer token")
+        async with leader.database.read() as unit:
+            events = await unit.ledger.of_incident(INSTALLATION)
+        assert [each.actor for each in events if each.kind == "settings.changed"] == ["Ada", "Ada"]
+        assert "s3cret" not in repr((view, health, events))
+        assert not any(b"s3cret" in each.read_bytes() for each in await asyncio.to_thread(list, tmp_path.glob("*.db*")))
+
+        await leader.operations.setup.changes.disconnect_prometheus("Ada")
+        await leader.operations.setup.changes.remove_channel("Ada", "Webhook")
+        await leader.sources.reload()
+        assert not has_telemetry(await leader.operations.environments.environment(None))
+        assert not leader.notifications.routing.channels
+
+
+async def test_credentials_are_only_ever_sent_to_their_own_url(home, prometheus):
+    settings = Settings(prometheus_token="of-the-environment")
+    async with opened(home) as database:
+        changes = Changes(database, settings)
+        await changes.connect_prometheus("Ada", f"{prometheus.url}/old", "s3cret")
+        await changes.connect_prometheus("Ada", f"{prometheus.url}/old/")
+        with pytest.raises(NotSaved, match="answered with status 500") as refusal:
+            await changes.connect_prometheus("Ada", f"{prometheus.url}/other")
+        assert "private" not in str(refusal.value)
+        assert (await load_saved(database, settings)).prometheus.token == "s3cret"
+        await changes.connect_prometheus("Ada", f"{prometheus.url}/new")
+        await changes.connect_prometheus("Ada", f"{prometheus.url}/old", test=False)
+        assert not (await load_saved(database, settings)).prometheus.token
+    assert [prometheus.credentials(path) for path in ("/old", "/other", "/new")] == [{"Bearer s3cret"}, {None}, {None}]
+
+
+async def test_the_environment_takes_precedence(tmp_path, prometheus, receiver):
+    async with opened(tmp_path) as database:
+        await Changes(database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
+        await Changes(database, Settings()).add_channel("Ada", receiver.webhook, test=False)
+        settings = Settings(prometheus_url=prometheus.url, notify_urls=[receiver.webhook])
+        saved = await load_saved(database, settings)
+        assert (saved.prometheus, saved.channels) == (None, ())
+        with pytest.raises(NotSaved, match="IC_PROMETHEUS_URL"):
+            await Changes(database, settings).connect_prometheus("Ada", prometheus.url)
+        with pytest.raises(NotSaved, match="IC_NOTIFY_URLS"):
+            await Changes(database, settings).add_channel("Ada", receiver.webhook)
+    assert (prometheus.credentials(), receiver.posted("/")) == (set(), [])
+
+
+async def test_each_step_reports_what_is_there(tmp_path, receiver):
+    home, policy = sqlite_home(tmp_path), tmp_path / "policy.toml"
+    policy.write_text(ask_first_policy().replace('"pause",', ""))
+    async with commander(home, policy_file=policy) as serving:
+        setup = serving.operations.setup
+        async with serving.database.write() as unit:
+            await unit.values.put("saved/notifications", {"encrypted": "damaged"})
+        await serving.sources.reload()
+        (problem,) = [row for row in await serving.operations.health() if row.state == "down"]
+        assert "cannot be decrypted" in problem.detail
+        assert (await setup_view(serving.operations)).notifications.state == "problem"
+        await setup.changes.add_channel("Ada", receiver.webhook, "Team")
+        await serving.sources.reload()
+        assert [(each.channel, each.failure) for each in await setup.test_notifications("Ada", "")] == [("Team", "")]
+
+        incident = await setup.test_alerts("Ada")
+        async with serving.database.read() as unit:
+            assert (await unit.incidents.get(incident)).status == "closed"
+            assert not await unit.alerts.any_firing(incident)
+        decided = await setup.test_actions("checkout")
+        assert (decided.keys(), decided["deny"]) == ({"needs_approval", "deny"}, ["pause"])
+        view = await setup_view(serving.operations)
+        assert (view.alerts.state, view.notifications.state, view.actions.state, view.done) == (
+            "todo",
+            "done",
+            "done",
+            2,
+        )
+        assert view.actions.configured[0].value == str(policy)
