@@ -1,5 +1,5 @@
 // What only the browser can do for every page: dialogs, focus, the clipboard, local time, and announcements.
-import { createElement as h, useEffect, useRef, useState } from "react";
+import { Fragment, createElement as h, useEffect, useRef, useState } from "react";
 import { Link, useLocation } from "react-router";
 
 const CONFIRMATION_SECONDS = 10; // long enough to read it and reach Undo
@@ -14,8 +14,9 @@ function open(button) {
   for (const [name, value] of Object.entries(JSON.parse(button.dataset.fill ?? "{}"))) {
     for (const field of dialog.querySelectorAll(`[name="${name}"]`)) field.value = value;
   }
+  for (const radio of dialog.querySelectorAll(".option > input")) radio.checked = false; // never an earlier choice
   dialog.showModal();
-  dialog.querySelector("[data-first], input:not([type=hidden], [readonly]), textarea, select")?.focus();
+  dialog.querySelector("[data-first], input:not([type=hidden], [type=checkbox], [readonly]), textarea, select")?.focus();
 }
 
 async function copy(button, say) {
@@ -163,6 +164,17 @@ function notify({ text, href, sequence }) {
   } catch (error) {
     console.warn("This browser shows no notifications of pages.", error);
   }
+}
+
+// A long name may wrap before a capital letter, unless only a few letters would be left for the next line.
+// A short name does not wrap at its hyphens.
+export function LongName({ text }) {
+  const parts = (text ?? "").split(/(\s+)/).flatMap((word) => {
+    if (word.includes("-") && word.length <= 24) return h("span", { style: { whiteSpace: "nowrap" } }, word);
+    const pieces = word.length > 20 ? word.split(/(?<=[a-z_.])(?=[A-Z]\S{5})/) : [word];
+    return pieces.flatMap((piece, place) => (place ? [h("wbr"), piece] : [piece]));
+  });
+  return h(Fragment, null, ...parts);
 }
 
 // Shows its first child if the data is that of the address in the browser, and the second until then.

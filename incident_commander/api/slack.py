@@ -122,7 +122,7 @@ async def _apply(services: ApiServices, press: Press) -> str:
     if press.pressed == "take":
         await take(services.database, press.incident_id, press.by, press.by, reason)
         async with services.database.read() as unit:
-            return f"{press.by} has it: {(await unit.incidents.get(press.incident_id)).title}"
+            return f"Acknowledged by {press.by}: {(await unit.incidents.get(press.incident_id)).title}"
     if press.pressed == "close":
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"

@@ -173,6 +173,8 @@ def _spans(record: IncidentRecord) -> tuple[Window, ...]:
     spans: list[Window] = []
     began: datetime | None = record.incident.began_at
     for event in record.of_kind("incident.status_changed"):
+        if event.occurred_at < record.incident.opened_at:
+            continue  # from before the start was moved to that of a more severe alert
         if event.payload["to"] in ("resolved", "closed"):
             if began is not None:
                 spans.append(Window(start=min(began, event.occurred_at), end=event.occurred_at))

@@ -171,6 +171,9 @@ def _add(facts: Facts, event: Milestone) -> None:
             facts.alerts -= 1
         case "incident.edited" if payload.get("field") == "title":
             facts.title = str(payload["to"])
+        case "incident.edited" if payload.get("field") == "start":
+            facts.opened_at = datetime.fromisoformat(str(payload["detected_at"]))
+            facts.began_at, _ = start_of(datetime.fromisoformat(str(payload["to"])), facts.opened_at)
         case "incident.status_changed":
             _status_changed(facts, event)
         case kind if is_response(kind, payload):

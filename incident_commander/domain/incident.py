@@ -19,6 +19,9 @@ ACKNOWLEDGER = "Somebody in PagerDuty"
 SILENCE_AFTER_CLOSE = timedelta(hours=4)
 """How long alerts that still fire stay silent after a person has closed their incident, unless another time is set."""
 
+SILENCE_AFTER_RESOLVE = timedelta(minutes=15)
+"""The same at most, after a person has resolved it on its page. Alerts clear within minutes of a fix that worked."""
+
 STAGES: tuple[Stage, ...] = (
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
 )  # fmt: skip
@@ -40,6 +43,7 @@ class Incident(Value):
         snoozed_until: Until then it notifies nobody, unless it gets worse.
         silenced_until: When a closed incident is reopened if its alerts still fire; None if none fired at its end.
         pinned: The fields that a person has set. Only a new, more severe alert changes such a severity.
+        fixed_by_hand: A person resolved it. Its status is `closed`, since `resolved` is only for the agents' fixes.
         held_open: A person reopened it although no alert fired, so it does not end by itself.
         public: Whether /transparency lists it for visitors who are not signed in.
     """
@@ -67,7 +71,9 @@ class Incident(Value):
     held_open: bool = False
     public: bool = False
     silenced_until: UtcDatetime | None = None
+    fixed_by_hand: bool = False
 
     def reopened(self, *, held_open: bool = False) -> Self:
         """The ended incident, open again."""
-        return self.updated({"status": "open", "ended_at": None, "silenced_until": None, "held_open": held_open})
+        opened = {"status": "open", "ended_at": None, "silenced_until": None, "fixed_by_hand": False}
+        return self.updated({**opened, "held_open": held_open})

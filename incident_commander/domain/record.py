@@ -10,6 +10,7 @@ Payloads, by event kind:
   `seen` is the last event that the person was shown, if that is known, and `silences` are those in force
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, empty to return to the written one; hints and orders: see `manual.py`;
+  `incident.edited` of the field `start` also has `detected_at`;
   `report.edited`: `{report, markdown}`, the same for any other report, also of the installation
 - `anomalies.detected`: `{anomalies: [Anomaly], evidence: [Evidence]}`; `diagnosis.made`: Diagnosis;
   `predictions.made`: `{predictions: [Prediction], impact: Impact | null}`; `plans.proposed`: `{plans: [Plan]}`;
@@ -338,7 +339,7 @@ class IncidentRecord:
         """When the incident began or, if it was reopened, when it began the last time."""
         if self.reopened is None:
             return self.incident.began_at
-        return datetime.fromisoformat(str(self.reopened.payload["began_at"]))
+        return max(self.incident.began_at, datetime.fromisoformat(str(self.reopened.payload["began_at"])))
 
     @property
     def status_reason(self) -> str:

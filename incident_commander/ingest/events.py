@@ -44,6 +44,11 @@ class AlertEvents:
         self._unit = unit
         self._context = context
 
+    @property
+    def now(self) -> datetime:
+        """The time that the events get."""
+        return self._context.now
+
     def record(
         self,
         kind: EventKind,

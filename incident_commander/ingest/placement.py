@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Literal
 
-from ..domain.alert import SEVERITIES, Alert, AlertSource
+from ..domain.alert import SEVERITIES, Alert, AlertSource, is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
 from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from ..store import EndpointReport, StoredAlert, Unit
@@ -18,6 +18,7 @@ from .labels import earlier_fingerprint, fingerprint
 from .merging import merge, overtaken
 from .relations import Subject
 from .senders import sender_of
+from .start import Onset, common_start, restarted
 from .titles import unique_title
 
 HEARD_BEFORE_END = timedelta(minutes=1)
@@ -370,7 +371,7 @@ class Placement:
         return Outcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
 
     async def _widen(self, incident: Incident, alert: Alert, new: Subject | None = None) -> tuple[str, ...]:
-        """Update an incident with what an alert adds: a worse severity, another service, an earlier start.
+        """Update an incident with what an alert adds: a worse severity, another service, another start.
 
         Args:
             new: The alert with what it is about, if it is joining now.
@@ -379,10 +380,8 @@ class Placement:
             What changes for people, in words.
         """
         changes: list[str] = []
-        update: dict[str, object] = {
-            "sources": _with(incident.sources, alert.source),
-            "began_at": min(incident.began_at, alert.starts_at),
-        }
+        before, incident = incident, await self._with_start(incident, alert, new is not None)
+        update: dict[str, object] = {"sources": _with(incident.sources, alert.source)}
         counts = new is not None or "severity" not in incident.pinned
         if counts and SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
             changes.append(f"severity {incident.severity} became {alert.severity}")
@@ -398,9 +397,21 @@ class Placement:
             if "severity" in update and self._context.run is None and "title" not in incident.pinned:
                 update["title"] = await self._title(new, incident)
         changed = incident.updated(update)
-        if changed is not incident:
+        if changed is not before:
             await self._unit.incidents.update(changed)
         return tuple(changes)
+
+    async def _with_start(self, incident: Incident, alert: Alert, joins: bool) -> Incident:
+        """The incident with the start that it has together with an alert."""
+        if not joins and is_worse(incident.severity, alert.severity):
+            return incident  # it was judged when it joined, and a repetition must not move the start step by step
+        own = Onset(alert.starts_at, alert.severity)
+        start = common_start((own, Onset(incident.began_at, incident.severity)))
+        if start <= incident.began_at or not joins or self._context.run is not None:
+            return incident.updated({"began_at": min(start, incident.began_at)})
+        alerts = await self._unit.alerts.stored_of_incident(incident.id)
+        start = common_start((own, *(Onset(each.alert.starts_at, each.alert.severity) for each in alerts)))
+        return restarted(incident, start, alerts, self._events) if start > incident.began_at else incident
 
     async def _title(self, new: Subject, incident: Incident) -> str:
         async def is_taken(title: str) -> bool:

@@ -12,6 +12,7 @@ from .grouping import subject
 from .grouping_upkeep import tie
 from .placement import Placement
 from .relations import RELATIONS, Subject, relation_by
+from .start import Onset, common_start, restarted
 
 _MOST_PAIRS = 100
 """The most pairs of rules that one decision is learnt for: more than ten rules on each side are an alert storm."""
@@ -164,14 +165,14 @@ async def _record_moved(
     unit: Unit,
     context: Context,
     source: Incident,
-    moved: Iterable[StoredAlert],
+    moved: Sequence[StoredAlert],
     to: IncidentId,
     *,
     by: str,
     reason: str,
     any_left: bool,
 ) -> None:
-    """Record in an incident which alerts were moved away, and delete its stored keys."""
+    """Record in an incident which alerts were moved away, correct its start, and delete its stored keys."""
     events = AlertEvents(unit, context)
     for stored in moved:
         alert = stored.alert
@@ -186,6 +187,11 @@ async def _record_moved(
         key = f"{source.id}/alert.moved/{alert.fingerprint}/{context.now.isoformat()}"
         events.append(key, "alert.moved", source.id, payload, by)
     await unit.ties.remove(source.id)
+    if any_left and any(stored.alert.starts_at <= source.began_at for stored in moved):
+        left = await unit.alerts.stored_of_incident(source.id)
+        start = common_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)
+        if source.began_at < start <= (source.ended_at or context.now):
+            await unit.incidents.update(restarted(source, start, left, events))
     if not any_left:
         await _close(unit, context, source, f"{by} moved its last alert to {to}: {reason}", by)
     elif source.ended_at is None:

@@ -74,7 +74,9 @@ class ManualControl:
             change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"{CLOSED_BY} {by}: {why}"}
             if closure is not None:
                 change["closure"] = closure
-            closed = incident.updated({"status": "closed", "ended_at": now})
+            closed = incident.updated(
+                {"status": "closed", "ended_at": now, "fixed_by_hand": closure == "fixed_by_hand"}
+            )
             if await end_alerts(unit, incident_id, by, now, every=alerts_ended):
                 until = now + (silence or self.silence)
                 closed, change["silenced_until"] = closed.updated({"silenced_until": until}), until.isoformat()

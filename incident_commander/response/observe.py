@@ -11,6 +11,7 @@ from ..domain.findings import Impact
 from ..domain.incident import Incident
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.provenance import Provenance
+from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
 from ..telemetry.unconfigured import NoTelemetry
 
@@ -23,12 +24,8 @@ SAME_WAVE = timedelta(minutes=60)
 LONGEST_WAVE = timedelta(hours=6)
 """How much of a wave is read. Later data says little about the cause and would lower the resolution at its start."""
 
-NO_TELEMETRY = (
-    "no telemetry is connected, so the agents did not vote on a fix; set IC_PROMETHEUS_URL or connect another source "
-    "(docs/telemetry.md)"
-)
+NO_TELEMETRY = "No metrics are connected, so no cause can be found. The agents did not vote on a fix."
 """The status reason of an incident that was left to a person without a vote."""
-NO_TELEMETRY_SENTENCE = f"{NO_TELEMETRY[0].upper()}{NO_TELEMETRY[1:]}."
 
 T = TypeVar("T")
 
@@ -37,6 +34,15 @@ def has_telemetry(environment: Environment) -> bool:
     """Whether a source of metrics, logs or traces is connected, whether or not it answers."""
     ports = (environment.metrics, environment.logs, environment.traces)
     return not all(isinstance(port, NoTelemetry) for port in ports)
+
+
+def lacked_telemetry(record: IncidentRecord) -> bool:
+    """Whether the incident was last left to a person because no telemetry was connected, in any release's words."""
+    changes = record.of_kind("incident.status_changed")
+    reasons = [str(event.payload["reason"]) for event in changes if event.payload["to"] == "escalated"]
+    if not reasons or not reasons[-1].startswith((NO_TELEMETRY, "no telemetry is connected")):
+        return False
+    return record.newest_investigation.latest("ballot.cast", "order.accepted") is None
 
 
 def wave_began(incident: Incident, alerts: Sequence[Alert]) -> datetime:

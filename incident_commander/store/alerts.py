@@ -36,6 +36,9 @@ MOST_OF_INCIDENT = 200
 
 _FIRING = col(AlertRow.status) == "firing"
 
+RuleCounts = dict[tuple[str, str, str], int]
+"""How many alerts there are of each name, service and status."""
+
 _Key = tuple[Fingerprint, IncidentId | None]
 
 _TABLE = AlertRow.metadata.tables["alerts"]
@@ -236,6 +239,15 @@ class Alerts:
             firing = count if status == "firing" else 0
             found[IncidentId(str(incident_id))] = AlertCounts(before.total + count, before.firing + firing)
         return found
+
+    async def counts_by_rule(self, incident_id: IncidentId) -> RuleCounts:
+        """The numbers of an incident's alerts, however many it has."""
+        await self._flush_all()
+        rule = (_TABLE.c.name, _TABLE.c.service, _TABLE.c.status)
+        rows = await self._session.execute(
+            select(*rule, func.count()).where(_TABLE.c.incident_id == incident_id).group_by(*rule)
+        )
+        return {(name, service or "", status): count for name, service, status, count in rows}
 
     async def any_firing(self, incident_id: IncidentId) -> bool:
         """Whether any alert of an incident is firing."""

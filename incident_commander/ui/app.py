@@ -54,6 +54,7 @@ def app_of(
             "/controls.css",
             "/dashboard.css",
             "/landing.css",
+            "/incident.css",
             "/on-call.css",
             "/setup.css",
             "/memory.css",

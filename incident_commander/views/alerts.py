@@ -1,53 +1,202 @@
-"""The alerts of an incident as rows, one per alert condition."""
+"""The alerts of an incident, grouped by rule, with the labels that tell them apart."""
 
-from collections.abc import Mapping, Sequence
-from itertools import groupby
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
 
-from ..domain.alert import Alert
+from ..agents.updates import one_line
+from ..domain.alert import PRACTICE_RUN_LABEL, SEVERITIES, Alert
 from ..domain.base import Fingerprint, Value
 from ..domain.texts import wording as text
+from ..response.notifying.message import links_of
+from ..store.alerts import RuleCounts
+
+MOST_RULES, MOST_OF_RULE = 30, 5
+"""How many rules the first tab shows, and how many alerts of each."""
+_MOST_LABELS, _LONGEST_TEXT = 20, 1000
+_SHOWN_ELSEWHERE = frozenset(("alertname", "severity", PRACTICE_RUN_LABEL))
+
+
+class LinkRow(Value):
+    """A link of an alert, always to a web address."""
+
+    name: str
+    href: str
 
 
 class AlertRow(Value):
-    """One alert condition, with all sources that reported it."""
+    """One alert, with all sources that reported it. `labels` are those that not all alerts of its rule share."""
 
     fingerprint: str
     name: str
     service: str
-    own_service: str
     severity: str
     status: str
     sources: str
     began: str
     summary: str
+    labels: tuple[str, ...]
     reason: str
 
 
+class InstanceRow(Value):
+    """What tells one alert apart from the others of its rule: its labels and, if they differ, its texts."""
+
+    labels: tuple[str, ...]
+    text: str
+
+
+class RuleRow(Value):
+    """The alerts of one rule and service, with what they have in common.
+
+    Attributes:
+        instances: Empty if it has one alert. `more` counts the alerts that are not among them.
+    """
+
+    key: str
+    name: str
+    service: str
+    severity: str
+    status: str
+    total: int
+    began: str
+    summary: str
+    description: str
+    labels: tuple[str, ...]
+    links: tuple[LinkRow, ...]
+    instances: tuple[InstanceRow, ...]
+    more: int
+
+
+class AlertsView(Value):
+    """What is said of all alerts that are shown: the firing ones or, if none fires, all.
+
+    Attributes:
+        labels: Those that all of them share; empty if they belong to one rule.
+        more: Says what is left out; empty if nothing is.
+    """
+
+    title: str = ""
+    labels: tuple[str, ...] = ()
+    more: str = ""
+
+
+def rule_rows(alerts: Sequence[Alert], counts: RuleCounts) -> tuple[AlertsView, tuple[RuleRow, ...]]:
+    """The firing alerts by rule, the most severe first; all alerts if none fires.
+
+    Args:
+        counts: Of all the incident's alerts, of which `alerts` may be a sample.
+    """
+    firing = firing_count(counts)
+    latest = [each for each in latest_by_fingerprint(alerts).values() if each.status == "firing" or not firing]
+    rules = _by_rule(sorted(latest, key=lambda alert: (SEVERITIES.index(alert.severity), alert.starts_at)))
+    totals: dict[tuple[str, str], int] = {}
+    for (name, service, status), count in counts.items():
+        if status == "firing" or not firing:
+            totals[name, service] = totals.get((name, service), 0) + count
+    shared = _common(latest) if len(rules) > 1 else {}
+    rows = tuple(_rule(rules[key], totals.get(key, 0), shared) for key in tuple(rules)[:MOST_RULES])
+    total = sum(totals.values())
+    left_out = total - sum(row.total for row in rows)
+    view = AlertsView(
+        title=text.counted(total, "firing alert" if firing else "alert"),
+        labels=_labels(shared),
+        more=f"{text.counted(left_out, 'more alert')} of other rules" if left_out > 0 else "",
+    )
+    return view, rows
+
+
 def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> tuple[AlertRow, ...]:
-    """The alert conditions of an incident, oldest first, each with the reason why it was grouped, from `reasons`."""
-    latest = latest_by_fingerprint(alerts)
-    by_identity = sorted(alerts, key=lambda alert: alert.fingerprint)
-    sources = {
-        fingerprint: " + ".join(sorted({alert.source for alert in copies}))
-        for fingerprint, copies in groupby(by_identity, key=lambda alert: alert.fingerprint)
-    }
+    """The alerts of an incident, oldest first, each with the reason why it was grouped, from `reasons`."""
+    latest = sorted(latest_by_fingerprint(alerts).values(), key=lambda alert: alert.starts_at)
+    common = {key: _common(rule) for key, rule in _by_rule(latest).items()}
+    sources: dict[str, set[str]] = {}
+    for alert in alerts:
+        sources.setdefault(alert.fingerprint, set()).add(alert.source)
     return tuple(
         AlertRow(
             fingerprint=alert.fingerprint,
             name=alert.name,
-            service=alert.service or "no service named",
-            own_service=alert.service or "",
+            service=alert.service or "",
             severity=alert.severity,
             status=alert.status,
-            sources=sources[alert.fingerprint],
-            began=text.clock_time(alert.starts_at),
-            summary=alert.annotations.get("summary") or alert.annotations.get("description") or "",
+            sources=" and ".join(sorted(sources[alert.fingerprint])),
+            began=day_and_time(alert.starts_at),
+            summary=_annotation(alert, "summary") or _annotation(alert, "description"),
+            labels=_labels(alert.labels, without=common[alert.name, alert.service or ""]),
             reason=reasons.get(alert.fingerprint, ""),
         )
-        for alert in sorted(latest.values(), key=lambda alert: alert.starts_at)
+        for alert in latest
     )
+
+
+def link_rows(alerts: Sequence[Alert]) -> tuple[LinkRow, ...]:
+    """The runbook, dashboard, panel and source that the alerts link to."""
+    return tuple(LinkRow(name="Source" if name == "Query" else name, href=href) for name, href in links_of(alerts))
+
+
+def firing_count(counts: RuleCounts) -> int:
+    """How many alerts are firing."""
+    return sum(count for (_, _, status), count in counts.items() if status == "firing")
 
 
 def latest_by_fingerprint(alerts: Sequence[Alert]) -> dict[str, Alert]:
     """The newest alert of each condition."""
     return {alert.fingerprint: alert for alert in sorted(alerts, key=lambda alert: alert.received_at)}
+
+
+def day_and_time(moment: datetime) -> str:
+    """`26 Dec 07:07 UTC`."""
+    return f"{moment:%d %b %H:%M} UTC"
+
+
+def _rule(alerts: Sequence[Alert], total: int, shared: Mapping[str, str]) -> RuleRow:
+    first, common, total = alerts[0], _common(alerts), max(total, len(alerts))
+    differing = [name for name in ("summary", "description") if len({_annotation(each, name) for each in alerts}) > 1]
+    summary, description = (
+        "" if name in differing else _annotation(first, name) for name in ("summary", "description")
+    )
+    instances = tuple(
+        InstanceRow(
+            labels=_labels(alert.labels, without=common),
+            text=one_line(" ".join(dict.fromkeys(_annotation(alert, name) for name in differing)), 300),
+        )
+        for alert in (alerts[:MOST_OF_RULE] if len(alerts) > 1 else ())
+    )
+    return RuleRow(
+        key=f"{first.name}/{first.service or ''}",
+        name=first.name,
+        service=first.service or "",
+        severity=first.severity,
+        status=first.status,
+        total=total,
+        began=day_and_time(min(alert.starts_at for alert in alerts)),
+        summary=summary,
+        description="" if description == summary else description,
+        labels=_labels(common, without=shared),
+        links=link_rows(alerts),
+        instances=instances,
+        more=total - max(1, len(instances)),
+    )
+
+
+def _by_rule(alerts: Iterable[Alert]) -> dict[tuple[str, str], list[Alert]]:
+    rules: dict[tuple[str, str], list[Alert]] = {}
+    for alert in alerts:
+        rules.setdefault((alert.name, alert.service or ""), []).append(alert)
+    return rules
+
+
+def _common(alerts: Sequence[Alert]) -> dict[str, str]:
+    labels = alerts[0].labels.items()
+    return {name: value for name, value in labels if all(each.labels.get(name) == value for each in alerts)}
+
+
+def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str, ...]:
+    names = sorted(labels.keys() - _SHOWN_ELSEWHERE - set(without))
+    shown = tuple(one_line(f"{name}={labels[name]}", 200) for name in names[:_MOST_LABELS])
+    return (*shown, f"and {len(names) - len(shown)} more") if len(names) > len(shown) else shown
+
+
+def _annotation(alert: Alert, name: str) -> str:
+    written = alert.annotations.get(name, "").strip()
+    return written if len(written) <= _LONGEST_TEXT else f"{written[:_LONGEST_TEXT]}…"

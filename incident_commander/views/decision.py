@@ -13,7 +13,7 @@ from ..domain.event import Event, Update
 from ..domain.plan import ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..response.observe import NO_TELEMETRY, NO_TELEMETRY_SENTENCE
+from ..response.observe import NO_TELEMETRY, lacked_telemetry
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """In the order they are drawn, from the left."""
@@ -128,16 +128,12 @@ def quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
     """The votes of the newest round, compared with the number needed."""
     tally, ballots = record.tally, record.ballots
     if tally is None and not ballots:
-        return QuorumView(reason=NO_TELEMETRY_SENTENCE if _was_skipped(record) else "")
+        return QuorumView(reason=NO_TELEMETRY if lacked_telemetry(record) else "")
     current = max([signed.ballot.round for signed in ballots] + ([tally.round] if tally else []))
     if tally is not None and tally.round != current:
         tally = None
     cast = {signed.ballot.voter: signed for signed in ballots if signed.ballot.round == current}
     return count_view(current, cast, tally, record.plan, rule)
-
-
-def _was_skipped(record: IncidentRecord) -> bool:
-    return any(event.payload["reason"] == NO_TELEMETRY for event in record.of_kind("incident.status_changed"))
 
 
 def count_view(
@@ -198,7 +194,7 @@ def _vote(
     if voter in uncounted:
         state, state_text = "rejected", "Not counted"
     elif judgement is None:
-        state, state_text = "missing", "No ballot"
+        state, state_text = "missing", "Did not vote"
     elif judgement.choice is None:
         state, state_text = "abstained", "Abstained"
     elif judgement.choice == leading_plan:
@@ -278,7 +274,7 @@ def action_view(record: IncidentRecord) -> ActionView:
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(tally), **_rollback(record)})
     if order := record.order:
-        said = f"None: {order.by} ordered it at {text.date_time(order.given_at)} ({order.reason})"
+        said = f"{order.by} ordered it without a vote at {text.date_time(order.given_at)} UTC: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
     if receipt is not None:
         return view.model_copy(update=_received(receipt))
@@ -288,7 +284,7 @@ def action_view(record: IncidentRecord) -> ActionView:
         return view.model_copy(
             update={
                 "state": "refused" if sure else "unknown",
-                "state_text": "Refused, nothing was done" if sure else "It is not known whether it was done",
+                "state_text": "Refused" if sure else "Outcome unknown",
                 "detail": reason if isinstance(reason, str) else "",
                 "at": text.clock_time(refused.occurred_at),
             }
@@ -297,16 +293,16 @@ def action_view(record: IncidentRecord) -> ActionView:
         return view.model_copy(
             update={
                 "state": "requested",
-                "state_text": "Requested, no receipt yet",
+                "state_text": "Running",
                 "at": text.clock_time(requested.occurred_at),
             }
         )
     if chosen is not None and chosen.action is None:
-        return view.model_copy(update={"state": "nothing", "state_text": "No action; a person is notified"})
+        return view.model_copy(update={"state": "nothing", "state_text": "Handed to a person"})
     if chosen is not None:
         over = record.incident.ended_at is not None or record.incident.status == "escalated"
         return view.model_copy(
-            update={"state": "waiting", "state_text": "Not carried out" if over else "Certified, not yet carried out"}
+            update={"state": "waiting", "state_text": "Not carried out" if over else "Waiting to run"}
         )
     return view
 
@@ -318,8 +314,8 @@ def _certificate(tally: Tally | None) -> dict[str, str]:
     return {
         "certificate": certificate.plan_digest,
         "certificate_text": (
-            f"{len(certificate.ballots)} signed ballots, {certificate.rule.required} of {certificate.rule.n} needed, "
-            f"issued {text.date_time(certificate.issued_at)}"
+            f"{len(certificate.ballots)} of {certificate.rule.n} agents signed it at "
+            f"{text.date_time(certificate.issued_at)} UTC; {certificate.rule.required} were needed."
         ),
     }
 
@@ -345,9 +341,9 @@ def _rollback(record: IncidentRecord) -> dict[str, str]:
         return {"rollback": f"{text.action_text(receipt.action)}. {receipt.detail}", "rollback_state": said}
     if told is not None:
         refused = told.kind == "rollback.refused"
-        said = "Rollback refused" if refused else "It is not known whether it was rolled back"
+        said = "Rollback refused" if refused else "Rollback outcome unknown"
         return {"rollback": str(told.payload["reason"]), "rollback_state": said}
-    return {"rollback": "No receipt yet", "rollback_state": "Rollback requested"} if requested else {}
+    return {"rollback": "The result has not arrived yet.", "rollback_state": "Rollback requested"} if requested else {}
 
 
 def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
@@ -370,7 +366,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
         {
             "text": text.check_text(check),
             "state": state,
-            "state_text": text.sentence(state),
+            "state_text": {"met": "Passed", "unmet": "Failed", "pending": "Pending"}[state],
             "observed": observed,
             "reason": outcome.reason if outcome else "",
             "guard": check.guard,
@@ -387,12 +383,12 @@ def _update(event: Event) -> UpdateRow:
     update = Update.model_validate(event.payload)
     parts = [f"Sent to {', '.join(update.delivered_to)}"] if update.delivered_to else []
     if update.failures:
-        parts.append(f"Not accepted by {'; '.join(update.failures)}")
+        parts.append(f"Delivery failed: {'; '.join(update.failures)}")
     return UpdateRow(
         at=text.clock_time(event.occurred_at),
         audience=text.sentence(update.audience),
         subject=update.subject,
         body=update.body,
-        delivered=". ".join(parts) or "Only on the timeline: no channel is configured",
+        delivered=". ".join(parts) or "Not sent, because no notification channel is set up",
         failed=bool(update.failures),
     )

@@ -1,5 +1,6 @@
 """The agents' findings as rows: hypotheses with their evidence, predictions and gaps."""
 
+import math
 from typing import Literal
 
 from ..agents.event_text import prediction_words
@@ -8,6 +9,8 @@ from ..domain.findings import Evidence, Hypothesis, Prediction, PredictionOutcom
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
 from ..domain.texts import wording as text
+
+_OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
 
 
 class EvidenceRow(Value):
@@ -70,7 +73,7 @@ def _hypothesis(hypothesis: Hypothesis, leading: bool) -> HypothesisRow:
     return HypothesisRow(
         rank=hypothesis.rank,
         service=hypothesis.service,
-        fault=text.words(hypothesis.fault),
+        fault="cause unknown" if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
         change=hypothesis.change or "",
         probability=hypothesis.probability,
         probability_text=text.share(hypothesis.probability),
@@ -86,11 +89,17 @@ def _evidence(evidence: Evidence) -> EvidenceRow:
         signal=evidence.signal,
         what=evidence.what,
         at=text.clock_time(evidence.when),
-        weight=f"{evidence.weight:+.2f} nats",
-        strength="strong" if abs(evidence.weight) >= 2.5 else "some" if abs(evidence.weight) >= 1 else "weak",
+        weight=_odds(evidence.weight),
+        strength="strong" if abs(evidence.weight) >= 2.5 else "moderate" if abs(evidence.weight) >= 1 else "weak",
         kind=evidence.provenance.kind,
         source=evidence.provenance.source,
     )
+
+
+def _odds(weight: float) -> str:
+    """What a weight in log odds means."""
+    times = math.exp(min(abs(weight), 20))
+    return f"This makes the cause {times:,.{int(times < 10)}f} times {'less' if weight < 0 else 'more'} likely."
 
 
 def prediction_rows(record: IncidentRecord) -> tuple[PredictionRow, ...]:
@@ -105,10 +114,12 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
         text=prediction_words(prediction),
         by=text.clock_time(prediction.by),
         probability_text=text.share(prediction.probability),
-        cost=f"then {text.usd(prediction.usd_per_minute)} a minute" if prediction.usd_per_minute is not None else "",
+        cost=f"would cost {text.usd(prediction.usd_per_minute)} per minute"
+        if prediction.usd_per_minute is not None
+        else "",
         basis=prediction.basis,
         state=state,
-        state_text="Not due yet" if state == "pending" else text.sentence(state),
+        state_text=_OUTCOMES[state],
         reason=outcome.reason if outcome else "",
     )
 

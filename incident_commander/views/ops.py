@@ -8,7 +8,7 @@ from ..domain.base import Value
 from ..domain.health import HealthRow
 from ..response.people.action_items import ActionItem
 from .ai import AiView
-from .alerts import AlertRow
+from .alerts import AlertRow, AlertsView, RuleRow
 from .backtest import BacktestView, ReportView
 from .board import AgentRow, FigureRow
 from .charts import ChartView
@@ -37,6 +37,7 @@ from .operator import (
 )
 from .pages.attention import News
 from .pages.demo import DemoView
+from .pages.inaction import Obstacle
 from .pages.incident_list import GroupRow, IncidentRow, ListView
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
@@ -46,7 +47,14 @@ from .timeline import TimelineRow
 
 
 class AboutView(Value):
-    """What kind of incident is shown, `real`, `practice`, `recording` or `backtest`, and the source of its metrics."""
+    """What kind of incident is shown, `real`, `practice`, `recording` or `backtest`, and what its controls need.
+
+    Attributes:
+        firing: How many of its alerts are firing.
+        close_waits, resolve_waits: How long they stay silent after the incident is closed, or resolved.
+        actions: The names of the actions that are set up for its services.
+        blind: Why it has no telemetry; the reason is empty if it has some.
+    """
 
     name: str = ""
     kind: str = ""
@@ -57,6 +65,12 @@ class AboutView(Value):
     snoozed: str = ""
     source_kind: str = ""
     source: str = ""
+    ended: bool = False
+    firing: int = 0
+    close_waits: str = ""
+    resolve_waits: str = ""
+    actions: tuple[str, ...] = ()
+    blind: Obstacle = Obstacle()
 
 
 class ChangeRow(Value):
@@ -115,7 +129,7 @@ class OpsView(Value):
     Attributes:
         missing: Why there is no such incident; empty if there is.
         only_practice: Whether there has been no real incident yet.
-        unseen: The kinds of telemetry that could not be read.
+        unseen: Says which kinds of telemetry could not be read.
     """
 
     needs_you: int = 0
@@ -164,6 +178,8 @@ class OpsView(Value):
     unseen: str = ""
     stages: tuple[StageRow, ...] = ()
     alerts: tuple[AlertRow, ...] = ()
+    firing: AlertsView = AlertsView()
+    rules: tuple[RuleRow, ...] = ()
     timeline: tuple[TimelineRow, ...] = ()
     hypotheses: tuple[HypothesisRow, ...] = ()
     hints: tuple[HintRow, ...] = ()

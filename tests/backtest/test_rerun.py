@@ -17,7 +17,8 @@ from incident_commander.domain.event import Event
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Gap
 from incident_commander.views.pages.address import TABS
-from incident_commander.views.pages.incident import IncidentData, tab_view, top_view
+from incident_commander.views.pages.incident import tab_view, top_view
+from incident_commander.views.pages.incident_data import IncidentData
 
 from .pasts import Shop, at, backtested, firing, new_folder
 

@@ -49,7 +49,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     expect(question).to_be_visible()
 
     question.get_by_label("Factor").fill("3")
-    question.get_by_label("Reason to approve").fill("it will grow further")
+    question.get_by_label("Reason (optional)").fill("it will grow further")
     press(page, "Approve")
     expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed plan.")
     expect(question).to_have_count(0)
@@ -69,7 +69,7 @@ def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, view
     sign_in(page)
     incident, plan = waiting(server, start_for_a_person(page, SCENARIO, SEED))
     question = question_of(page, incident)
-    press(page, "Deny").get_by_label("Reason to deny").fill("we clean it up by hand")
+    press(page, "Deny").get_by_label("Why are you denying it?").fill("we clean it up by hand")
     press(page, "Deny")
     expect(page.locator("#notice")).to_contain_text("Denied by Ada Lovelace")
     expect(question).to_have_count(0)
@@ -98,7 +98,7 @@ def test_what_was_refused_before_is_told_when_it_is_asked_again(server: Server, 
         expect(question).to_be_visible()
         if reason == "the second time":
             expect(question).to_contain_text("by Ada Lovelace: the first time")
-        press(page, "Deny").get_by_label("Reason to deny").fill(reason)
+        press(page, "Deny").get_by_label("Why are you denying it?").fill(reason)
         press(page, "Deny")
         expect(question).to_have_count(0)
         page.go_back()
@@ -127,7 +127,7 @@ def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_appr
     expect(earlier.locator("#news[aria-live=assertive]")).to_contain_text("Approval needed")
     page = earlier.context.new_page()
     page.goto(f"{server.url}/ops?incident={incident}")
-    expect(page.locator("#answers dd")).to_have_count(5)
+    expect(page.locator("#answers dd")).to_have_count(6)
     answers, bar = page.locator("#answers").bounding_box(), page.locator(".approval").bounding_box()
     assert answers["y"] + answers["height"] <= bar["y"] < 700
     expect(page.locator("#plots .chart").first).to_contain_text("usual")

@@ -21,11 +21,13 @@ def opened(server):
     return server.post("/api/alerts/alertmanager", alert_body(name, "shop")).json()["outcomes"][0]["incident_id"], name
 
 
-def do(page, buttons, fields, said):
-    """Open a dialog, fill it in and send it."""
+def do(page, buttons, fields, said, choose=""):
+    """Open a dialog, fill it in, choose an option and send it."""
     dialog = press(page, *buttons)
     for label, text in fields.items():
         dialog.get_by_label(label).fill(text)
+    if choose:
+        dialog.get_by_role("radio", name=choose).check()
     dialog.locator("[type=submit]").click()
     expect(page.locator("#notice")).to_contain_text(said)
     expect(dialog).to_have_count(0)
@@ -50,33 +52,37 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(state).to_have_text("On it: Grace")
     press(page, "Undo")
     expect(state).to_have_text("On it: Ada Lovelace")
-    do(page, ["Write a note"], {"Note": "<b>the provider</b> is down"}, "to the timeline")
+    do(page, ["Add note"], {"Note": "<b>the provider</b> is down"}, "to the timeline")
     expect(page.locator("#latest")).to_contain_text("<b>the provider</b> is down")
     page.get_by_label("Question").fill("what about the provider?")
     press(page, "Ask")
     expect(page.locator("#ask li")).to_contain_text("Note by Ada Lovelace")
     do(page, ["More", "Change title or severity"], {"Title": f"Cards fail {name}"}, "Saved")
     expect(page.locator("h1")).to_have_text(f"Cards fail {name}")
+    expect(page).to_have_title(re.compile(f"Cards fail {name}"))
+    expect(page.locator("#firing h3")).to_have_text(name)
     for control, fields, shown in (("Snooze", {}, "Snoozed"), ("Silence", {"Reason": "work"}, "Silenced")):
         do(page, ["More", control], fields, re.compile(shown, re.IGNORECASE))
         expect(state).to_contain_text(shown)
         press(page, "Undo")
         expect(state).to_have_text("On it: Ada Lovelace")
-    press(page, "More", "Run an action").get_by_label("Action").select_option("scale_out")
-    press(page).get_by_label("Arguments").fill("factor=3")
-    press(page).get_by_label("Reason").fill("more load")
-    expect(press(page, "Run the action")).to_contain_text("Nothing is set up to run this: Scale out")
+    expect(press(page, "More", "Run an action").get_by_role("link")).to_have_attribute("href", "/ops/setup#actions")
     assert axe(page) == []
     page.keyboard.press("Escape")
 
     page.get_by_role("link", name="What if").click()
     press(page, "Vote again")
     expect(page.locator("#left-out")).to_contain_text("no vote to repeat")
-    do(page, ["Close"], {}, "Closed")
+    closing = press(page, "More", "Close without a fix")
+    expect(closing).to_contain_text("1 alert is still firing.")
+    expect(closing.locator(":checked")).to_have_count(0)
+    do(page, [], {}, "Closed", choose="False alarm")
+    expect(page.locator("#notice")).to_contain_text(f"Cards fail {name}")
     page.get_by_role("link", name="Postmortem").click()
+    expect(page.locator("#notice")).to_be_empty()
     expect(page.locator(".prose")).to_contain_text("false alarm")
     written = "# Ours, 100 %\n\n<script>x</script>\n\n- [ ] Call them"
-    do(page, ["Edit"], {"Markdown": written}, "saved")
+    do(page, ["Edit"], {"Markdown": written}, "Saved")
     expect(page.locator("#action-items li")).to_have_text("Call them")
     expect(page.locator(".prose")).to_contain_text("<script>x</script>")
     with page.expect_download() as download:
@@ -89,7 +95,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     assert download.value.path().read_bytes().startswith(b"%PDF")
     page.get_by_role("link", name="Public", exact=True).click()
     expect(page.locator("#postmortem")).to_contain_text("the status page is off")
-    do(page, ["Edit and publish"], {}, "public postmortem is saved")
+    do(page, ["Edit and publish"], {}, "Published the postmortem")
     expect(page.locator("#versions")).to_contain_text("Published by Ada Lovelace")
     expect(page.locator(".prose")).to_contain_text("of our service on")
     assert viewer.errors == []
@@ -99,14 +105,17 @@ def test_a_new_incident_announces_itself_and_can_be_merged_and_split_off_again(s
     first, name = opened(server)
     page = viewer.open(f"/ops/incidents/{first}?tab=evidence")
     sign_in(page)
-    second, other = opened(server)
+    page.clock.install()
+    _, other = opened(server)
     expect(page.locator("#news")).to_contain_text(other)
     expect(page.locator("h1")).to_contain_text(name)
-    fields = {"link or id": f"{server.url}/ops/incidents/{second}?tab=now", "Reason": "one outage"}
-    do(page, ["More", "Merge another into this one"], fields, "in this incident now")
+    do(page, ["More", "Merge with another incident"], {"Search": other}, "into this incident", choose=other)
     expect(page.locator("#alerts li")).to_have_count(2)
-    do(page, ["Move or split off"], {"Reason": "two after all"}, "Split off")
+    do(page, ["Move"], {"Reason": "two after all"}, "to the new incident", choose="A new incident")
     expect(page.locator("#alerts li")).to_have_count(1)
+    page.mouse.move(0, 0)
+    page.clock.run_for(11_000)
+    expect(page.locator("#notice")).to_be_empty()
     assert viewer.errors == []
 
 
@@ -122,7 +131,7 @@ def test_transparency_lists_a_real_incident_for_visitors_only_once_it_is_public(
 
 
 def test_an_unknown_incident_is_said_to_be_unknown(viewer):
-    expect(viewer.open("/ops?incident=<b>none").locator("h1")).to_have_text("There is no such incident")
+    expect(viewer.open("/ops?incident=<b>none").locator("h1")).to_have_text("Incident not found")
 
 
 def test_the_browser_notifies_of_a_new_incident_while_the_tab_is_in_the_background(server, viewer):
@@ -165,9 +174,9 @@ def test_an_action_item_becomes_an_issue(browser, tmp_path, request):
         server.start(IC_GITHUB_URL=github.url, IC_GITHUB_ISSUES_REPOSITORY="acme/shop", IC_GITHUB_TOKEN="hidden")
         page = viewer.open(f"/ops/incidents/{opened(server)[0]}?tab=postmortem")
         sign_in(page)
-        do(page, ["More", "Close the incident"], {}, "Closed")
+        do(page, ["More", "Close without a fix"], {}, "Closed", choose="False alarm")
         expect(page.locator(".prose")).to_contain_text("false alarm")
-        do(page, ["Edit"], {"Markdown": "- [ ] Call them"}, "saved")
+        do(page, ["Edit"], {"Markdown": "- [ ] Call them"}, "Saved")
         expect(page.locator("#action-items li")).to_contain_text("Call them")
         press(page, "Create in GitHub")
         expect(page.get_by_role("link", name="Open the issue")).to_have_attribute("href", url)

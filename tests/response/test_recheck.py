@@ -23,7 +23,8 @@ from incident_commander.response.people.silences import end_silence, set_silence
 from incident_commander.response.snapshots import load_snapshot
 from incident_commander.response.stage_context import load_record
 from incident_commander.telemetry.sources import Sources
-from incident_commander.views.pages.incident import IncidentData, tab_view
+from incident_commander.views.pages.incident import tab_view
+from incident_commander.views.pages.incident_data import IncidentData
 
 from ..agents.shop import CALM, LEAKING, OVERLOADED, SEARCH, TOPOLOGY, TORN, Shop, deploy
 from ..store.databases import Home, sqlite_home
@@ -95,12 +96,13 @@ async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
         assert await watched.half_an_hour_later() == ""
         assert (await watched.record()).events[-1].sequence <= record.events[-1].sequence + 2  # notifications
         await post(watched.serving, LABELS, status="resolved")
-        assert "no telemetry is connected" in (await ended(watched.serving, watched.id)).postmortem
+        assert "No metrics are connected" in (await ended(watched.serving, watched.id)).postmortem
     assert (record.incident.status, record.all_ballots, record.plans) == ("escalated", (), ())
     now, decision = page(watched, record, "now"), page(watched, record, "decision")
-    for said in (record.status_reason, now.answers.doing, decision.quorum.reason, now.timeline[0].detail):
-        assert "o telemetry is connected" in said
-        assert "IC_PROMETHEUS_URL" in said
+    for said in (record.status_reason, now.answers.obstacle.reason, decision.quorum.reason, now.timeline[0].detail):
+        assert "No metrics are connected" in said
+    assert now.answers.obstacle.href == "/ops/setup#metrics"
+    assert (now.plots, page(watched, record, "evidence").hypotheses) == ((), ())
 
 
 async def test_a_drill_with_a_faulty_agent_needs_no_telemetry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -30,7 +30,8 @@ from incident_commander.views.ai import AiState, ai_view
 from incident_commander.views.board import agent_row, figure_row
 from incident_commander.views.ops import OpsView
 from incident_commander.views.pages.address import TABS
-from incident_commander.views.pages.incident import IncidentData, tab_view, top_view
+from incident_commander.views.pages.incident import tab_view, top_view
+from incident_commander.views.pages.incident_data import IncidentData
 from tests.api.used import asked_for, called, reported
 
 BEGAN = datetime(2026, 1, 2, 14, 0, tzinfo=UTC)

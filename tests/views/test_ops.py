@@ -44,7 +44,7 @@ def test_the_head_tells_simulated_time_from_the_wall_clock() -> None:
 
 def test_an_alert_through_two_doors_is_one_row_with_both_and_the_reason_it_was_grouped() -> None:
     (row,) = story.view().alerts
-    assert row.sources == "alertmanager + prometheus"
+    assert row.sources == "alertmanager and prometheus"
     assert row.reason == "first alert of this incident"
     assert row.summary == story.HOSTILE, "text is passed on as it is; the page shows it as text"
 
@@ -94,7 +94,7 @@ def test_the_action_stands_with_its_certificate_and_policy() -> None:
     assert (action.state, action.state_text) == ("applied", "Carried out")
     assert action.text == "Raise the connection pool of orders-db (size 80)"
     assert action.certificate == story.RAISE_POOL.digest
-    assert action.certificate_text.startswith("5 signed ballots, 4 of 5 needed")
+    assert action.certificate_text.startswith("5 of 5 agents signed it at")
     assert action.policy == "Allow: reversible (practice.raise_pool)"
 
 
@@ -118,15 +118,15 @@ def test_a_check_with_nothing_to_see_does_not_invent_a_value() -> None:
 
 def test_predictions_carry_their_outcome() -> None:
     (prediction,) = story.view().predictions
-    assert (prediction.text, prediction.state_text) == ("checkout-api error above 5%", "Hit")
-    assert prediction.cost == "then $412.50 a minute"
+    assert (prediction.text, prediction.state_text) == ("checkout-api error above 5%", "Correct")
+    assert prediction.cost == "would cost $412.50 per minute"
     (open_one,) = story.view(until=9).predictions
     assert open_one.state == "pending"
 
 
 def test_an_update_is_never_shown_as_sent_when_it_was_not() -> None:
     (update,) = story.view().updates
-    assert update.delivered == "Only on the timeline: no channel is configured"
+    assert update.delivered == "Not sent, because no notification channel is set up"
 
 
 def test_gaps_of_stages_and_diagnosis_are_listed_once() -> None:

@@ -2,7 +2,7 @@
 
 import math
 import tomllib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -36,6 +36,21 @@ def sentence(identifier: str) -> str:
     """`awaiting_approval` as `Awaiting approval`."""
     text = words(identifier)
     return text[:1].upper() + text[1:]
+
+
+def as_sentence(clause: str) -> str:
+    """A clause or a person's words with a capital and a full stop. A sentence and an empty text stay as they are."""
+    return full_stop(clause[:1].upper() + clause[1:])
+
+
+def full_stop(clause: str) -> str:
+    """The text with one mark at its end, for a sentence that ends in an error message or a person's words."""
+    return clause if not clause or clause.endswith((".", "?", "!", "…")) else f"{clause}."
+
+
+def listed(names: Sequence[str]) -> str:
+    """`checkout, cart and search`."""
+    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
 def number(value: float) -> str:

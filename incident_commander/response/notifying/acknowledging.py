@@ -44,7 +44,7 @@ async def _due(unit: Unit, incident_id: IncidentId, pagers: Collection[str]) -> 
     channels = [name for name in known.channels if name in pagers]
     if not channels or (len(channels) == 1 and last.payload.get("reason") == ACKNOWLEDGED):
         return None
-    now, line = datetime.now(UTC), f"{incident.taken_by} has it."
+    now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by}."
     notification = Notification(
         incident_id=incident_id,
         audience="on_call",

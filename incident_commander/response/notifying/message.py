@@ -227,22 +227,27 @@ def _ending(record: IncidentRecord) -> str:
 
 
 def needed_line(record: IncidentRecord) -> str:
+    """Who has acknowledged the incident, and what the reader has to do."""
+    taken_by = "" if phase_of(record) in ("fixed", "over") else record.incident.taken_by
+    return (f"Acknowledged by {one_line(taken_by, 60)}. " if taken_by else "") + next_step(record)
+
+
+def next_step(record: IncidentRecord) -> str:
     """What the reader has to do."""
-    phase, taken_by = phase_of(record), record.incident.taken_by
+    phase, incident = phase_of(record), record.incident
     if phase in ("fixed", "over"):
         return "Nothing is needed from you."
-    has_it = f"{one_line(taken_by, 60)} has it. " if taken_by else ""
     if phase == "needs_approval" and record.request is not None:
         until = f"{record.request.expires_at:%d %b %H:%M} UTC"
-        return f"{has_it}Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
+        return f"Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
     if phase != "needs_person":
-        if record.incident.severity in URGENT and not taken_by and record.incident.practice_run is None:
+        if incident.severity in URGENT and not incident.taken_by and incident.practice_run is None:
             return "The agents are working on it. Acknowledge the incident so that it is not escalated further."
-        return f"{has_it}The agents are at work; nothing is needed from you yet."
+        return "The agents are at work; nothing is needed from you yet."
     suggested = _suggested(record)
     if suggested is not None:
-        return f"{has_it}Suggested, for a person to do: {text.plan_text(suggested)}"
-    return f"{has_it}{_next_look(record.diagnosis)}"
+        return f"Suggested, for a person to do: {text.plan_text(suggested)}"
+    return _next_look(record.diagnosis)
 
 
 def _suggested(record: IncidentRecord) -> Plan | None:

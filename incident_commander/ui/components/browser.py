@@ -41,6 +41,14 @@ class TabTitle(_InBrowser):
     text: rx.Var[str]
 
 
+class LongName(_InBrowser):
+    """A text in which long names such as `KubePersistentVolumeFillingUp` wrap between their words."""
+
+    tag = "LongName"
+
+    text: rx.Var[str]
+
+
 class IfCurrent(_InBrowser):
     """Shows its first child if the browser is at `path`, and otherwise its second."""
 

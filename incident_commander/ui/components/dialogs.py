@@ -20,14 +20,20 @@ def dialog(name: str, title: str, *children: rx.Component, kind: str = "", **att
 
 
 def opener(
-    label: rx.Component | rx.Var[str] | str, name: str, style: str = "secondary", /, **fill: object
+    label: rx.Component | rx.Var[str] | str,
+    name: str,
+    style: rx.Var[str] | str = "secondary",
+    on_click: object = None,
+    /,
+    **fill: object,
 ) -> rx.Component:
-    """A button that opens a dialog, after setting its fields to `fill`."""
+    """A button that opens a dialog, after setting its fields to `fill`. `on_click` fetches what the dialog shows."""
     return rx.el.button(
         label,
         type="button",
         class_name=style,
         aria_haspopup="dialog",
         data_opens=name,
+        on_click=on_click,
         data_fill=rx.Var.create(fill).to_string(),
     )

@@ -120,10 +120,16 @@ def choice(label: str, name: str, options: Iterable[tuple[str, str]], **attribut
     )
 
 
+def option(name: str, value: str, title: rx.Component | str, *more: rx.Component, **attributes: object) -> rx.Component:
+    """One of the choices of a field, of which a person must pick one; `more` explains it."""
+    radio = rx.el.input(type="radio", name=name, value=value, required=True)
+    return rx.el.label(radio, rx.el.strong(title), *more, class_name="option", **attributes)
+
+
 def submit(label: str, control: str, kind: str = "primary") -> rx.Component:
     """The button that submits a control's form; disabled while a control is working."""
     return rx.el.button(
-        rx.cond(OperatorState.busy == control, "One moment", label),
+        rx.cond(OperatorState.busy == control, "Working…", label),
         type="submit",
         class_name=kind,
         aria_disabled=OperatorState.busy != "",  # `disabled` would drop the focus

@@ -21,19 +21,19 @@ def _approval(row: ApprovalRow) -> rx.Component:
         rx.el.div(rx.el.h2(row.text), _summary(row)),
         rx.el.div(
             opener("Deny", "deny", "danger"),
-            rx.cond(IS_REAL, opener("I'll do it", "by-hand")),
+            rx.cond(IS_REAL, opener("Fix it myself", "by-hand")),
             opener("Approve", "approve", "primary"),
             class_name="buttons",
         ),
         _approve(row),
-        _deny(row, "deny", "Deny", reason("Reason to deny")),
+        _deny(row, "deny", "Deny", reason("Why are you denying it?")),
         _deny(
             row,
             "by-hand",
-            "Do it by hand",
-            rx.el.p("The agents will not run this plan, and the incident is yours."),
+            "Fix it myself",
+            rx.el.p("The agents will not run this plan, and you acknowledge the incident."),
             hidden("take", "yes"),
-            hidden("reason", "I do it by hand"),
+            hidden("reason", "I will fix it myself."),
         ),
         key=row.plan,
         class_name="approval",
@@ -64,18 +64,20 @@ def _approve(row: ApprovalRow) -> rx.Component:
             class_name="facts stacked",
         ),
         expandable(
-            "Why you are asked, and the fingerprint of this plan",
+            "Why this needs approval",
             rx.el.p(row.reason),
             rx.el.p(row.votes, ". Answer by ", row.expires, " UTC."),
-            rx.el.code(row.plan),
+            rx.el.p("Plan fingerprint: ", rx.el.code(row.plan)),
         ),
         control_form(
             _about(row),
             expandable(
                 "Change the arguments, or add a reason",
-                rx.cond(row.arguments, rx.el.p("The agents vote again on a changed plan.", class_name="muted")),
+                rx.cond(
+                    row.arguments, rx.el.p("If you change the plan, the agents vote on it again.", class_name="muted")
+                ),
                 rx.foreach(row.arguments, _argument),
-                reason("Reason to approve (optional)", required=False),
+                reason("Reason (optional)", required=False),
             ),
             rx.el.label(
                 rx.el.input(type="checkbox", name="class"),

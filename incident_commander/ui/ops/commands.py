@@ -10,6 +10,7 @@ from pydantic import TypeAdapter
 from ...access import reason_of
 from ...actions.catalogue import load_catalogue
 from ...domain.base import Fingerprint, IncidentId
+from ...domain.incident import SILENCE_AFTER_RESOLVE
 from ...domain.manual import Closure
 from ...domain.plan import Argument
 from ...domain.texts import wording as text
@@ -63,11 +64,11 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
             until = _after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
             await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
             return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("Ended the snooze.")
-        case "close":
+        case "close" | "resolve":
             return await _close(operations, key, by, form)
         case "reopen":
             await operations.manual.reopen(key, by, reason_of(form["reason"]))
-            return Done("Reopened.", {"do": "close", "reason": "it was reopened by mistake"})
+            return Done("Reopened.", {"do": "close", "closure": "", "reason": "it was reopened by mistake"})
         case "investigate":
             await operations.manual.investigate(key, by, "on the incident's page")
             return Done("The agents are investigating again.")
@@ -78,28 +79,44 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
         case "postmortem":
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
             await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
-            return Done("The postmortem is saved.")
+            return Done("Saved the postmortem.")
         case "publish":
             public = requests.PostmortemAsked.model_validate({name: form[name] for name in ("markdown", "revision")})
             await edits.publish_postmortem(database, key, by, public)
-            return Done("The public postmortem is saved." if public.markdown else "It is withdrawn.")
+            return Done("Published the postmortem." if public.markdown else "Withdrew the public postmortem.")
         case "issue":
-            return Done(f"Created: {(await operations.action_items.create(key, form['item'], by)).url}")
+            return Done(f"Created the issue {(await operations.action_items.create(key, form['item'], by)).url}")
         case "order" | "plan":
             order = await operations.orders.give(key, by, _order(form))
-            return Done(f"Ordered: {text.plan_text(order.plan)}.")
+            return Done(f"The action will run next: {text.plan_text(order.plan)}.")
         case "merge" | "move":
             return await _regroup(operations, key, by, form)
     raise ValueError(f"there is no command {form['do'][:40]!r}")
 
 
+def argument_field(action: str, argument: str) -> str:
+    """The name of the form's field for an argument of an action."""
+    return f"argument:{action}:{argument}"
+
+
 async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
-    closure = TypeAdapter[Closure | None](Closure | None).validate_python(form["closure"] or None)
-    reason = reason_of(form["reason"], required=closure is None)
-    closed = await operations.manual.close(key, by, reason, closure, alerts_ended=form["alerts"] == "ended")
-    notice = "Closed."
+    fixed, manual = form["do"] == "resolve", operations.manual
+    closure = TypeAdapter[Closure | None](Closure | None).validate_python(
+        "fixed_by_hand" if fixed else form["closure"] or None
+    )
+    if closure is None and not form["reason"].strip():
+        raise ValueError("Choose a reason for closing the incident, or describe it under Details.")
+    closed = await manual.close(
+        key,
+        by,
+        reason_of(form["reason"], required=False),
+        closure,
+        silence=min(manual.silence, SILENCE_AFTER_RESOLVE) if fixed else None,
+        alerts_ended=bool(form["alerts_ended"]),
+    )
+    notice = "Resolved." if fixed else "Closed."
     if closed.silenced_until is not None:
-        notice += f" It reopens at {closed.silenced_until:%d %b %H:%M} UTC if its alerts are still firing then."
+        notice += f" It reopens at {closed.silenced_until:%H:%M} UTC if an alert still fires."
     return Done(notice, {"do": "reopen", "reason": "it was closed by mistake"})
 
 
@@ -115,16 +132,25 @@ async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> 
 
 
 async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
-    database, context, reason = operations.database, await operations.intake.live_context(), reason_of(form["reason"])
-    other = incident_named(form["other"])
+    database, context, other = (
+        operations.database,
+        await operations.intake.live_context(),
+        incident_named(form["other"]),
+    )
+    reason = reason_of(form["reason"], required=False) or ("same problem" if other else "separate problem")
     if form["do"] == "merge":
+        if not other:
+            raise ValueError("Choose the incident to merge into this one.")
+        async with database.read() as unit:
+            title = (await unit.incidents.get(other)).title
         await merge(database, context, key, other, by, reason, learn=True)
-        return Done(f"The alerts of {other} are in this incident now.")
+        return Done(f"Merged “{title}” into this incident.")
     alert = Fingerprint(form["fingerprint"])
     if other:
-        return Done(f"Moved to {(await move(database, context, key, alert, other, by, reason)).title}.")
+        return Done(f"Moved the alert to “{(await move(database, context, key, alert, other, by, reason)).title}”.")
     new = await split(database, context, key, [alert], by, reason)
-    return Done(f"Split off as {new.title}.", {"do": "merge", "other": new.id, "reason": "it was split by mistake"})
+    undo = {"do": "merge", "other": new.id, "reason": "it was split off by mistake"}
+    return Done(f"Moved the alert to the new incident “{new.title}”.", undo)
 
 
 def _after(duration: str, start: datetime) -> datetime:
@@ -149,8 +175,14 @@ def _order(form: Form) -> requests.OrderAsked:
     )
     known = load_catalogue()[asked.action].arguments if asked.action else {}
     arguments: dict[str, Argument] = {}
-    for pair in filter(str.strip, form["arguments"].split(",")):
-        name, _, value = (part.strip() for part in pair.partition("="))
-        is_number = name in known and known[name].type == "number"
-        arguments[name] = TypeAdapter(float).validate_python(value) if is_number else value
+    for name, spec in known.items():
+        if written := form[argument_field(form["action"], name)].strip():
+            arguments[name] = _number(name, written) if spec.type == "number" else written
     return asked.updated({"arguments": arguments})
+
+
+def _number(name: str, written: str) -> float:
+    try:
+        return float(written)
+    except ValueError as error:
+        raise ValueError(f"{text.sentence(name)} must be a number such as 1.5, not {written[:40]!r}.") from error

@@ -34,7 +34,7 @@ def ballots() -> rx.Component:
             rx.cond(
                 quorum.reason != "",
                 rx.el.p(quorum.reason, class_name="muted"),
-                empty("No vote yet. Five agents vote when plans are proposed, and 4 of 5 must agree on one."),
+                empty("The agents have not voted yet. A fix runs only if 4 of 5 agents agree on it."),
             ),
         ),
         name="ballots",
@@ -77,17 +77,16 @@ def action() -> rx.Component:
                 rx.el.dl(
                     rx.cond(done.policy != "", fact("Policy", done.policy)),
                     rx.cond(done.approval != "", fact("Approval", done.approval)),
-                    rx.cond(done.certificate_text != "", fact("Certificate", done.certificate_text)),
+                    rx.cond(done.certificate_text != "", fact("Authorised by", done.certificate_text)),
                     rx.cond(done.rollback_state != "", fact(done.rollback_state, done.rollback)),
                     class_name="facts stacked",
                 ),
-                rx.cond(done.certificate != "", expandable("Fingerprint of this plan", rx.el.code(done.certificate))),
+                rx.cond(done.certificate != "", expandable("Plan fingerprint", rx.el.code(done.certificate))),
             ),
-            empty("No action yet. An action needs 4 of 5 votes, and the policy must allow it."),
+            empty("No action has run. An action needs 4 of 5 votes, and the policy must allow it."),
         ),
         rx.cond(done.told_only & IS_STORED, advice(LiveState.head.id)),
-        rx.el.h3("Checks, set before the action"),
-        rows(LiveState.checks, _check, empty("None, since no action has begun."), class_name="rows checks"),
+        rows(LiveState.checks, _check, heading=rx.el.h3("Checks defined before the action"), class_name="rows checks"),
         name="action",
     )
 
@@ -96,8 +95,8 @@ def _check(row: CheckRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(chip(row.state_text, row.state, "status"), rx.el.span(row.text), class_name="row-line"),
         rx.el.p(
-            rx.cond(row.observed != "", rx.el.span("last value ", rx.el.strong(row.observed))),
-            rx.cond(row.guard, rx.el.span("guard: must not get worse")),
+            rx.cond(row.observed != "", rx.el.span("Last value: ", rx.el.strong(row.observed))),
+            rx.cond(row.guard, rx.el.span("This must not get worse.")),
             rx.cond(row.reason != "", rx.el.span(row.reason)),
             class_name="row-meta",
         ),
@@ -109,7 +108,7 @@ def plans() -> rx.Component:
     """The candidate plans with their votes."""
     return panel(
         "Plans",
-        rows(LiveState.plans, _plan, empty("No plan yet."), class_name="rows plans"),
+        rows(LiveState.plans, _plan, empty("No fix has been proposed."), class_name="rows plans"),
         name="plans",
         aside=rx.cond(IS_OPEN, opener("Run another action", "order", "quiet-button", target=LiveState.about.service)),
     )
@@ -119,13 +118,13 @@ def _plan(row: PlanRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.strong(row.text),
-            rx.cond(row.chosen, chip("chosen", "met", "status")),
+            rx.cond(row.chosen, chip("Chosen", "met", "status")),
             rx.el.span(row.votes_text, class_name="muted"),
             class_name="row-line",
         ),
         rx.el.p(row.rationale),
         rx.el.p(
-            rx.cond(row.addresses != "", rx.el.span("for ", row.addresses)),
+            rx.cond(row.addresses != "", rx.el.span("Fixes: ", row.addresses)),
             rx.cond(row.undo != "", rx.el.span(row.undo)),
             class_name="row-meta",
         ),
@@ -137,8 +136,8 @@ def _plan(row: PlanRow) -> rx.Component:
 def predictions() -> rx.Component:
     """The predictions, and whether they came true."""
     return panel(
-        "Predictions, if nobody acts",
-        rows(LiveState.predictions, _prediction, empty("No predictions.")),
+        "What happens if nobody acts",
+        rows(LiveState.predictions, _prediction, empty("No further failure is predicted.")),
         name="predictions",
     )
 
@@ -147,7 +146,7 @@ def _prediction(row: PredictionRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(chip(row.state_text, row.state, "status"), rx.el.span(row.text), class_name="row-line"),
         rx.el.p(
-            rx.el.span("by ", row.by),
+            rx.el.span("by ", row.by, " UTC"),
             rx.el.span("probability ", row.probability_text),
             rx.cond(row.cost != "", rx.el.span(row.cost)),
             class_name="row-meta",
@@ -161,8 +160,8 @@ def _prediction(row: PredictionRow) -> rx.Component:
 def updates() -> rx.Component:
     """The updates sent to people."""
     return panel(
-        "Updates",
-        rows(by_row(LiveState.updates), _update, empty("No update sent yet.")),
+        "Notifications",
+        rows(by_row(LiveState.updates), _update, empty("No notification has been sent.")),
         name="updates",
     )
 
@@ -170,7 +169,9 @@ def updates() -> rx.Component:
 def _update(row: UpdateRow) -> rx.Component:
     return rx.el.li(
         rx.el.details(
-            rx.el.summary(rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, class_name="muted")),
+            rx.el.summary(
+                rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, " UTC", class_name="muted")
+            ),
             rx.el.div(row.body, class_name="document", tab_index=0),
         ),
         rx.el.p(row.delivered, class_name="row-meta", data_bad=row.failed),

@@ -1,18 +1,17 @@
-"""The panels on the incident shown: stages, alerts, root cause, changes, hints, missing telemetry and timeline."""
+"""The panels on the incident shown: stages, root cause, changes, hints, missing telemetry and timeline."""
 
 import reflex as rx
 
-from ...views.alerts import AlertRow
 from ...views.findings import EvidenceRow, GapRow, HypothesisRow
 from ...views.incident import StageRow
 from ...views.ops import ChangeRow, HintRow
+from ...views.pages.inaction import METRICS
 from ..components.badges import chip, provenance
-from ..components.dialogs import opener
 from ..components.panels import empty, panel, rows
 from ..components.timeline import event
 from ..hosting.links import server_link
 from ..live import by_row
-from .people import IS_OPEN, IS_REAL, IS_STORED, command
+from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, command
 from .state import LiveState
 
 
@@ -32,49 +31,6 @@ def _stage(row: StageRow) -> rx.Component:
     )
 
 
-def alerts() -> rx.Component:
-    """The alerts of this incident, with their sources and why they were grouped."""
-    return panel(
-        "Alerts",
-        rows(by_row(LiveState.alerts), _alert, empty("No alerts are stored with this incident.")),
-        name="alerts",
-    )
-
-
-def _alert(row: AlertRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.div(
-            chip(row.status, row.status, "status"),
-            rx.el.strong(row.name),
-            rx.el.span(row.service),
-            class_name="row-line",
-        ),
-        rx.cond(row.summary != "", rx.el.p(row.summary)),
-        rx.el.p(
-            rx.el.span(row.severity),
-            rx.el.span("via ", row.sources),
-            rx.el.time("since ", row.began),
-            class_name="row-meta",
-        ),
-        rx.cond(row.reason != "", rx.el.p("Grouped: ", row.reason, class_name="muted")),
-        rx.cond(
-            IS_OPEN,
-            rx.el.div(
-                opener(
-                    "Silence",
-                    "silence",
-                    "quiet-button",
-                    alert=row.name,
-                    service=row.own_service,
-                    environment=LiveState.head.environment,
-                ),
-                opener("Move or split off", "move", "quiet-button", fingerprint=row.fingerprint, shown=row.name),
-                class_name="buttons",
-            ),
-        ),
-    )
-
-
 def hypotheses() -> rx.Component:
     """The ranked root causes, with evidence that can be expanded."""
     return panel(
@@ -82,13 +38,16 @@ def hypotheses() -> rx.Component:
         rows(
             by_row(LiveState.hypotheses),
             _hypothesis,
-            empty("No cause yet: the diagnosis has not finished, or found none."),
+            empty("No possible cause has been found."),
             ordered=True,
             class_name="hypotheses",
         ),
         rx.cond(
             LiveState.hypotheses,
-            rx.el.p("The rest: nothing is wrong, or a cause that was not seen.", class_name="row-meta"),
+            rx.el.p(
+                "The remaining probability is that nothing is wrong, or that the cause is not in the data.",
+                class_name="row-meta",
+            ),
         ),
         rows(LiveState.hints, _hint, heading=rx.el.h3("Hints")),
         name="hypotheses",
@@ -126,7 +85,7 @@ def _evidence(row: EvidenceRow) -> rx.Component:
         rx.el.p(row.what),
         rx.el.p(
             rx.el.span(row.signal),
-            rx.el.time(row.at),
+            rx.el.time(row.at, " UTC"),
             rx.el.span(row.strength, " evidence", title=row.weight),
             provenance(row.kind, row.source),
             class_name="row-meta",
@@ -142,7 +101,13 @@ def _hint(row: HintRow) -> rx.Component:
 def changes() -> rx.Component:
     """The deploys and other changes that the diagnosis read."""
     return panel(
-        "Changes", rows(LiveState.changes, _change, empty("None is stored with this incident.")), name="changes"
+        "Changes",
+        rows(
+            LiveState.changes,
+            _change,
+            empty("No deploys or other changes were found around the start of this incident."),
+        ),
+        name="changes",
     )
 
 
@@ -161,7 +126,15 @@ def _change(row: ChangeRow) -> rx.Component:
 
 def gaps() -> rx.Component:
     """The telemetry that could not be read."""
-    return panel("Not seen", rows(LiveState.gaps, _gap, empty("None: every configured source answered.")), name="gaps")
+    return panel(
+        "Missing data",
+        rows(LiveState.gaps, _gap, empty("No data is missing.")),
+        name="gaps",
+        aside=rx.cond(
+            IS_REAL & rx.Var.create(LiveState.gaps).bool(),
+            rx.el.a("Connect sources", href=METRICS, class_name="quiet-button"),
+        ),
+    )
 
 
 def _gap(row: GapRow) -> rx.Component:
@@ -186,11 +159,11 @@ def timeline() -> rx.Component:
         rx.cond(
             IS_STORED,
             rx.el.p(
-                "The newest events, in UTC. ",
-                server_link("All as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
+                "These are the newest events, with times in UTC. ",
+                server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
                 class_name="muted",
             ),
         ),
         name="timeline",
-        aside=rx.cond(IS_REAL, opener("Write a note", "note", "quiet-button")),
+        aside=add_note(),
     )

@@ -4,20 +4,19 @@ import reflex as rx
 
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
-from ..components.browser import TabTitle
+from ..components.browser import LongName, TabTitle
 from ..components.dialogs import opener
-from ..components.operator import SIGNED_IN
 from ..components.panels import columns, question, tabs
-from ..operator import OperatorState
 from . import decision, incident, people, review
 from .ai import ai_of_incident
 from .approvals import approvals
+from .firing import alerts
 from .frame import live_page, message
 from .incident_list import when
-from .now import now
+from .now import explanation, now
 from .state import LiveState
 
-_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest: nothing was done"}
+_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)"}
 
 
 def one_incident() -> rx.Component:
@@ -28,12 +27,14 @@ def one_incident() -> rx.Component:
         approvals(),
         tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident"),
         rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab),
+        rx.cond(people.IS_STORED, people.note()),
         rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs())),
         class_name="incident-page",
     )
     unknown = message(
-        rx.el.h1("There is no such incident"),
-        rx.el.p("The link may be incomplete, or from another installation: ", LiveState.missing, "."),
+        rx.el.h1("Incident not found"),
+        rx.el.p("The link may be incomplete, or from another installation."),
+        rx.el.p("Details: ", LiveState.missing, ".", class_name="muted"),
         rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
     )
     return live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
@@ -53,36 +54,63 @@ def _head() -> rx.Component:
             when(head),
             class_name="head-marks",
         ),
-        rx.el.h1(head.title, id="incident-title"),
+        rx.el.h1(LongName.create(text=head.title), id="incident-title"),
         rx.el.div(
-            rx.el.button("Copy link", type="button", class_name="secondary", data_copy=""),
-            rx.cond(people.IS_REAL, opener("More", "more")),
-            rx.cond(
-                people.IS_OPEN & ~head.asks,
-                rx.cond(
-                    SIGNED_IN & (head.taken_by == OperatorState.operator),
-                    opener("Close", "close", "primary"),
-                    people.command("Acknowledge", "take", "primary"),
-                ),
+            rx.el.button(
+                people.label("link", "Copy link"), type="button", class_name="secondary copy-link", data_copy=""
             ),
+            rx.cond(people.IS_REAL, opener(people.label("ellipsis", "More"), "more", "secondary more-button")),
+            rx.cond(people.IS_OPEN, opener(people.label("circle-check", "Resolve"), "resolve", "secondary resolve")),
+            rx.cond(people.IS_STORED & ~about.ended, _acknowledge()),
             class_name="buttons",
         ),
         id="incident",
     )
 
 
+def _acknowledge() -> rx.Component:
+    """The button becomes a plain text when it is pressed, so that a second tap does nothing."""
+    head = LiveState.head
+    style = rx.cond(head.asks, "secondary acknowledge", "primary acknowledge")
+    return rx.cond(
+        head.taken_by == "",
+        people.command(people.label("hand", "Acknowledge"), "take", style),
+        rx.el.span(people.label("check", "Acknowledged"), class_name="acknowledge"),
+    )
+
+
+def _any(items: tuple[object, ...]) -> rx.Var[bool]:
+    return rx.Var.create(items).bool()
+
+
 def _tab() -> rx.Component:
+    blind = LiveState.about.blind
+    sees = blind.reason == ""
     shown = {
         "evidence": (
-            "What points to this cause, and what was not seen?",
-            columns(
-                [incident.hypotheses(), decision.predictions(), ai_of_incident()],
-                [incident.alerts(), incident.changes(), incident.gaps()],
+            "What points to the root cause, and which data is missing?",
+            rx.cond(
+                sees,
+                columns(
+                    [incident.hypotheses(), decision.predictions(), ai_of_incident()],
+                    [alerts(), incident.changes(), incident.gaps()],
+                ),
+                rx.fragment(
+                    explanation(blind),
+                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), incident.hypotheses()),
+                    rx.cond(LiveState.changes, incident.changes()),
+                    alerts(),
+                    ai_of_incident(),
+                ),
             ),
         ),
         "decision": (
             "What was decided, by whom, and did it work?",
-            rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), incident.stages()),
+            rx.cond(
+                sees | _any(LiveState.plans) | (LiveState.action.text != ""),
+                rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), incident.stages()),
+                rx.fragment(rx.el.p("The agents proposed no fix and did not vote."), explanation(blind)),
+            ),
         ),
         "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
         "postmortem": (

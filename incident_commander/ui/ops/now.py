@@ -1,83 +1,100 @@
-"""The tab Now: the five answers, the metric that went wrong, the affected services, and a question."""
+"""The tab Now: the situation, the plots, the firing alerts, the affected services, and a question."""
 
 import reflex as rx
 
 from ...views.findings import EvidenceRow, HypothesisRow, PredictionRow
-from ...views.pages.now import LinkRow
+from ...views.pages.inaction import Obstacle
 from ...views.pages.questions import LONGEST_QUESTION, Fact
 from ...views.pages.topology import Node
 from ..components.badges import provenance
-from ..components.browser import LocalTime
 from ..components.charts import plot
-from ..components.dialogs import opener
+from ..components.icons import icon
 from ..components.operator import hidden, outcome
-from ..components.panels import empty, fact, panel, rows
+from ..components.panels import fact, panel, rows
 from ..components.timeline import event
 from ..live import by_row
-from .people import IS_REAL
+from .firing import firing, links
+from .people import add_note
 from .people_state import InquiryState
 from .state import LiveState
 
 
 def now() -> rx.Component:
-    """The first screen of an incident."""
+    """The first screen of an incident. Panels without data are left out."""
     latest = panel(
-        "Latest",
+        "Latest (UTC)",
         rows(by_row(LiveState.timeline), event, ordered=True, class_name="timeline"),
         name="latest",
-        aside=rx.cond(IS_REAL, opener("Write a note", "note", "quiet-button")),
+        aside=add_note(),
     )
     return rx.el.div(
-        rx.el.div(_answers(), _plots(), _topology(), class_name="column"),
-        rx.el.div(_why(), _ask(), latest, class_name="column"),
+        rx.el.div(_answers(), _plots(), firing(), _topology(), class_name="column"),
+        rx.el.div(_why(), latest, _ask(), class_name="column"),
         class_name="main-and-side",
+    )
+
+
+def explanation(found: Obstacle) -> rx.Component:
+    """Why nothing was done, and how to change that."""
+    return rx.cond(
+        found.reason != "",
+        rx.el.div(
+            icon("info"),
+            rx.el.p(
+                rx.el.strong(found.reason),
+                " ",
+                found.remedy,
+                " ",
+                rx.cond(found.href != "", rx.el.a(found.link, href=found.href)),
+            ),
+            id="obstacle",
+            class_name="callout",
+        ),
     )
 
 
 def _answers() -> rx.Component:
     answers = LiveState.answers
+    successor = rx.el.a("Open the incident that has these alerts now", href=answers.successor)
     return rx.el.section(
-        rx.cond(answers.warning != "", rx.el.p(answers.warning, class_name="problem")),
+        rx.cond(
+            answers.warning != "",
+            rx.el.div(icon("triangle-alert"), rx.el.p(answers.warning), class_name="callout", data_tone="warn"),
+        ),
         rx.el.dl(
-            fact("Cause", answers.what),
-            fact("Since", LocalTime.create(at=answers.began)),
+            rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
+            fact("Root cause", rx.el.strong(answers.what)),
+            fact("Started", answers.began),
             fact("Affects", answers.affected),
             fact("Response", answers.doing),
-            fact("Your part", answers.needed),
-            rx.cond(answers.checked != "", fact("Last checked", LocalTime.create(at=answers.checked))),
+            fact(
+                "Next step",
+                rx.cond(answers.successor != "", successor, rx.fragment(answers.needed, links(answers.links))),
+            ),
+            rx.cond(answers.checked != "", fact("Last checked", answers.checked)),
         ),
-        rx.cond(answers.links, rx.el.div(rx.foreach(answers.links, _link), class_name="buttons")),
+        explanation(answers.obstacle),
         id="answers",
         class_name="panel",
-        aria_label="The situation",
+        aria_label="Summary",
     )
-
-
-def _link(link: LinkRow) -> rx.Component:
-    return rx.el.a(link.name, href=link.href, target="_blank", rel="noreferrer", class_name="quiet-button")
 
 
 def _plots() -> rx.Component:
     about = LiveState.about
-    return rx.el.section(
-        rx.el.h2("What went wrong", class_name="sr-only"),
-        rx.cond(
-            LiveState.plots,
-            rx.fragment(
-                rx.el.div(rx.foreach(by_row(LiveState.plots), plot), class_name="plots"),
-                rx.el.p(
-                    provenance(about.source_kind, about.source),
-                    "As of the last investigation; UTC.",
-                    class_name="row-meta",
-                ),
+    return rx.cond(
+        LiveState.plots,
+        rx.el.section(
+            rx.el.h2("Abnormal metrics", class_name="sr-only"),
+            rx.el.div(rx.foreach(by_row(LiveState.plots), plot), class_name="plots"),
+            rx.el.p(
+                provenance(about.source_kind, about.source),
+                "The plots end at the last check. Times are in UTC.",
+                class_name="row-meta",
             ),
-            empty(
-                "No plot: no abnormal metric is stored for this incident. ",
-                rx.el.a("Check the sources", href="/ops/system"),
-            ),
+            id="plots",
+            class_name="panel",
         ),
-        id="plots",
-        class_name="panel",
     )
 
 
@@ -99,9 +116,11 @@ def _topology() -> rx.Component:
                 style={"--rows": graph.rows, "--width": f"{graph.width}%"},
             ),
             rx.el.ol(rx.foreach(graph.path, _node), class_name="graph-path"),
-            rx.cond(graph.hidden > 0, rx.el.p(graph.hidden, " more are not drawn.", class_name="muted")),
+            rx.cond(
+                graph.hidden > 0, rx.el.p(graph.hidden, " more affected services are not shown.", class_name="muted")
+            ),
             name="topology",
-            aside=rx.el.span("callers first", class_name="muted"),
+            aside=rx.el.span("Callers come first", class_name="muted"),
         ),
     )
 
@@ -112,26 +131,26 @@ def _node(node: Node) -> rx.Component:
 
 
 def _why() -> rx.Component:
-    return panel(
-        "Why",
-        rx.cond(LiveState.hypotheses, rx.fragment(), empty("No cause is clear enough to be named.")),
+    predicted = fact("If nobody acts", rows(LiveState.predictions, _prediction, class_name=None))
+    why = panel(
+        "Key evidence",
         rx.el.dl(
             rx.foreach(by_row(LiveState.hypotheses), _reasons),
-            fact("Not seen", rx.cond(LiveState.unseen != "", LiveState.unseen, "Nothing.")),
-            rx.cond(
-                LiveState.predictions, fact("If nobody acts", rows(LiveState.predictions, _prediction, class_name=None))
-            ),
+            fact("Missing data", LiveState.unseen),
+            rx.cond(LiveState.predictions, predicted),
             class_name="facts stacked",
         ),
         name="why",
         aside=rx.el.a("All evidence", href="?tab=evidence", class_name="quiet-button"),
     )
+    return rx.cond(rx.Var.create(LiveState.hypotheses).bool() | rx.Var.create(LiveState.predictions).bool(), why)
 
 
 def _reasons(cause: HypothesisRow) -> rx.Component:
+    none = rx.el.span("No evidence contradicts this cause.")
     return rx.fragment(
         fact("For", rows(cause.evidence, _evidence, class_name="reasons")),
-        fact("Against", rows(cause.against, _evidence, rx.el.span("Nothing."), class_name="reasons")),
+        fact("Against", rows(cause.against, _evidence, none, class_name="reasons")),
     )
 
 
@@ -140,7 +159,7 @@ def _evidence(row: EvidenceRow) -> rx.Component:
 
 
 def _prediction(row: PredictionRow) -> rx.Component:
-    return rx.el.li(row.text, " by ", row.by, " (", row.probability_text, ")")
+    return rx.el.li(row.text, " by ", row.by, " UTC (", row.probability_text, ")")
 
 
 def _ask() -> rx.Component:
@@ -152,7 +171,7 @@ def _ask() -> rx.Component:
             rx.el.input(
                 name="question",
                 aria_label="Question",
-                placeholder="Did anything deploy?",
+                placeholder="What should I do?",
                 required=True,
                 max_length=LONGEST_QUESTION,
                 auto_complete="off",

@@ -1,63 +1,102 @@
 """The buttons and dialogs of what people do with an incident."""
 
-from typing import get_args
-
 import reflex as rx
 
-from ...actions.catalogue import load_catalogue
 from ...domain.alert import SEVERITIES
-from ...domain.manual import Closure
 from ...domain.texts.wording import sentence
 from ...response.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
 from ..components.dialogs import dialog, opener
-from ..components.operator import SIGNED_IN, choice, control_form, field, for_operators, hidden, problem, reason, submit
+from ..components.icons import icon
+from ..components.operator import (
+    SIGNED_IN,
+    choice,
+    control_form,
+    field,
+    for_operators,
+    hidden,
+    option,
+    problem,
+    reason,
+    submit,
+)
 from ..components.panels import expandable
-from ..operator import TOAST
+from ..operator import TOAST, OperatorState
+from .closing import close_fields, resolve_fields
 from .commands import DURATIONS
+from .ordering import action_fields, no_actions
 from .people_state import PeopleState
+from .picker import choices, picker_opener, search_field
 from .state import LiveState
 
 IS_REAL = LiveState.about.kind == "real"
 IS_STORED = IS_REAL | (LiveState.about.kind == "practice")
-IS_OPEN = IS_REAL & (LiveState.head.group != "over")
+IS_OPEN = IS_REAL & ~LiveState.about.ended
+_NAMED = ("resolve", "close", "merge")
+"""The commands whose dialog repeats the incident's title."""
 
 
-def command(label: rx.Var[str] | str, do: str, style: str = "quiet-button", /, **fields: object) -> rx.Component:
+def command(
+    text: rx.Component | rx.Var[str] | str, do: str, style: rx.Var[str] | str = "quiet-button", /, **fields: object
+) -> rx.Component:
     """A button that runs a command at once, on the incident shown unless `fields` name another."""
     run = PeopleState.command({"do": do, "incident": LiveState.head.id, **fields})  # type: ignore[misc]
     return rx.cond(
-        SIGNED_IN, rx.el.button(label, type="button", class_name=style, on_click=run), opener(label, "operator", style)
+        SIGNED_IN, rx.el.button(text, type="button", class_name=style, on_click=run), opener(text, "operator", style)
     )
+
+
+def label(symbol: str, text: str) -> rx.Component:
+    """The content of a button with an icon."""
+    return rx.fragment(icon(symbol), rx.el.span(text))
+
+
+def add_note() -> rx.Component:
+    """The button that opens `note`."""
+    return rx.cond(IS_STORED, opener(label("plus", "Add note"), "note", "quiet-button"))
+
+
+def note() -> rx.Component:
+    """The dialog to add a note to the timeline."""
+    return _dialog("note", "Add note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
 
 
 def menu() -> rx.Component:
     """Everything that can be done with the incident shown."""
     head, about = LiveState.head, LiveState.about
+    while_open = rx.fragment(
+        rx.cond(
+            (head.taken_by != "") & (head.taken_by != OperatorState.operator),
+            command(label("hand", "Take over"), "take", ""),
+        ),
+        opener(label("user-round-plus", "Hand over"), "hand-over", ""),
+        rx.cond(
+            about.snoozed != "",
+            command(label("alarm-clock-off", "End the snooze"), "snooze", ""),
+            opener(label("alarm-clock", "Snooze"), "snooze", ""),
+        ),
+        opener(
+            label("bell-off", "Silence"), "silence", "", alert="", service=about.service, environment=head.environment
+        ),
+        rx.el.hr(),
+        command(label("refresh-cw", "Investigate again"), "investigate", ""),
+        opener(label("lightbulb", "Give the agents a hint"), "hint", ""),
+        opener(label("play", "Run an action"), "order", "", target=about.service),
+        rx.el.hr(),
+        picker_opener(label("git-merge", "Merge with another incident"), "merge", ""),
+        opener(label("circle-x", "Close without a fix"), "close", ""),
+    )
     return dialog(
         "more",
         "This incident",
-        rx.cond(
-            IS_OPEN,
-            rx.fragment(
-                rx.cond(head.taken_by == "", command("Acknowledge", "take", "")),
-                opener("Hand over", "hand-over", ""),
-                command("Investigate again", "investigate", ""),
-                opener("Give the agents a hint", "hint", ""),
-                opener("Run an action", "order", "", target=about.service),
-                rx.cond(about.snoozed != "", command("End the snooze", "snooze", ""), opener("Snooze", "snooze", "")),
-                opener("Silence", "silence", "", alert="", service=about.service, environment=head.environment),
-                opener("Merge another into this one", "merge", ""),
-                opener("Close the incident", "close", ""),
-            ),
-            opener("Reopen", "reopen", ""),
-        ),
-        opener("Write a note", "note", ""),
-        opener("Change title or severity", "edit", "", title=head.title, severity=head.severity),
+        opener(label("message-square-plus", "Add note"), "note", ""),
+        opener(label("pencil", "Change title or severity"), "edit", "", title=head.title, severity=head.severity),
         rx.cond(
             about.public,
-            command("Remove from the public list", "edit", "", public="false"),
-            command("List for everybody on Transparency", "edit", "", public="true"),
+            command(label("lock", "Make private"), "edit", "", public="false"),
+            opener(label("globe", "Make public"), "make-public", ""),
         ),
+        rx.el.hr(),
+        rx.cond(IS_OPEN, while_open, opener(label("rotate-ccw", "Reopen"), "reopen", "")),
         kind="menu",
     )
 
@@ -66,51 +105,89 @@ def dialogs() -> rx.Component:
     """The dialog of each command that needs more than a tap."""
     hints = (
         ("look_at", "Look at this service"),
-        ("rule_out", "It is not this service"),
+        ("rule_out", "Rule out this service"),
         ("ignore_change", "Ignore this change"),
     )
-    closures = [*((name, sentence(name)) for name in get_args(Closure)), ("", "Something else")]
-    firing = (("", "Silence for now"), ("ended", "Mark as ended"))
+    new = option("other", "", "A new incident", rx.el.small("The alert is split off and investigated separately."))
     return rx.fragment(
-        _dialog("hand-over", "Hand over", field("To (empty: nobody)", "to", max_length=64)),
-        _dialog("note", "Add the note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE)),
+        _dialog(
+            "hand-over",
+            "Hand over",
+            field("To", "to", max_length=64),
+            _help("Leave the name empty to remove the acknowledgement."),
+        ),
         _dialog(
             "edit",
-            "Change the incident",
+            "Change title or severity",
             field("Title", "title", required=True, max_length=300),
             choice("Severity", "severity", ((name, sentence(name)) for name in SEVERITIES)),
+            button="Save",
         ),
         _dialog(
-            "close",
-            "Close the incident",
-            choice("Why", "closure", closures),
-            reason("Details", required=False),
-            choice("Alerts that are still firing", "alerts", firing),
+            "edit",
+            "Make public",
+            hidden("public", "true"),
+            _help(
+                "Visitors of the Transparency page can then read this incident, with its alerts, evidence and notes."
+            ),
+            name="make-public",
         ),
+        _dialog("resolve", "Resolve incident", *resolve_fields()),
+        _dialog("close", "Close incident", *close_fields()),
         _dialog("reopen", "Reopen", reason()),
-        _dialog("snooze", "Snooze", _lasts(), _help("Nobody is notified until then, unless it gets worse.")),
+        _dialog("snooze", "Snooze", _lasts(), _help("Nobody is notified during this time, unless it gets worse.")),
         _dialog(
             "hint",
-            "Give the hint",
+            "Give the agents a hint",
             choice("Hint", "kind", hints),
-            field("Service, or reference of the change", "subject", required=True),
-            _help("A hint reorders the causes that the telemetry shows. It cannot confirm one."),
+            field("Service name or change reference", "subject", required=True),
+            _help("A hint changes the order of the possible causes. It cannot confirm a cause."),
+            button="Send hint",
         ),
-        _dialog("merge", "Merge", field("The other incident's link or id", "other", required=True), reason()),
+        _dialog(
+            "merge",
+            "Merge with another incident",
+            choices("Incident to merge into this one"),
+            reason("Reason (optional)", required=False),
+            _help("A merge cannot be undone, but you can move single alerts out again."),
+            above=search_field(),
+            button="Merge",
+        ),
         _dialog(
             "move",
-            "Move the alert",
+            "Move alert",
             _filled("fingerprint"),
-            field("Alert", "shown", read_only=True),
-            field("To the incident with this link or id (empty: split it off as a new one)", "other"),
-            reason(),
+            choices("Move it to", new),
+            reason("Reason (optional)", required=False),
+            above=rx.fragment(
+                rx.el.div(field("Alert", "shown", read_only=True), class_name="control-form"), search_field()
+            ),
         ),
         _dialog(
             "plan", "Run this plan", _filled("plan"), field("Plan", "shown", read_only=True), reason(), _order_help()
         ),
-        _order(),
-        _postmortem("postmortem", "internal", "Save the postmortem", "Markdown (empty: return to the written one)"),
-        _postmortem("publish", "public", "Publish the postmortem", "Text for customers (empty: withdraw it)"),
+        rx.cond(
+            LiveState.about.actions,
+            _dialog(
+                "order",
+                "Run an action",
+                action_fields(),
+                field("Service", "target", required=True),
+                reason(),
+                _order_help(),
+                button="Run action",
+            ),
+            dialog("order", "Run an action", no_actions()),
+        ),
+        _postmortem(
+            "postmortem", "internal", "Save the postmortem", "Markdown. Leave it empty to restore the generated text."
+        ),
+        _postmortem(
+            "publish",
+            "public",
+            "Publish the postmortem",
+            "Text for customers. Leave it empty to withdraw the postmortem.",
+        ),
         silence(),
     )
 
@@ -134,10 +211,10 @@ def silence() -> rx.Component:
     )
 
 
-def _postmortem(do: str, audience: str, title: str, label: str) -> rx.Component:
+def _postmortem(do: str, audience: str, title: str, caption: str) -> rx.Component:
     shown = LiveState.postmortem
     editor = _text(
-        label,
+        caption,
         "markdown",
         rows=22,
         default_value=rx.cond(shown.audience == audience, shown.source, ""),
@@ -148,35 +225,20 @@ def _postmortem(do: str, audience: str, title: str, label: str) -> rx.Component:
     return _dialog(do, title, _filled("revision"), editor)
 
 
-def _order() -> rx.Component:
-    actions = load_catalogue().actions
-    arguments = (
-        rx.el.p(f"{sentence(action)}: ", rx.el.code(name), f", {argument.describe}")
-        for action, spec in actions.items()
-        for name, argument in spec.arguments.items()
-    )
-    return _dialog(
-        "order",
-        "Run the action",
-        choice("Action", "action", ((name, sentence(name)) for name in actions)),
-        field("Service", "target", wide=False, required=True),
-        field("Arguments (empty: the defaults)", "arguments", placeholder="name=value, name=value"),
-        expandable("What each action takes", *arguments),
-        reason(),
-        _order_help(),
-    )
-
-
-def _dialog(do: str, title: str, *fields: rx.Component) -> rx.Component:
+def _dialog(
+    do: str, title: str, *fields: rx.Component, button: str = "", name: str = "", above: rx.Component | None = None
+) -> rx.Component:
+    """The dialog of a command. By default, its name is the command's and its button repeats its title."""
     form = control_form(
         hidden("do", do),
         hidden("incident", LiveState.head.id),
         *fields,
-        for_operators(submit(title, TOAST + do), to="do this"),
+        for_operators(submit(button or title, TOAST + do), to="do this"),
         on_submit=PeopleState.command,
         reset=False,
     )
-    return dialog(do, title, form, problem(TOAST + do))
+    subject = rx.el.p(LiveState.head.title, class_name="dialog-subject") if do in _NAMED else rx.fragment()
+    return dialog(name or do, title, subject, above or rx.fragment(), form, problem(TOAST + do))
 
 
 def _filled(name: str) -> rx.Component:
@@ -184,8 +246,8 @@ def _filled(name: str) -> rx.Component:
     return rx.el.input(name=name, hidden=True, read_only=True)
 
 
-def _text(label: str, name: str, **attributes: object) -> rx.Component:
-    return rx.el.label(rx.el.span(label), rx.el.textarea(name=name, **attributes), class_name="wide")
+def _text(caption: str, name: str, **attributes: object) -> rx.Component:
+    return rx.el.label(rx.el.span(caption), rx.el.textarea(name=name, **attributes), class_name="wide")
 
 
 def _lasts() -> rx.Component:
@@ -197,4 +259,6 @@ def _help(text: str) -> rx.Component:
 
 
 def _order_help() -> rx.Component:
-    return _help("Your order replaces the vote. Policy, checks, the kill switch and rollback still apply.")
+    return _help(
+        "The action runs without a vote. The policy, the kill switch, the checks and automatic rollback still apply."
+    )

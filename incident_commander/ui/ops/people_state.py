@@ -82,7 +82,7 @@ class InquiryState(OperatorState):
             data = await running().live.pages.incident(name)
         except (NotRunning, UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             async with self:
-                self.asked_about, self.answer = name, Answer(text=f"No answer: {error}")
+                self.asked_about, self.answer = name, Answer(text=f"The question could not be answered: {error}")
             return
         async with self:
             self.asked_about, self.answer = name, search(question, data)
@@ -94,7 +94,7 @@ class InquiryState(OperatorState):
             answer = await ask_model(advisor, question, data)
             async with self:
                 self.asked_about, self.answer = name, answer or search(question, data)
-            return "" if answer else "No language model answered from the evidence."
+            return "" if answer else "No language model gave an answer that the evidence supports."
 
         await act(self, "ask", work)
 
@@ -118,6 +118,6 @@ class InquiryState(OperatorState):
                     )
                     for each in found
                 ]
-            return f"{sum(each.flips for each in found)} of {len(found) - 1} change the decision. {differs}"
+            return f"{sum(each.flips for each in found)} of {len(found) - 1} variations change the decision. {differs}"
 
         await act(self, "what-if", work)

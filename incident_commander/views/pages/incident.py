@@ -1,28 +1,23 @@
 """The page of one incident, live, practice, recorded or of a backtest: its top, and one tab."""
 
-from dataclasses import dataclass
-from datetime import datetime
-from typing import Self
+from datetime import datetime, timedelta
+from typing import get_args
 
-from ...backtest.folder import Backtests, UnknownBacktest
-from ...backtest.rerun import seen_in
-from ...domain.alert import Alert
 from ...domain.ballot import QuorumRule
-from ...domain.provenance import Provenance
+from ...domain.base import ServiceName
+from ...domain.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
+from ...domain.plan import Action, ActionName
 from ...domain.record import IncidentRecord
-from ...domain.telemetry import Snapshot
 from ...domain.texts import wording as text
-from ...replay.recording import Recording, UnreadableRecording
-from ...response.snapshots import worth_plotting
-from ...sandbox.topology import load_company
-from ...store.incident_list import Group
-from ..alerts import alert_rows
+from ..alerts import AlertsView, alert_rows, firing_count, rule_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
-from ..findings import EvidenceRow, PredictionRow, gap_rows, hypothesis_rows, prediction_rows
+from ..findings import EvidenceRow, HypothesisRow, PredictionRow, gap_rows, hypothesis_rows, prediction_rows
 from ..incident import TIMELINE_ROWS, stage_rows
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_row
 from .address import BACKTEST, RECORDING
+from .inaction import Obstacle, without_telemetry
+from .incident_data import IncidentData
 from .incident_list import incident_row
 from .now import answers_view
 from .plots import plots
@@ -33,56 +28,8 @@ _PLAIN_WORDS = {"no quorum": "no agreement", "the quorum": "the agents", "ballot
 """The ledger keeps the words of the consensus; the engineer on call gets everyday ones."""
 
 
-@dataclass(frozen=True, slots=True)
-class IncidentData:
-    """What an incident's page is computed from; `name` is the incident's in addresses."""
-
-    name: str
-    record: IncidentRecord
-    alerts: tuple[Alert, ...]
-    snapshot: Snapshot
-    group: Group
-    checked_at: datetime | None = None
-
-    @classmethod
-    def of_recording(cls, name: str, recording: Recording) -> Self:
-        """The incident of a recording. Raises UnreadableRecording if it has none."""
-        record = recording.record
-        if record is None:
-            raise UnreadableRecording("there was no alert in this run, so it has no incident")
-        traces = {(trace.service, trace.metric): trace for trace in recording.traces}
-        plotted = worth_plotting(
-            (each for each in record.anomalies if (each.service, each.metric) in traces), record.diagnosis
-        )
-        snapshot = Snapshot(
-            traces=tuple(traces[each.service, each.metric] for each in plotted),
-            calls=load_company().topology().calls,
-            provenance=Provenance(kind="simulated", source="practice company"),
-        )
-        return cls(name, record, (), snapshot, "over")
-
-    @classmethod
-    async def of_backtest(cls, name: str, backtests: Backtests) -> Self:
-        """An episode of a backtest, up to the investigation that its row is about. Raises UnknownBacktest."""
-        id, _, wanted = name.removeprefix(BACKTEST).partition("-")
-        folder = backtests.folder(id)
-        episode = next((each for each in folder.backtest().episodes if each.name == wanted), None)
-        if episode is None:
-            raise UnknownBacktest(f"the backtest {id[:40]!r} has no incident {wanted!r}")
-        async with folder.database() as database, database.read() as unit:
-            seen = await seen_in(unit, episode.incident, episode.round)
-            events = await unit.ledger.of_incident(episode.incident)
-        ending = {"status": "closed", "began_at": episode.paged_at, "ended_at": episode.ended_at or episode.at}
-        incident = seen.incident.updated({**ending, "title": episode.title, "stage": None})
-        record = IncidentRecord(incident, tuple(each for each in events if each.sequence <= episode.through))
-        snapshot, source = seen.snapshot, seen.snapshot.provenance
-        if source is not None and source.kind == "live":
-            snapshot = snapshot.updated({"provenance": source.updated({"kind": "recorded"})})
-        return cls(name, record, seen.alerts, snapshot, "over")
-
-
-def top_view(data: IncidentData, now: datetime) -> OpsView:
-    """What is above the tabs, and what its controls need."""
+def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
+    """What is above the tabs, and what its controls need. `silence` is how long closing silences firing alerts."""
     incident, source = data.record.incident, data.snapshot.provenance
     until = incident.snoozed_until
     named = (prefix.removesuffix("-") for prefix in (RECORDING, BACKTEST) if data.name.startswith(prefix))
@@ -90,12 +37,18 @@ def top_view(data: IncidentData, now: datetime) -> OpsView:
         name=data.name,
         kind=next(named, "practice" if incident.practice_run else "real"),
         recording=data.name.removeprefix(RECORDING),
-        service=next(iter(incident.services), ""),
+        service=next(iter(data.services), ""),
         verdict=incident.verdict or "",
         public=incident.public,
         snoozed=f"{until:%d %b %H:%M} UTC" if until and until > now and data.group == "quiet" else "",
         source_kind=source.kind if source else "",
         source=source.source if source else "",
+        ended=incident.ended_at is not None,
+        firing=firing_count(data.counts),
+        close_waits=text.duration(silence.total_seconds()),
+        resolve_waits=text.duration(min(silence, SILENCE_AFTER_RESOLVE).total_seconds()),
+        actions=_offered(data),
+        blind=without_telemetry(data) if data.is_blind else Obstacle(),
     )
     return OpsView(head=incident_row(incident, data.group), about=about)
 
@@ -106,32 +59,35 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
     match tab:
         case "now":
             lead = [row for row in hypothesis_rows(record)[:1] if row.leading]
+            firing, rules = rule_rows(data.alerts, data.counts)
             return OpsView(
-                answers=answers_view(record, data.alerts, data.checked_at),
+                answers=answers_view(data),
+                firing=firing,
+                rules=rules,
                 plots=plots(record, data.snapshot),
                 topology=topology_view(record, data.snapshot.calls),
                 hypotheses=tuple(
                     row.updated({"evidence": _varied(row.evidence), "against": row.against[:2]}) for row in lead
                 ),
                 predictions=() if record.incident.ended_at else _still_ahead(data)[:2],
-                unseen=", ".join(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps))
-                if record.diagnosis
-                else "",
+                unseen=_unseen(record),
                 timeline=_latest(record),
             )
         case "evidence":
+            alerts, total = alert_rows(record.groupings, data.alerts), sum(data.counts.values())
             return OpsView(
-                hypotheses=hypothesis_rows(record),
-                alerts=alert_rows(record.groupings, data.alerts),
+                hypotheses=_possible_causes(data),
+                alerts=alerts,
+                firing=AlertsView(more=f"{len(alerts)} of {total:,} alerts are shown." if total > len(alerts) else ""),
                 predictions=prediction_rows(record),
                 gaps=gap_rows(record),
                 hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
                 changes=tuple(
                     ChangeRow(
                         reference=each.reference,
-                        title=f"{each.kind.capitalize()} of {each.service or 'no known service'}",
+                        title=f"{each.kind.capitalize()} of {each.service or 'an unknown service'}",
                         summary=each.summary[:300],
-                        at=text.clock_time(each.at),
+                        at=f"{text.clock_time(each.at)} UTC",
                     )
                     for each in data.snapshot.changes
                 ),
@@ -148,6 +104,29 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             return OpsView(timeline=_timeline(record), updates=update_rows(record))
         case _:
             return OpsView()
+
+
+def _offered(data: IncidentData) -> tuple[str, ...]:
+    """The actions that are set up for one of the incident's services, or for one that they call."""
+    if data.live is None or data.live.executor is None:
+        return ()
+    called = (callee for caller, callee in data.snapshot.calls if caller in data.services)
+    targets, offers = {*data.services, *called} or {"any"}, data.live.offers
+    return tuple(
+        name
+        for name in get_args(ActionName)
+        if any(offers(Action(name=name, target=ServiceName(target))) for target in targets)
+    )
+
+
+def _possible_causes(data: IncidentData) -> tuple[HypothesisRow, ...]:
+    """Without telemetry, a service is suspected only because its alert fires, which is no finding."""
+    return tuple(row for row in hypothesis_rows(data.record) if row.leading or row.change or not data.is_blind)
+
+
+def _unseen(record: IncidentRecord) -> str:
+    signals = tuple(dict.fromkeys(gap.signal for gap in record.diagnosis.gaps)) if record.diagnosis else ()
+    return f"Not all data could be read: {text.listed(signals)}." if signals else "No data is missing."
 
 
 def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:

@@ -141,6 +141,8 @@ def _practice_row(incident: Incident, opened_at: datetime) -> IncidentRow:
 
 def _state(incident: Incident, group: Group) -> str:
     match group:
+        case "over" if incident.fixed_by_hand:
+            return "Resolved"
         case "over":
             return ENDINGS.get(incident.status, "Over")
         case "taken":

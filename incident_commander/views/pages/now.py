@@ -1,82 +1,145 @@
-"""The five answers about an incident: what is broken, since when, who is affected, what is done, what must I do."""
+"""The answers about an incident: what is broken, since when, who is affected, what is being done, and the next step."""
 
-from collections.abc import Sequence
-from datetime import datetime
+import re
 
 from ...agents.updates import impact_now, one_line
-from ...domain.alert import Alert
+from ...domain.alert import SEVERITIES
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
-from ...response.notifying.message import cause_line, done_line, links_of, needed_line
-from ...response.observe import NO_TELEMETRY, NO_TELEMETRY_SENTENCE
+from ...domain.times import incident_times
+from ...response.notifying.message import cause_line, done_line, next_step
+from ..alerts import LinkRow, day_and_time, firing_count, link_rows
+from .address import incident_href
+from .inaction import Obstacle, obstacle
+from .incident_data import IncidentData
 
-
-class LinkRow(Value):
-    """A link of an alert, always to a web address."""
-
-    name: str
-    href: str
+_SUCCESSOR = re.compile(r"(?:merged it into|moved its last alert to) (inc-\w+)")
 
 
 class AnswersView(Value):
-    """The five answers. `began` and `checked` are in ISO 8601; `warning` says why the page may be out of date."""
+    """The answers, each a text; an empty one is not shown.
 
+    Attributes:
+        obstacle: Why nothing was done; its reason is empty if that is not the case.
+        warning: Why the incident may not be in the state that it seems to be in.
+        successor: The address of the incident that has its alerts now; empty if it has them itself.
+    """
+
+    firing: str = ""
     what: str = ""
     began: str = ""
     affected: str = ""
     doing: str = ""
+    obstacle: Obstacle = Obstacle()
     needed: str = ""
     checked: str = ""
     warning: str = ""
+    successor: str = ""
     links: tuple[LinkRow, ...] = ()
 
 
-def answers_view(record: IncidentRecord, alerts: Sequence[Alert], checked_at: datetime | None = None) -> AnswersView:
+def answers_view(data: IncidentData) -> AnswersView:
     """The answers, in the words of the notifications."""
-    incident, silent = record.incident, record.incident.no_news_since
-    over = incident.ended_at is not None
+    record, blocked = data.record, obstacle(data)
+    over = record.incident.ended_at is not None
+    successor = _successor(record)
     return AnswersView(
-        what=_capital(cause_line(record).removeprefix("Cause: "))
-        or ("No cause was found." if over else "Not known yet."),
-        began=record.began_at.isoformat(timespec="seconds"),
-        affected=_affected(record),
-        doing=_doing(record),
-        needed="Nothing." if over else needed_line(record),
-        checked=checked_at.isoformat(timespec="seconds") if checked_at and not over else "",
-        warning=f"No news since {silent:%H:%M} UTC: the sender of its alerts is silent." if silent and not over else "",
-        links=tuple(LinkRow(name=name, href=href) for name, href in links_of(alerts)),
+        firing=_firing(data),
+        what=_cause(data),
+        began=_began(record),
+        affected=_affected(data),
+        doing="No action was taken." if blocked and not done_line(record) else _doing(record),
+        obstacle=blocked or Obstacle(),
+        needed="" if successor else _needed(data),
+        checked=day_and_time(data.checked_at) if data.checked_at and not over and not data.is_blind else "",
+        warning=_warning(data),
+        successor=successor,
+        links=link_rows(data.alerts),
     )
 
 
-def _affected(record: IncidentRecord) -> str:
-    diagnosis, felt = record.diagnosis, impact_now(record.events)
-    services = dict.fromkeys((*record.incident.services, *(diagnosis.blast_radius if diagnosis else ())))
-    named = some_of([one_line(service, 60) for service in services], 4) or "No service is named"
+def _firing(data: IncidentData) -> str:
+    """The number of firing alerts, with what the most severe one says."""
+    firing = [alert for alert in data.alerts if alert.status == "firing"]
+    if not (count := firing_count(data.counts)) or not firing:
+        return ""
+    worst = min(firing, key=lambda alert: SEVERITIES.index(alert.severity))
+    said = text.full_stop(one_line(worst.annotations.get("summary", "").strip() or worst.name, 160))
+    return f"1 alert is firing: {said}" if count == 1 else f"{count:,} alerts are firing. The most severe: {said}"
+
+
+def _cause(data: IncidentData) -> str:
+    found = data.record.diagnosis
+    if data.is_blind and not (found and found.cause):
+        return "Unknown"
+    said = cause_line(data.record).removeprefix("Cause: ").removeprefix("Root cause: ")
+    return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")
+
+
+def _began(record: IncidentRecord) -> str:
+    started = next(each for each in incident_times(record).moments() if each.label == "Started")
+    if record.incident.clock == "simulated":
+        return f"{started.at:%H:%M} UTC on the simulated clock, when {started.meaning}"
+    again = f". It came back on {day_and_time(record.began_at)}." if record.began_at > record.incident.began_at else ""
+    return (
+        day_and_time(started.at)
+        + ("" if started.at == record.incident.began_at else f", when {started.meaning}")
+        + again
+    )
+
+
+def _affected(data: IncidentData) -> str:
+    felt, named = impact_now(data.record.events), some_of([one_line(service, 60) for service in data.services], 4)
+    services = f"{named}." if named else "The alerts name no service."
     if felt is None or not felt.provenance.available:
-        return f"{named}; the effect on customers is not measured"
-    return f"{named}; {felt.failed_share:.1%} of customer requests"
+        return f"{services} Customer impact was not measured."
+    verb = "failed or were" if data.record.incident.ended_at else "fail or are"
+    return f"{services} {felt.failed_share:.1%} of customer requests {verb} too slow."
 
 
 def _doing(record: IncidentRecord) -> str:
-    incident, done, chosen = record.incident, done_line(record), record.chosen
+    incident, done = record.incident, text.full_stop(done_line(record))
     if incident.stage == "verify":
-        return f"Checking whether it worked: {text.plan_text(chosen)}"
+        return f"The agents are checking whether their fix worked: {text.plan_text(record.chosen)}."
     if incident.status == "open" and record.latest("stage.started") is None:
         return "The investigation has not started yet. More severe incidents go first."
     if incident.status == "open":
         return done or "The agents are investigating."
     if incident.status == "awaiting_approval":
-        return done or "Nothing until you decide."
+        return done or "The agents have proposed a fix and are waiting for approval."
     if incident.status == "resolved" and done:
-        return f"{done}. The checks passed."
-    if record.status_reason == NO_TELEMETRY:
-        return NO_TELEMETRY_SENTENCE
-    if incident.status == "escalated" and not done and (chosen is None or chosen.action is None):
-        return "Nothing was changed: the agents have no fix that they agree on."
-    return ". ".join(part for part in (done, _capital(one_line(record.status_reason, 300))) if part)
+        return f"{done} The checks passed."
+    return " ".join(part for part in (done, text.as_sentence(one_line(record.status_reason, 400))) if part)
 
 
-def _capital(sentence: str) -> str:
-    return sentence[:1].upper() + sentence[1:]
+def _needed(data: IncidentData) -> str:
+    incident = data.record.incident
+    if incident.ended_at is None:
+        return text.full_stop(next_step(data.record))
+    if incident.silenced_until and firing_count(data.counts):
+        return "Check that the alerts stop firing. If the problem is not over, reopen the incident."
+    if incident.status == "escalated":
+        return "In a real incident, a person would take over from here."
+    return "No action is needed."
+
+
+def _warning(data: IncidentData) -> str:
+    incident, count = data.record.incident, firing_count(data.counts)
+    if incident.silenced_until and count:
+        firing, they = ("1 alert is", "it is") if count == 1 else (f"{count:,} alerts are", "they are")
+        return (
+            f"{firing} still firing. If {they} still firing on {day_and_time(incident.silenced_until)}, "
+            "the incident reopens and people are notified."
+        )
+    if incident.no_news_since and incident.ended_at is None:
+        since = day_and_time(incident.no_news_since)
+        return f"The alert source has sent nothing since {since}, so this page may be out of date."
+    return ""
+
+
+def _successor(record: IncidentRecord) -> str:
+    changed = record.latest("incident.status_changed")
+    named = _SUCCESSOR.search(record.status_reason) if changed and "/regrouped/" in changed.key else None
+    return incident_href(named[1]) if named else ""

@@ -1,4 +1,4 @@
-"""Plots the metrics that went wrong, each with its usual range, the guilty change, the alert and the action."""
+"""Plots the metrics that went wrong, each with its usual range, the suspected change, the alert and the action."""
 
 from datetime import datetime, timedelta
 from math import ceil
@@ -12,7 +12,7 @@ from ..charts import ChartView, Series, Tone, draw, time_ticks
 
 _BEFORE_SECONDS = 1200
 _FEWEST = 5
-"""The fewest samples before the trouble from which a usual range is drawn."""
+"""The fewest samples before the problem from which a usual range is drawn."""
 
 
 def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:

@@ -6,16 +6,19 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from ...agents.event_text import event_text, prediction_words
+from ...agents.updates import one_line
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import Value
 from ...domain.texts import wording as text
 from ...response.ai_advisor import AiAdvisor
+from ..alerts import latest_by_fingerprint
 from .address import incident_href
-from .incident import IncidentData
+from .incident_data import IncidentData
 from .now import answers_view
 
 LONGEST_QUESTION, MOST_CITED = 300, 5
+_NOTHING = "The evidence does not mention that. Try asking about the cause, a service, recent deploys or the next step."
 _IGNORED = word_set(
     "a an and any anything are at be been did do does for has have how i in is it of on or that the there this to "
     "today was we were what which"
@@ -30,6 +33,14 @@ _ALIKE = {
     )
     for word in words.split()
 }  # fmt: skip
+_WHAT_TO_DO = re.compile(r"\b((what|how) (should|can|could|must|do|shall) (i|we)|what to do|next steps?|what now)\b")
+_ABOUT_HEALTH = re.compile(r"\b(ok|okay|fine|healthy|health|up|down|alright|working|affected|status|state)\b")
+_KINDS = {
+    "database": word_set("database db postgres postgresql pg mysql mariadb sql rds aurora mongo mongodb dynamodb"),
+    "cache": word_set("cache redis valkey memcached elasticache"),
+    "queue": word_set("queue broker rabbitmq kafka sqs nats"),
+}
+"""The words in the names of services and alerts that show what kind of service they are about."""
 
 
 class Fact(Value):
@@ -51,7 +62,7 @@ class Answer(Value):
 def facts_of(data: IncidentData) -> list[Fact]:
     """Everything that an answer may rest on."""
     changes = (
-        f"{each.kind.capitalize()} {each.reference} of {each.service or 'no known service'} at "
+        f"{each.kind.capitalize()} {each.reference} of {each.service or 'an unknown service'} at "
         f"{text.date_time(each.at)} UTC: {each.summary}"
         for each in data.snapshot.changes
     )
@@ -63,19 +74,22 @@ def facts_of(data: IncidentData) -> list[Fact]:
 
 def search(question: str, data: IncidentData) -> Answer:
     """The facts that share the rarest words with a question. Of changes it also says which time was read."""
-    facts, by = facts_of(data), "Search in this incident's evidence"
+    facts, by = facts_of(data), "From a search of this incident's evidence"
+    if _WHAT_TO_DO.search(question.lower()):
+        return Answer(text=_what_to_do(data), by=by)
     if "change" not in _words(question):
         found = ranked(question, [fact for fact in facts if not fact.is_change])[:MOST_CITED]
-        return Answer(text="" if found else "The evidence says nothing about that.", by=by, facts=tuple(found))
+        said = _health(question, data) or ("" if found else _NOTHING)
+        return Answer(text=said, by=by, facts=tuple(found))
     snapshot = data.snapshot
     services = {*data.record.incident.services, *(name for call in snapshot.calls for name in call)}
     asked = mentioned(question.lower(), services | {each.service for each in snapshot.changes if each.service})
     found = [fact for fact in facts if fact.is_change and (not asked or mentioned(fact.text, asked))]
     if snapshot.window is None or not (found or snapshot.all_changes):
-        return Answer(text="Not known: changes were not read completely for this incident.", by=by)
-    count = text.counted(len(found), "change") if found else "No change"
+        return Answer(text="This is not known, because not all deploys and changes could be read.", by=by)
+    count, verb = text.counted(len(found), "change") if found else "No change", "were" if found[1:] else "was"
     read = f"from {snapshot.window.start:%d %b %H:%M} to {snapshot.window.end:%H:%M} UTC"
-    said = f"{count} of {', '.join(asked) or 'any service'} on record {read}. Other times were not read."
+    said = f"{count} to {', '.join(asked) or 'any service'} {verb} recorded {read}. Other times were not checked."
     return Answer(text=said, by=by, facts=tuple(found[:MOST_CITED]))
 
 
@@ -104,10 +118,73 @@ def ranked(question: str, facts: Sequence[Fact]) -> list[Fact]:
     return sorted((fact for fact in scores if scores[fact] > least), key=lambda fact: -scores[fact])
 
 
+def _what_to_do(data: IncidentData) -> str:
+    now = answers_view(data)
+    runbook = "The alert links to a runbook." if any(link.name == "Runbook" for link in now.links) else ""
+    parts = (
+        now.needed or now.doing,
+        "" if data.record.incident.ended_at else runbook,
+        now.obstacle.reason,
+        now.obstacle.remedy,
+    )
+    return " ".join(part for part in parts if part)
+
+
+def _health(question: str, data: IncidentData) -> str:
+    """The state of the services that a question asks about, by name or by kind; empty if it asks for none."""
+    asked = question.lower()
+    if not _ABOUT_HEALTH.search(asked):
+        return ""
+    known = {*data.services, *(name for call in data.snapshot.calls for name in call)}
+    services = [name for name in sorted(known) if mentioned(asked, [name.lower()])]
+    kind = next((kind for kind, names in _KINDS.items() if names & _parts(asked)), None)
+    if not services and kind is not None:
+        alerted = {each.service for each in data.alerts if _KINDS[kind] & _parts(each.name)}
+        services = [name for name in sorted(known) if name in alerted or _KINDS[kind] & _parts(name)]
+        if not services:
+            return f"This is not known. None of this incident's services or alerts is named like a {kind}."
+    states = {service: _state_of(service, data) for service in services[:MOST_CITED]}
+    quiet = [service for service, state in states.items() if not state]
+    return " ".join(filter(None, (*states.values(), _no_effect(text.listed(quiet), data) if quiet else "")))
+
+
+def _state_of(service: str, data: IncidentData) -> str:
+    """What is wrong with a service; empty if nothing is known to be."""
+    record = data.record
+    cause = record.diagnosis.cause if record.diagnosis else None
+    verb = "was" if record.incident.ended_at else "is"
+    firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
+    abnormal = dict.fromkeys(text.metric_text(each.metric) for each in record.anomalies if each.service == service)
+    if cause is not None and cause.service == service:
+        return f"The root cause {verb} in {service}: {text.words(cause.fault)}."
+    if firing:
+        return f"{service} has {text.counted(firing, 'firing alert')}."
+    if abnormal:
+        return f"These metrics of {service} were abnormal: {text.listed(tuple(abnormal)[:3])}."
+    return f"{service} {verb} affected by this incident." if service in data.services else ""
+
+
+def _no_effect(services: str, data: IncidentData) -> str:
+    found = data.record.diagnosis
+    if data.is_blind or found is None or any(gap.signal == "metrics" for gap in found.gaps):
+        return f"This incident has no alert for {services}, but not all metrics could be read."
+    return f"No effect was seen on {services}. The investigation found no abnormal metric there."
+
+
+def _parts(name: str) -> set[str]:
+    """The words of a name such as `core-db` or `RabbitmqNodeDown`."""
+    return set(re.findall(r"[a-z]+", re.sub(r"(?<=[a-z])(?=[A-Z][a-z])", " ", name).lower()))
+
+
 def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
-    record, now = data.record, answers_view(data.record, data.alerts)
-    since = f"{text.date_time(record.began_at)} UTC"
-    for name, said in (("Cause", now.what), ("Since", since), ("Affected", now.affected), ("Action", now.doing)):
+    record, now = data.record, answers_view(data)
+    cause_text = f"{now.what}. {now.obstacle.reason}" if data.is_blind else now.what
+    for name, said in (
+        ("Root cause", cause_text),
+        ("Started", now.began),
+        ("Affected", now.affected),
+        ("Action", now.doing),
+    ):
         yield f"{name}: {said}", "now"
     cause = record.diagnosis.cause if record.diagnosis else None
     for evidence in cause.evidence[:4] if cause else ():
@@ -120,11 +197,12 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
         if cause is None or evidence not in cause.evidence[:4]:
             yield evidence.what, "evidence"
     for gap in record.diagnosis.gaps if record.diagnosis else ():
-        yield f"Not seen, {gap.signal}: {gap.reason}", "evidence"
-    for alert in data.alerts:
-        yield f"Alert {alert.name} of {alert.service or 'no known service'} is {alert.status}", "evidence"
+        yield f"Missing {gap.signal}: {gap.reason}", "evidence"
+    for alert in latest_by_fingerprint(data.alerts).values():
+        on, summary = f" on {alert.service}" if alert.service else "", one_line(alert.annotations.get("summary", ""))
+        yield f"The alert {alert.name}{on} is {alert.status}. {summary}".strip(), "evidence"
     for prediction in record.predictions:
-        yield f"Next, if nobody acts: {prediction_words(prediction)} by {text.clock_time(prediction.by)}", "now"
+        yield f"Predicted if nobody acts: {prediction_words(prediction)} by {text.clock_time(prediction.by)} UTC", "now"
     for event in record.of_kind("incident.noted", "incident.taken", "approval.answered", "order.given", "check.judged"):
         yield event_text(event, record.all_plans).line, "timeline"
 

@@ -31,7 +31,8 @@ from ..reports.status.file import StatusFile
 from .address import BACKTEST, OF_PERIOD, RECORDING, Address, is_within
 from .attention import News, newest_news
 from .demo import demo_views
-from .incident import IncidentData, tab_view, top_view
+from .incident import tab_view, top_view
+from .incident_data import IncidentData
 from .incident_list import IncidentRow, incident_list, incident_row
 from .postmortem import postmortem_view
 from .results import period_tab
@@ -105,8 +106,9 @@ class Pages:
             record = IncidentRecord(await unit.incidents.get(key), await unit.ledger.of_incident(key))
             group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC)))
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
-            checked = await last_check(unit, key)
-        return IncidentData(name, record, alerts, snapshot, group, checked.at if checked else None)
+            checked, counts = await last_check(unit, key), await unit.alerts.counts_by_rule(key)
+        live = None if record.incident.practice_run else await self.operations.environments.environment(None)
+        return IncidentData(name, record, alerts, snapshot, group, checked.at if checked else None, counts, live)
 
     async def real_incidents(self, *, only_public: bool) -> list[IncidentRow]:
         """The newest real incidents of each group, for /transparency."""
@@ -131,7 +133,7 @@ class Pages:
             return OpsView(missing=str(error))
         operations, incident = self.operations, data.record.incident
         if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
-            return OpsView(missing="you have no access to it; sign in, or ask an admin for a role for its service")
+            return OpsView(missing="you do not have access to it. Sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(missing="", approvals=(approval_row(asked),) if asked else ())
         if address.tab == "evidence" and address.within is not None:
@@ -145,7 +147,11 @@ class Pages:
                 action_items=action_items(data.record),
                 tracker=operations.action_items.tracker,
             )
-        return view | top_view(data, datetime.now(UTC)) | tab_view(data, address.tab, operations.rule)
+        return (
+            view
+            | top_view(data, datetime.now(UTC), operations.manual.silence)
+            | tab_view(data, address.tab, operations.rule)
+        )
 
     async def _automation(self, tab: str) -> OpsView:
         operations, now = self.operations, datetime.now(UTC)

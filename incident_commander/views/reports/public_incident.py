@@ -83,6 +83,8 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
     start: datetime | None = min(incident.began_at, incident.opened_at)
     updates = [PublicUpdate(at=incident.opened_at, step="investigating")]
     for event in record.of_kind(*READ):
+        if event.occurred_at < incident.opened_at:
+            continue  # from before the start was moved to that of a more severe alert
         at, to = max(event.occurred_at, updates[-1].at), event.payload.get("to")
         step: Step | None = None
         if start is None:

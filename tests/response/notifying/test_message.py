@@ -86,7 +86,7 @@ def test_an_incident_that_came_back_is_told_from_then_on() -> None:
 def test_who_has_it_is_named() -> None:
     outage = told_to_a_person()
     outage.incident = outage.incident.updated({"taken_by": "Ana"})
-    assert "Ana has it. Approve or deny" in outage.says(240)
+    assert "Acknowledged by Ana. Approve or deny" in outage.says(240)
 
 
 def test_of_this_installation_it_says_nothing() -> None:

@@ -7,7 +7,8 @@ import pytest
 from incident_commander.domain.settings import RECORDINGS
 from incident_commander.domain.telemetry import Change, Window
 from incident_commander.replay.recording import load_recording
-from incident_commander.views.pages.incident import IncidentData, tab_view
+from incident_commander.views.pages.incident import tab_view
+from incident_commander.views.pages.incident_data import IncidentData
 from incident_commander.views.pages.questions import search
 from incident_commander.views.pages.topology import topology_view
 from tests.ui import story
@@ -38,15 +39,15 @@ def test_services_that_call_each_other_are_drawn_once(leak):
 
 
 def test_a_question_gets_the_evidence_or_is_told_that_there_is_none(leak):
-    assert search("Why?", leak).facts[0].text.startswith("Cause: Memory leak")
+    assert search("Why?", leak).facts[0].text.startswith("Root cause: Memory leak")
     assert search("is it raining", leak).facts == ()
 
 
 def test_no_deploy_is_only_said_of_a_time_that_was_read(leak):
-    assert search("did payments deploy today?", leak).text.startswith("Not known")
+    assert search("did payments deploy today?", leak).text.startswith("This is not known")
     deploy = Change(at=story.at(5), service="payments", kind="deploy", reference="v42", summary="new client")
     read = {"window": Window(start=story.at(0), end=story.at(60)), "changes": (deploy,), "all_changes": True}
     data = replace(leak, snapshot=leak.snapshot.updated(read))
     (fact,) = search("Did Payments deploy today?", data).facts
     assert (fact.text[:22], fact.href) == ("Deploy v42 of payments", "/ops/incidents/recording-leak?tab=evidence")
-    assert search("was checkout released?", data).text.startswith("No change of checkout on record from")
+    assert search("was checkout released?", data).text.startswith("No change to checkout was recorded from")

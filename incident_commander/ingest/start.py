@@ -1,0 +1,51 @@
+"""Decides when an incident began, so that an old and less severe alert does not make an outage look longer."""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from ..domain.alert import Severity
+from ..domain.base import JsonObject
+from ..domain.incident import Incident
+from ..store import StoredAlert
+from .events import AlertEvents
+
+LEAD_IN = timedelta(minutes=30)
+"""A less severe alert that began at most this long before a more severe one is an early sign of the same problem."""
+
+_RANK: dict[Severity, int] = {"critical": 0, "high": 0, "medium": 1, "low": 2}
+"""An outage that goes from high to critical is still the same outage."""
+
+
+class Onset(NamedTuple):
+    """The start of an alert or an incident, with its severity."""
+
+    at: datetime
+    severity: Severity
+
+
+def common_start(onsets: Iterable[Onset]) -> datetime:
+    """The start of the first of the most severe ones, or of an early sign of it. Raises ValueError if there is none."""
+    onsets = tuple(onsets)
+    first = min(onsets, key=lambda each: (_RANK[each.severity], each.at))
+    return min(each.at for each in onsets if each.at >= first.at - LEAD_IN)
+
+
+def restarted(incident: Incident, start: datetime, alerts: Iterable[StoredAlert], events: AlertEvents) -> Incident:
+    """The incident with a later start, which is recorded. It counts as detected when its first alert since then came.
+
+    Args:
+        alerts: Those that it has.
+    """
+    received = (door.first_received_at for each in alerts if each.alert.starts_at >= start for door in each.doors)
+    detected = max(incident.opened_at, min(received, default=events.now))
+    change: JsonObject = {
+        "field": "start",
+        "from": incident.began_at.isoformat(),
+        "to": start.isoformat(),
+        "detected_at": detected.isoformat(),
+    }
+    events.append(
+        f"{incident.id}/restarted/{start.isoformat()}/{events.now.isoformat()}", "incident.edited", incident.id, change
+    )
+    return incident.updated({"began_at": start, "opened_at": detected})

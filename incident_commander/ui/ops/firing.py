@@ -1,0 +1,122 @@
+"""The panels that show an incident's alerts: by rule on the first tab, and one by one with the evidence."""
+
+import reflex as rx
+
+from ...views.alerts import AlertRow, InstanceRow, LinkRow, RuleRow
+from ..components.badges import chip
+from ..components.browser import LongName
+from ..components.dialogs import opener
+from ..components.icons import icon
+from ..components.panels import empty, expandable, panel, rows
+from ..hosting.links import server_link
+from ..live import by_row
+from .people import IS_OPEN
+from .picker import picker_opener
+from .state import LiveState
+
+_UNFOLDED = 6
+
+
+def firing() -> rx.Component:
+    """What the firing alerts say."""
+    shown, rules = LiveState.firing, by_row(LiveState.rules)
+    count = rx.Var.create(LiveState.rules).length()
+    rest = expandable(f"Show the other rules ({count - _UNFOLDED})", rows(rules[_UNFOLDED:], _rule))
+    return rx.cond(
+        LiveState.rules,
+        panel(
+            shown.title,
+            rx.cond(shown.labels, _labels(shown.labels, "Shared labels")),
+            rows(rules[:_UNFOLDED], _rule),
+            rx.cond(count > _UNFOLDED, rest),
+            rx.cond(shown.more != "", rx.el.p(rx.el.a(shown.more, href="?tab=evidence"))),
+            name="firing",
+            aside=rx.el.a("All alerts", href="?tab=evidence", class_name="quiet-button"),
+        ),
+    )
+
+
+def links(found: tuple[LinkRow, ...]) -> rx.Component:
+    """An alert's links, which open in a new tab."""
+    return rx.cond(found, rx.el.div(rx.foreach(found, _link), class_name="alert-links"))
+
+
+def alerts() -> rx.Component:
+    """Every alert, with its source and why it is in this incident."""
+    everything = server_link("Open the timeline as JSON", f"/api/incidents/{LiveState.head.id}/timeline")
+    return panel(
+        "Alerts",
+        rows(by_row(LiveState.alerts), _alert, empty("No alerts are stored with this incident.")),
+        rx.cond(LiveState.firing.more != "", rx.el.p(LiveState.firing.more, " ", everything, class_name="muted")),
+        name="alerts",
+    )
+
+
+def _rule(row: RuleRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(
+            rx.cond(
+                row.status == "firing",
+                chip(row.severity, row.severity, "severity"),
+                chip(row.status, row.status, "status"),
+            ),
+            rx.el.h3(LongName.create(text=row.name)),
+            rx.cond(row.total > 1, chip(f"{row.total} alerts")),
+            rx.el.p(
+                rx.cond(row.service != "", rx.el.span(row.service)),
+                rx.el.time("since ", row.began),
+                class_name="row-meta",
+            ),
+            class_name="row-line",
+        ),
+        rx.cond(row.summary != "", rx.el.p(row.summary)),
+        rx.cond(row.description != "", rx.el.p(row.description, class_name="alert-text")),
+        rx.cond(row.labels, _labels(row.labels)),
+        rows(row.instances, _instance, class_name="instances"),
+        rx.cond(row.more > 0, rx.el.p(rx.el.a(row.more, " more of this rule", href="?tab=evidence"))),
+        links(row.links),
+        key=row.key,
+        class_name="alert",
+    )
+
+
+def _instance(row: InstanceRow) -> rx.Component:
+    return rx.el.li(_labels(row.labels), rx.cond(row.text != "", rx.el.p(row.text, class_name="alert-text")))
+
+
+def _alert(row: AlertRow) -> rx.Component:
+    place = {"service": row.service, "environment": LiveState.head.environment}
+    return rx.el.li(
+        rx.el.div(
+            chip(row.status, row.status, "status"),
+            rx.el.strong(LongName.create(text=row.name)),
+            rx.el.span(row.service),
+            class_name="row-line",
+        ),
+        rx.cond(row.summary != "", rx.el.p(row.summary, class_name="alert-text")),
+        rx.cond(row.labels, _labels(row.labels)),
+        rx.el.p(
+            rx.el.span(row.severity),
+            rx.el.span("from ", row.sources),
+            rx.el.time("since ", row.began),
+            class_name="row-meta",
+        ),
+        rx.cond(row.reason != "", rx.el.p("Why it is here: ", row.reason, class_name="row-meta")),
+        rx.cond(
+            IS_OPEN,
+            rx.el.div(
+                opener("Silence", "silence", "quiet-button", alert=row.name, **place),
+                picker_opener("Move", "move", "quiet-button", row.fingerprint, shown=row.name),
+                class_name="buttons",
+            ),
+        ),
+        class_name="alert",
+    )
+
+
+def _labels(labels: tuple[str, ...], name: str = "") -> rx.Component:
+    return rx.el.p(*([rx.el.span(name)] if name else []), rx.foreach(labels, rx.el.code), class_name="labels")
+
+
+def _link(link: LinkRow) -> rx.Component:
+    return rx.el.a(link.name, icon("external-link"), href=link.href, target="_blank", rel="noreferrer")

@@ -1,0 +1,47 @@
+"""The fields of the dialog in which a person runs an action of their own choice."""
+
+import reflex as rx
+
+from ...actions.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
+from ...domain.texts import wording as text
+from ...views.pages.inaction import ACTIONS
+from ..components.operator import choice, field, option
+from .commands import argument_field
+from .state import LiveState
+
+
+def action_fields() -> rx.Component:
+    """The actions that are set up. The chosen one shows a field for each of its arguments."""
+    offered = rx.Var.create(LiveState.about.actions)
+    actions = (rx.cond(offered.contains(name), _action(name, spec)) for name, spec in load_catalogue().actions.items())
+    return rx.el.fieldset(rx.el.legend("Action"), *actions, class_name="options")
+
+
+def no_actions() -> rx.Component:
+    """What the dialog says if no action can run."""
+    return rx.el.div(
+        rx.el.p("No actions are set up for the services of this incident."),
+        rx.el.p("Connect a cluster or an AWS account, and choose which actions may run there.", class_name="muted"),
+        rx.el.a("Set up actions", href=ACTIONS, class_name="primary", data_closes=""),
+        class_name="no-actions",
+    )
+
+
+def _action(name: str, spec: ActionSpec) -> rx.Component:
+    chosen = option("action", name, text.sentence(spec.word), rx.el.small(text.as_sentence(spec.summary)))
+    fields = [_argument(argument_field(name, key), text.sentence(key), each) for key, each in spec.arguments.items()]
+    return rx.fragment(chosen, *([rx.el.div(*fields, class_name="arguments")] if fields else []))
+
+
+def _argument(name: str, label: str, spec: NumberArgument | ChoiceArgument | TextArgument) -> rx.Component:
+    # The browser would refuse to submit a form with a hidden invalid field, so only the server checks the bounds.
+    if isinstance(spec, ChoiceArgument):
+        options = [(each, text.sentence(each)) for each in spec.choices]
+        shown = choice(label, name, options, default_value=spec.default or spec.choices[0])
+    elif isinstance(spec, NumberArgument):
+        default = "" if spec.default is None else f"{spec.default:g}"
+        bounds = f"{label} ({text.number(spec.minimum)} to {text.number(spec.maximum)})"
+        shown = field(bounds, name, input_mode="decimal", default_value=default)
+    else:
+        shown = field(label, name, max_length=spec.max_length)
+    return rx.el.div(shown, rx.el.small(text.as_sentence(spec.describe)))

@@ -1,0 +1,90 @@
+"""The search with which a person chooses another incident: to merge it, or to move an alert there."""
+
+from datetime import UTC, datetime
+
+import reflex as rx
+
+from ...domain.base import IncidentId
+from ...store import UnknownIncident
+from ...views.pages.address import LONGEST
+from ...views.pages.candidates import Candidate, candidates
+from ..components.badges import chip
+from ..components.browser import LongName
+from ..components.dialogs import opener
+from ..components.operator import may, option
+from ..components.panels import empty, placeholder
+from ..operator import CALLER, OperatorState, sentence
+from ..services import NotRunning, running
+from .state import LiveState
+
+
+class PickerState(OperatorState):
+    """The incidents that one viewer can choose from, for an incident and, in a move, one of its alerts."""
+
+    picking_for: str = ""
+    alert: str = ""
+    found: list[Candidate] = []
+    nothing: str = ""
+
+    @rx.event()
+    async def find(self, form: dict[str, str]) -> None:
+        """Search the incidents that the caller may change; without a text, suggest some."""
+        name, alert, search = (
+            "".join(filter(str.isprintable, str(form.get(field) or "")[:LONGEST]))
+            for field in ("incident", "alert", "q")
+        )
+        self.picking_for, self.alert = name, alert
+        self.nothing = "No incident matches this search." if search else "There is no other open incident."
+        try:
+            async with running().operations.database.read() as unit:
+                own, within = await unit.incidents.get(IncidentId(name)), CALLER.get().rights.within("respond")
+                self.found = await candidates(unit, own, search, alert, within, datetime.now(UTC))
+        except (NotRunning, UnknownIncident) as error:
+            self.found, self.nothing = [], sentence(str(error))
+
+
+def picker_opener(label: rx.Component | str, name: str, style: str, alert: str = "", **fill: object) -> rx.Component:
+    """A button that opens a dialog with the picker, and asks for suggestions."""
+    asked = PickerState.find({"incident": LiveState.head.id, "alert": alert})  # type: ignore[misc]
+    filled = {"fingerprint": alert, "q": "", **fill}
+    return rx.cond(may("respond"), opener(label, name, style, asked, **filled), opener(label, "operator", style))
+
+
+def search_field() -> rx.Component:
+    """The picker's search. It belongs outside the form, so that Enter does not submit that."""
+    return rx.el.input(
+        type="search",
+        name="q",
+        aria_label="Search incidents",
+        placeholder="Search by title, service or alert, or paste a link",
+        max_length=LONGEST,
+        auto_complete="off",
+        disabled=~may("respond"),
+        on_change=lambda text: PickerState.find(  # type: ignore[misc]
+            {"incident": LiveState.head.id, "alert": PickerState.alert, "q": text}
+        ).debounce(250),
+        class_name="picker-search",
+    )
+
+
+def choices(legend: str, *first: rx.Component) -> rx.Component:
+    """The incidents that were found, as the form's field `other`. None is chosen in advance."""
+    found = rx.cond(PickerState.found, rx.foreach(PickerState.found, _candidate), empty(PickerState.nothing))
+    return rx.el.fieldset(
+        rx.el.legend(legend),
+        *first,
+        rx.cond(may("respond"), rx.cond(PickerState.picking_for == LiveState.head.id, found, placeholder(3))),
+        class_name="options picker",
+    )
+
+
+def _candidate(row: Candidate) -> rx.Component:
+    return option(
+        "other",
+        row.id,
+        rx.fragment(chip(row.severity, row.severity, "severity"), " ", LongName.create(text=row.title)),
+        rx.el.small(row.details),
+        rx.cond(row.why != "", rx.el.small("Suggested: ", row.why, class_name="suggested")),
+        rx.el.span(row.preview, class_name="preview"),
+        key=row.id,
+    )

@@ -1,0 +1,118 @@
+"""Finds the incidents that another one can be merged with, or an alert moved to, and says what would change."""
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+from ...domain.alert import is_worse
+from ...domain.base import Fingerprint, IncidentId, Value
+from ...domain.incident import Incident
+from ...domain.texts import wording as text
+from ...domain.texts.messages import some_of
+from ...ingest.start import Onset, common_start
+from ...response.people.permission import incident_named
+from ...response.people.silences import moment
+from ...store import Unit
+from ...store.incident_list import GROUPS, Filters
+from ..alerts import day_and_time
+
+MOST_SHOWN = 8
+_READ = 50
+"""How many incidents of each group are ranked."""
+_CLOSE = timedelta(hours=1)
+
+
+class Candidate(Value):
+    """An incident to choose. `why` says why it is suggested, if it is; `preview` what choosing it would change."""
+
+    id: str
+    title: str
+    severity: str
+    details: str
+    why: str
+    preview: str
+
+
+async def candidates(
+    unit: Unit, own: Incident, search: str, alert: str, within: tuple[str, ...] | None, now: datetime
+) -> list[Candidate]:
+    """Other real incidents, the most likely first. Ended ones are found only by a search, and only for a merge.
+
+    Args:
+        search: Words, or an incident's link or id; empty for suggestions.
+        alert: The fingerprint of the alert to move; empty to merge the chosen incident into `own`.
+        within: The services whose incidents the viewer may change; None for all.
+    """
+    filters = Filters(text=incident_named(search) if "/incidents/" in search else search.strip(), within=within)
+    found, when = dict[IncidentId, Incident](), await moment(unit, now)
+    for wanted in (filters, *(replace(filters, service=service) for service in own.services[:3])):
+        for group in GROUPS:
+            if group != "over" or (filters.text and not alert):
+                found |= {each.id: each for each in await unit.incident_list.page(wanted, when, group, "newest", _READ)}
+    found.pop(own.id, None)
+    counts = await unit.alerts.counts(found)
+    ranked = sorted(
+        (each for each in found.values() if counts[each.id].total),
+        key=lambda each: (
+            each.ended_at is not None,
+            -len(_ties(own, each)),
+            not set(own.services) & set(each.services),
+            abs(each.began_at - own.began_at),
+        ),
+    )
+    stored = await unit.alerts.by_fingerprint(Fingerprint(alert)) if alert else ()
+    moved = next(
+        (Onset(each.alert.starts_at, each.alert.severity) for each in stored if each.incident_id == own.id), None
+    )
+    return [
+        Candidate(
+            id=each.id,
+            title=each.title,
+            severity=each.severity,
+            details=" · ".join(filter(None, _details(each, counts[each.id].total))),
+            why=", ".join(_ties(own, each)).capitalize(),
+            preview=_changes(each, moved, "that", now) if moved else _merge(own, each, counts[each.id].total, now),
+        )
+        for each in ranked[:MOST_SHOWN]
+    ]
+
+
+def _details(incident: Incident, alerts: int) -> tuple[str, ...]:
+    return (
+        some_of(incident.services, 2),
+        incident.environment or "",
+        text.counted(alerts, "alert"),
+        f"started {day_and_time(incident.began_at)}",
+        "ended" if incident.ended_at else "",
+    )
+
+
+def _ties(own: Incident, other: Incident) -> list[str]:
+    ties = []
+    if set(own.services) & set(other.services):
+        ties.append("same service")
+    elif own.namespace and own.namespace == other.namespace:
+        ties.append("same namespace")
+    if abs(own.began_at - other.began_at) <= _CLOSE:
+        ties.append("started within an hour")
+    return ties
+
+
+def _merge(own: Incident, other: Incident, alerts: int, now: datetime) -> str:
+    moves = "Its alert moves" if alerts == 1 else f"Its {alerts:,} alerts move"
+    closed = "" if other.ended_at else ", and it is closed"
+    return f"{moves} to this incident{closed}. {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
+
+
+def _changes(incident: Incident, joining: Onset, which: str, now: datetime) -> str:
+    """What happens to the start and the severity of the incident that stays."""
+    start = common_start((joining, Onset(incident.began_at, incident.severity)))
+    said = f"The start of {which} incident stays at {day_and_time(start)}."
+    if start != incident.began_at:
+        after, before = (
+            text.duration(max(60, (now - at).total_seconds() // 60 * 60)) for at in (start, incident.began_at)
+        )
+        said = f"The start of {which} incident changes to {day_and_time(start)}"
+        said += "." if after == before else f", so its duration becomes {after} instead of {before}."
+    return (
+        f"{said} Its severity rises to {joining.severity}." if is_worse(joining.severity, incident.severity) else said
+    )

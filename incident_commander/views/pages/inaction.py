@@ -1,0 +1,131 @@
+"""Explains why the agents changed nothing in an incident, and how to change that."""
+
+from ...actions.authority import TRUST_RULE
+from ...agents.updates import one_line
+from ...domain.base import Value
+from ...domain.plan import Authorisation
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...response.observe import has_telemetry
+from .incident_data import IncidentData
+
+METRICS, ACTIONS = "/ops/setup#metrics", "/ops/setup#actions"
+
+
+class Obstacle(Value):
+    """Why nothing was done, and what changes that; `link` is the text of the link to `href`."""
+
+    reason: str = ""
+    remedy: str = ""
+    link: str = ""
+    href: str = ""
+
+
+def obstacle(data: IncidentData) -> Obstacle | None:
+    """What keeps the agents from fixing an incident that they left to a person; None if they acted or still work."""
+    record, newest = data.record, data.record.newest_investigation
+    if record.incident.status != "escalated" or newest.latest("action.requested"):
+        return None
+    if data.is_blind:
+        return without_telemetry(data)
+    decided = record if record.incident.stage and newest.tally is None else newest  # until a new vote, the last counts
+    stated = Obstacle(reason=text.as_sentence(one_line(record.status_reason, 400)))
+    plan, found = decided.chosen, decided.diagnosis
+    if decided.tally is None and plan is None:
+        return stated
+    if plan is None or plan.action is None:
+        return _no_fix(data, decided) if found and found.cause else _no_cause(data)
+    fix, authorisation = text.plan_text(plan), decided.authorisation
+    if authorisation is not None and authorisation.decision == "deny":
+        return _denied(data, authorisation, fix)
+    if "alerts are silenced" in record.status_reason:
+        return Obstacle(
+            reason=f"The alerts were silenced, so the agents did not run their fix: {fix}.",
+            remedy="The agents try again when the silence ends.",
+            link="Manage silences",
+            href="/ops/automation?tab=silences",
+        )
+    if decided.approval is not None and decided.approval.answer != "approved":
+        return stated.updated({"link": "Review the proposed fixes", "href": "?tab=decision"})
+    if data.live is not None and data.live.executor is None and authorisation is not None:
+        return _no_actions(fix)
+    return stated.updated({"link": "See the decision", "href": "?tab=decision"})
+
+
+def without_telemetry(data: IncidentData) -> Obstacle:
+    """What to tell about an incident for which the agents had no telemetry."""
+    if data.live is not None and has_telemetry(data.live):
+        over = data.record.incident.ended_at is not None
+        return Obstacle(
+            reason="No metrics were connected during the last investigation, so no cause could be found.",
+            remedy="" if over else "They are connected now. Choose More, then Investigate again.",
+        )
+    return Obstacle(
+        reason="No metrics are connected, so no cause can be found.",
+        remedy="Connect Prometheus, CloudWatch or Datadog to get a root cause, plots and a proposed fix.",
+        link="Connect metrics",
+        href=METRICS,
+    )
+
+
+def _no_cause(data: IncidentData) -> Obstacle:
+    found = data.record.diagnosis
+    unread = next((gap for gap in (found.gaps if found else ()) if gap.signal == "metrics"), None)
+    if unread is not None and not data.snapshot.traces:
+        return Obstacle(
+            reason="The agents found no cause, because they could not read the metrics.",
+            remedy=text.as_sentence(one_line(unread.reason, 300)),
+            link="Check the connection",
+            href=METRICS,
+        )
+    return Obstacle(
+        reason="The root cause is not known, and the agents do not act on a guess.",
+        remedy="If you suspect a service, give the agents a hint." if data.live else "",
+        link="See the evidence",
+        href="?tab=evidence",
+    )
+
+
+def _no_fix(data: IncidentData, decided: IncidentRecord) -> Obstacle:
+    if not any(plan.action for plan in decided.plans):
+        unavailable = Obstacle(reason="None of the available actions would fix this cause.")
+        return unavailable.updated({"link": "Set up more actions", "href": ACTIONS}) if data.live else unavailable
+    return Obstacle(
+        reason="The agents did not agree on a fix."
+        if decided.chosen is None
+        else "The agents judged that none of the proposed fixes should run.",
+        remedy="You can run a proposed fix yourself." if data.live else "",
+        link="See the votes",
+        href="?tab=decision",
+    )
+
+
+def _denied(data: IncidentData, authorisation: Authorisation, fix: str) -> Obstacle:
+    if authorisation.rule == "kill-switch":
+        return Obstacle(
+            reason=f"All actions were stopped with the kill switch, so the agents did not run their fix: {fix}.",
+            remedy="They try again when an approver turns the kill switch off, at the top of any page.",
+        )
+    if data.live is not None and data.live.executor is None:
+        return _no_actions(fix)
+    if authorisation.rule == TRUST_RULE:
+        return Obstacle(
+            reason=f"The agents are not yet trusted to run their fix: {fix}.",
+            remedy="Run it yourself from the Decision tab, or raise the trust level of this action.",
+            link="Change trust levels",
+            href="/ops/automation?tab=trust",
+        )
+    return Obstacle(
+        reason=f"The policy does not allow the agents' fix: {fix}.",
+        remedy=text.as_sentence(one_line(authorisation.reason, 400)),
+        link="Review the allowed actions",
+        href=ACTIONS,
+    )
+
+
+def _no_actions(fix: str) -> Obstacle:
+    return Obstacle(
+        reason=f"No cluster or AWS account is set up for actions, so the agents could not run their fix: {fix}.",
+        link="Set up actions",
+        href=ACTIONS,
+    )

@@ -1,0 +1,94 @@
+"""What the page of an incident is computed from, for a stored incident, a recording or a backtest."""
+
+from collections import Counter
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Self
+
+from ...backtest.folder import Backtests, UnknownBacktest
+from ...backtest.rerun import seen_in
+from ...domain.alert import Alert
+from ...domain.ports import Environment
+from ...domain.provenance import Provenance
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import Snapshot
+from ...replay.recording import Recording, UnreadableRecording
+from ...response.observe import has_telemetry, lacked_telemetry
+from ...response.snapshots import worth_plotting
+from ...sandbox.topology import load_company
+from ...store.alerts import RuleCounts
+from ...store.incident_list import Group
+from ..alerts import latest_by_fingerprint
+from .address import BACKTEST
+
+
+@dataclass(frozen=True, slots=True)
+class IncidentData:
+    """An incident with everything that its page needs.
+
+    Attributes:
+        name: The incident's in addresses.
+        alerts: Of an incident with very many, a sample; `counts` are of all.
+        live: What is connected now; None unless the incident is real.
+    """
+
+    name: str
+    record: IncidentRecord
+    alerts: tuple[Alert, ...]
+    snapshot: Snapshot
+    group: Group
+    checked_at: datetime | None = None
+    counts: RuleCounts = field(default_factory=dict)
+    live: Environment | None = None
+
+    @property
+    def is_blind(self) -> bool:
+        """Whether the agents had no telemetry for it."""
+        unconnected = self.live is not None and not has_telemetry(self.live)
+        return not self.snapshot.traces and (unconnected or lacked_telemetry(self.record))
+
+    @property
+    def services(self) -> tuple[str, ...]:
+        """The service at fault, those of the alerts, and the others that are affected."""
+        found = self.record.diagnosis
+        at_fault = (found.cause.service,) if found and found.cause else ()
+        return tuple(dict.fromkeys((*at_fault, *self.record.incident.services, *(found.blast_radius if found else ()))))
+
+    @classmethod
+    def of_recording(cls, name: str, recording: Recording) -> Self:
+        """The incident of a recording. Raises UnreadableRecording if it has none."""
+        record = recording.record
+        if record is None:
+            raise UnreadableRecording("there was no alert in this run, so it has no incident")
+        traces = {(trace.service, trace.metric): trace for trace in recording.traces}
+        plotted = worth_plotting(
+            (each for each in record.anomalies if (each.service, each.metric) in traces), record.diagnosis
+        )
+        snapshot = Snapshot(
+            traces=tuple(traces[each.service, each.metric] for each in plotted),
+            calls=load_company().topology().calls,
+            provenance=Provenance(kind="simulated", source="practice company"),
+        )
+        return cls(name, record, (), snapshot, "over")
+
+    @classmethod
+    async def of_backtest(cls, name: str, backtests: Backtests) -> Self:
+        """An episode of a backtest, up to the investigation that its row is about. Raises UnknownBacktest."""
+        id, _, wanted = name.removeprefix(BACKTEST).partition("-")
+        folder = backtests.folder(id)
+        episode = next((each for each in folder.backtest().episodes if each.name == wanted), None)
+        if episode is None:
+            raise UnknownBacktest(f"the backtest {id[:40]!r} has no incident {wanted!r}")
+        async with folder.database() as database, database.read() as unit:
+            seen = await seen_in(unit, episode.incident, episode.round)
+            events = await unit.ledger.of_incident(episode.incident)
+        ending = {"status": "closed", "began_at": episode.paged_at, "ended_at": episode.ended_at or episode.at}
+        incident = seen.incident.updated({**ending, "title": episode.title, "stage": None})
+        record = IncidentRecord(incident, tuple(each for each in events if each.sequence <= episode.through))
+        snapshot, source = seen.snapshot, seen.snapshot.provenance
+        if source is not None and source.kind == "live":
+            snapshot = snapshot.updated({"provenance": source.updated({"kind": "recorded"})})
+        counts = Counter(
+            (each.name, each.service or "", each.status) for each in latest_by_fingerprint(seen.alerts).values()
+        )
+        return cls(name, record, seen.alerts, snapshot, "over", counts=dict(counts))

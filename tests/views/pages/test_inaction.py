@@ -1,0 +1,83 @@
+"""When the agents change nothing, the page gives the real reason and the place to change it."""
+
+from dataclasses import replace
+
+import pytest
+
+from incident_commander.actions.policy import DenyAll
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.settings import RECORDINGS
+from incident_commander.replay.recording import load_recording
+from incident_commander.response.observe import NO_TELEMETRY
+from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.views.pages.inaction import obstacle
+from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.views.pages.questions import search
+
+CONNECTED = replace(live_environment(DenyAll(), metrics=object()), executor=object())
+
+
+@pytest.fixture(scope="module")
+def fixed():
+    recordings = map(load_recording, sorted(RECORDINGS.glob("memory*")))
+    return IncidentData.of_recording("leak", next(each for each in recordings if each.report.status == "resolved"))
+
+
+def escalated(data, after, reason="Something else.", live=CONNECTED, **changes):
+    """The incident as if it had been left to a person after an event. `changes` edit payloads, by the event's kind."""
+    events = data.record.events
+    last = next(place for place, event in enumerate(events) if event.kind == after)
+    kept = [
+        event.updated({"payload": changes.get(event.kind.replace(".", "_"), dict)(event.payload)})
+        for event in events[: last + 1]
+    ]
+    change = {"from": "open", "to": "escalated", "reason": reason}
+    kept.append(events[last].updated({"kind": "incident.status_changed", "payload": change}))
+    incident = data.record.incident.updated({"status": "escalated", "ended_at": None, "stage": None})
+    return replace(data, record=IncidentRecord(incident, tuple(kept)), live=live)
+
+
+def denied_by(rule):
+    return lambda payload: {**payload, "authorisation": {"decision": "deny", "rule": rule, "reason": "it is frozen"}}
+
+
+@pytest.mark.parametrize(
+    ("rule", "live", "reason", "href"),
+    [
+        ("kill-switch", CONNECTED, "All actions were stopped", ""),
+        ("freeze", CONNECTED, "The policy does not allow", "/ops/setup#actions"),
+        ("trust", CONNECTED, "The agents are not yet trusted", "/ops/automation?tab=trust"),
+        ("no-policy", replace(CONNECTED, executor=None), "No cluster or AWS account", "/ops/setup#actions"),
+    ],
+)
+def test_a_refused_fix_is_named_with_what_refused_it(fixed, rule, live, reason, href):
+    found = obstacle(escalated(fixed, "authorisation.decided", live=live, authorisation_decided=denied_by(rule)))
+    assert (found.reason[: len(reason)], found.href) == (reason, href)
+    assert found.reason.endswith("Restart accounts.")
+
+
+def test_disagreement_is_claimed_only_if_the_cause_was_known(fixed):
+    failed = {"quorum_reached": lambda payload: {**payload, "certificate": None}}
+    assert obstacle(escalated(fixed, "quorum.reached", **failed)).reason == "The agents did not agree on a fix."
+    unsure = {"diagnosis_made": lambda payload: {**payload, "verdict": "inconclusive"}}
+    assert "root cause is not known" in obstacle(escalated(fixed, "quorum.reached", **failed, **unsure)).reason
+
+
+def test_a_silence_is_named(fixed):
+    found = obstacle(escalated(fixed, "quorum.reached", "The alerts are silenced, so the agents take no action."))
+    assert found.href == "/ops/automation?tab=silences"
+
+
+@pytest.mark.parametrize("stored", [NO_TELEMETRY, "no telemetry is connected, so the agents did not vote on a fix"])
+def test_metrics_are_asked_for_only_while_none_are_connected(fixed, stored):
+    bare = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()}))
+    unconnected = escalated(bare, "diagnosis.made", stored, live_environment(DenyAll()))
+    assert obstacle(unconnected).href == "/ops/setup#metrics"
+    assert "No metrics are connected" in search("what should I do?", unconnected).text
+    assert obstacle(replace(unconnected, live=CONNECTED)).remedy.startswith("They are connected now.")
+
+
+def test_an_incident_that_was_fixed_has_no_obstacle(fixed):
+    assert obstacle(fixed) is None
+    assert search("Is the database ok?", fixed).text.startswith("No effect was seen on catalog-db and core-db.")
+    assert search("is accounts healthy", fixed).text == "The root cause was in accounts: memory leak."
