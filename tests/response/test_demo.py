@@ -17,6 +17,8 @@ from ..api.acting import ACTING, TOKEN
 from ..http_server import QuietHandler, http_server
 from .serving import begun, commander, ended, first, handed_over, post
 
+pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+
 ENDLESS = 10**6
 """A length with which the first pause outlasts the test."""
 
