@@ -4,13 +4,13 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 from ..domain.incident import Incident
-from ..domain.operator import world_of
 from ..domain.plan import TRUST_LEVELS, Action, ApprovalAnswer, Authorisation, Plan, TrustLevel
 from ..domain.policy import PastAction
+from ..domain.texts.wording import as_sentence, counted, date_time, duration
 from .catalogue import ActionSpec, Catalogue
 from .policy import strictest_of
 from .rules import HOUR, free_at, within
-from .trust import TrustState, decision_at, highest_level
+from .trust import DEFAULT_LEVEL, TrustState, decision_at, highest_level
 
 TRUST_RULE = "trust"
 """The rule's name when the trust level decides."""
@@ -18,11 +18,12 @@ TRUST_RULE = "trust"
 RATES_RULE = "catalogue"
 """The rule's name when the catalogue's rate limits decide."""
 
-_TRUSTED: dict[TrustLevel, str] = {
-    "observe": "only observed",
-    "advise": "only advised, for a person to carry out",
-    "approve": "done once a person agrees",
-    "auto": "done within policy",
+IRREVERSIBLE = "This cannot be undone, so a person must approve."
+_BY_LEVEL: dict[TrustLevel, str] = {
+    "observe": "The trust level for this action is Observe, so it is only recorded.",
+    "advise": "The trust level for this action is Advise, so a person must carry it out.",
+    "approve": "This action is not trusted to run automatically, so a person must approve.",
+    "auto": "This action is trusted to run automatically.",
 }
 
 
@@ -31,7 +32,7 @@ def within_rates(
 ) -> Authorisation:
     """Apply the catalogue's rate limits to the policy's decision.
 
-    During an action's cool-down a person must agree to repeat it: the cause may be a new one, such as the next bad
+    During an action's cool-down a person must approve repeating it: the cause may be a new one, such as the next bad
     release. Above its hourly limit it is refused.
     """
     if by_policy.decision == "deny":
@@ -40,8 +41,8 @@ def within_rates(
     lately = within(HOUR, same, now)
     if len(lately) >= spec.max_per_hour:
         reason = (
-            f"{action.name} of {action.target!r} ran {len(lately)} times within an hour, but the catalogue allows "
-            f"{spec.max_per_hour}; it may run again at {free_at(HOUR, lately, spec.max_per_hour)}"
+            f"This action ran on {action.target} {counted(len(lately), 'time')} in the last hour, and the limit is "
+            f"{spec.max_per_hour}. It can run again at {free_at(HOUR, lately, spec.max_per_hour)}."
         )
         return Authorisation(decision="deny", rule=RATES_RULE, reason=reason)
     cool_down = timedelta(seconds=spec.cool_down_seconds)
@@ -49,11 +50,11 @@ def within_rates(
     if not hot:
         return by_policy
     reason = (
-        f"{action.name} of {action.target!r} was done less than {spec.cool_down_seconds:g} s ago; "
-        f"a person must agree to repeat it before {free_at(cool_down, hot, 1)}"
+        f"This action ran on {action.target} less than {duration(spec.cool_down_seconds)} ago, so repeating it before "
+        f"{free_at(cool_down, hot, 1)} needs approval."
     )
     if by_policy.decision == "needs_approval":
-        return by_policy.model_copy(update={"reason": f"{by_policy.reason}; {reason}"})
+        return by_policy.model_copy(update={"reason": f"{by_policy.reason} {reason}"})
     return Authorisation(decision="needs_approval", rule=RATES_RULE, reason=reason)
 
 
@@ -66,24 +67,23 @@ def remembered_since(catalogue: Catalogue, now: datetime) -> datetime:
 def authorised(
     by_policy: Authorisation, plan: Plan, incident: Incident, standing: TrustState, catalogue: Catalogue
 ) -> Authorisation:
-    """Combine policy and trust level: the stricter of the two decides, and both reasons are given."""
+    """Combine policy and trust level: the stricter of the two decides, and gives the reason; both do if they agree."""
     if plan.action is None:
         return by_policy
     name = plan.action.name
     highest: TrustLevel = highest_level(name, catalogue) if catalogue.takes_back(plan) else "approve"
     level = min(standing.level, highest, key=TRUST_LEVELS.index)
-    because = standing.reason
-    capped = "it always needs approval" if catalogue[name].approval_only else "nothing takes it back"
-    if level != standing.level:
-        because = capped
-    elif level == highest == "approve":
-        because = f"{because}; {capped}"
     by_trust = decision_at(level)
     decision = strictest_of((by_policy.decision, by_trust))
+    reasons = [by_policy.reason] if decision == by_policy.decision else []
+    if decision == by_trust and level == highest == "approve":
+        reasons.insert(0, "This action always needs approval." if catalogue[name].approval_only else IRREVERSIBLE)
+    elif decision == by_trust:
+        reasons += [_BY_LEVEL[level], "" if standing.reason == DEFAULT_LEVEL else as_sentence(standing.reason)]
     return Authorisation(
         decision=decision,
         rule=by_policy.rule if decision == by_policy.decision else TRUST_RULE,
-        reason=f"{by_policy.reason}; in {world_of(incident)} incidents {name} is {_TRUSTED[level]} ({because})",
+        reason=" ".join(filter(None, dict.fromkeys(reasons))),
         approvers=by_policy.approvers,
         trust=level,
     )
@@ -94,16 +94,19 @@ def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, pl
     if decided.decision != "needs_approval":
         return ""
     if approval is None:
-        return "nobody answered"
+        return "Nobody has approved it."
     if approval.answer != "approved":
-        return f"the answer was {approval.answer!r} by {approval.by}"
+        return f"The request was not approved: it was {approval.answer} ({approval.by})."
     if not covers(approval, plan):
         about = approval.plan or "an unknown plan"
-        return f"the approval by {approval.by} is for {about}, but this plan is {plan.digest}"
+        return f"The approval by {approval.by} is for {about}, but this plan is {plan.digest}."
     if approval.expires_at is not None and now >= approval.expires_at:
-        return f"the approval by {approval.by} expired at {approval.expires_at.isoformat()}"
+        return f"The approval by {approval.by} expired at {date_time(approval.expires_at)} UTC."
     if decided.approvers and approval.by not in decided.approvers:
-        return f"{approval.by!r} may not approve it; {', '.join(decided.approvers)} may"
+        return (
+            f"{approval.by} is not allowed to approve this action. It can be approved by "
+            f"{', '.join(decided.approvers)}."
+        )
     return ""
 
 

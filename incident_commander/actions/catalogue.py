@@ -121,7 +121,9 @@ class ActionSpec(Value):
     """One action of the catalogue.
 
     Attributes:
-        word: Its usual name, for use in sentences; `verb`: what is written before the target's name.
+        word: Its usual name; with `summary`, it is written into proposed plans, and so into their digests.
+        verb: What is written before the target's name; `noun`: the action as the subject of a sentence.
+        description: What it does, as people are shown it.
         remediation: Its name in the benchmark's vocabulary; None if that has none.
         addresses: The kinds of fault it can fix; if empty, it is never proposed and only a person can request it.
         reversible: Whether `Catalogue.undo` returns an action that restores the previous state.
@@ -138,6 +140,8 @@ class ActionSpec(Value):
 
     word: str
     verb: str
+    noun: str
+    description: str
     summary: str
     remediation: Remediation | None = None
     addresses: tuple[FaultKind, ...]

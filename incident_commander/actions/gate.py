@@ -22,6 +22,7 @@ from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from ..domain.policy import Circumstances, PastAction
 from ..domain.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from ..domain.telemetry import ServiceKind, Topology
+from ..domain.texts.wording import as_sentence
 from .authority import RATES_RULE, authorised, missing_approval, remembered_since, within_rates
 from .catalogue import Catalogue, OutOfBounds
 from .kill_switch import stopped_by
@@ -130,11 +131,11 @@ class Gate:
             ordered = isinstance(proof, Order)
             decided = await self._decided(entry, incident, plan, site, topology, idempotency_key, ordered)
             if decided.decision == "deny":
-                raise Unauthorised(f"refused by {decided.rule!r}: {decided.reason}")
+                raise Unauthorised(f"the rule {decided.rule!r} does not allow it. {as_sentence(decided.reason)}")
             now = await site.clock.now()
             missing = missing_approval(decided, proof.approval if isinstance(proof, Order) else approval, plan, now)
             if missing:
-                raise Unauthorised(f"{decided.rule!r} requires a person's approval, but {missing} ({decided.reason})")
+                raise Unauthorised(f"the rule {decided.rule!r} requires approval. {missing} {decided.reason}")
             await entry.let_through(idempotency_key, incident, _past(plan.action, incident, now))
         return await self._run(executor, plan.action, idempotency_key)
 
@@ -260,7 +261,7 @@ async def _check_round(entry: Entry, incident: Incident, round: int, plan: Plan)
     """Refuse if the kill switch is on, or if the round was used for another plan."""
     stopped = stopped_by(await entry.kill_switch())
     if stopped:
-        raise Stopped(f"{stopped}; until it is off, no action is run or undone")
+        raise Stopped(f"{stopped}, so no action or rollback can run")
     holder = await entry.claim(incident.id, round, plan.digest)
     if holder != plan.digest:
         raise RoundUsed(f"round {round} of incident {incident.id!r} was used for plan {holder}")

@@ -7,6 +7,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, Authorisation, Plan
 from ..domain.policy import Circumstances, Notice
 from ..domain.ports import ActionFailed, Policy
+from .authority import IRREVERSIBLE
 from .catalogue import Catalogue, OutOfBounds
 
 
@@ -54,7 +55,6 @@ class PersonForIrreversible:
         return Authorisation(
             decision="needs_approval",
             rule="irreversible",
-            reason=f"the rule {decided.rule!r} allows it, but nothing takes {plan.action.name} of "
-            f"{plan.action.target!r} back, so a person must agree",
+            reason=IRREVERSIBLE,
             approvers=decided.approvers,
         )

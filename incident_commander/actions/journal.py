@@ -194,7 +194,7 @@ class JournalExecutor(ABC):
             self._catalogue.check(action)
             undone = await self._undone(action, key)
         except OutOfBounds as error:
-            raise ActionFailed(f"nothing was done: {error}") from error
+            raise ActionFailed(f"nothing was changed: {error}") from error
         resource, task, start, goal, dry_run = await self._prepare(action, token_of(key), undone)
         execution = Execution(
             key=key,
@@ -217,7 +217,7 @@ class JournalExecutor(ABC):
             # The gate checks this too, but reading the resource may have taken a while since.
             stopped = stopped_by(await kill_switch(unit))
             if stopped:
-                raise ActionFailed(f"nothing was done: {stopped}")
+                raise ActionFailed(f"nothing was changed: {stopped}")
             return execution, await unit.executions.begin(execution)
 
     async def _undone(self, action: Action, key: str) -> Execution | None:
@@ -247,12 +247,12 @@ class JournalExecutor(ABC):
             Impossible: somebody else changed it since, so restoring the recorded state would undo that too.
         """
         if task.judged(undo.start, undo.goal, undo.start).state == "done":
-            return await self._ended(undo, task, "applied", f"{undo.resource} was already as before")
+            return await self._ended(undo, task, "applied", f"{undo.resource} was already in its previous state")
         left = task.judged(first.start, first.goal, undo.start)
         if left.state == "drifted":
             raise Impossible(
-                f"{undo.resource} was changed by somebody else since: {left.detail}; it was not touched, so a person "
-                "must decide what to restore"
+                f"someone else has changed {undo.resource} since the action ({left.detail}), so it was left as it is; "
+                "a person must decide what to restore"
             )
         return None
 
@@ -264,7 +264,7 @@ class JournalExecutor(ABC):
             async with self._database.read() as unit:
                 stopped = stopped_by(await kill_switch(unit))
             if stopped:
-                raise OutcomeUnknown(f"it has had no visible effect, and is not called again: {stopped}")
+                raise OutcomeUnknown(f"the action has had no visible effect and will not be retried, because {stopped}")
             return await self._act(execution, task, now, first=False)
         return await self._settle(execution, task, None)
 
@@ -276,7 +276,7 @@ class JournalExecutor(ABC):
             if error.nothing_done and first:
                 async with self._database.write() as unit:
                     await unit.executions.forget(execution.key)
-                raise ActionFailed(f"nothing was done: {error}") from error
+                raise ActionFailed(f"nothing was changed: {error}") from error
             log.warning(
                 "key=<%s>, error=<%s> | the call's outcome is unclear, so the state is read", execution.key, error
             )
@@ -307,12 +307,14 @@ class JournalExecutor(ABC):
             if progress.state == "done":
                 return await self._finish(execution, task, "applied", f"{progress.detail}{taken}")
             if progress.state in ("failed", "drifted"):
-                why = "it failed" if progress.state == "failed" else "somebody else changed it"
+                why = "it failed" if progress.state == "failed" else "someone else changed it"
                 ended: Ended = "unknown" if progress.state == "drifted" and not taken else "half_done"
                 return await self._finish(execution, task, ended, f"{why}: {progress.detail}{taken}")
             if progress.state == "untouched" and not taken and now >= trace_by:
                 if not task.repeatable:
-                    said = f"it is not known whether it was done, and it is not repeated: {progress.detail}"
+                    said = (
+                        f"it is unknown whether the action was applied, and it will not be retried: {progress.detail}"
+                    )
                     return await self._finish(execution, task, "unknown", f"{said}; {failure or 'it was interrupted'}")
                 raise failure or OutcomeUnknown(
                     f"{execution.resource}: {progress.detail}; the action under {execution.key!r} has had no visible "

@@ -14,7 +14,7 @@ from ..domain.operator import WORLDS, Cause, TrustChange, TrustRow, World, world
 from ..domain.plan import TRUST_LEVELS, ActionName, TrustLevel
 from ..store import Unit
 from .catalogue import Catalogue
-from .trust import COUNTS_AT, Agreement, BeyondTrust, TrustRules, TrustState, highest_level, why_capped
+from .trust import COUNTS_AT, DEFAULT_LEVEL, Agreement, BeyondTrust, TrustRules, TrustState, highest_level, why_capped
 
 SHOWN_CHANGES = 1000
 """How many of the newest changes the histories are built from."""
@@ -38,8 +38,8 @@ class Ladder:
             if stored is not None:
                 return TrustState.model_validate(stored)
         except ValidationError:
-            return TrustState(level="observe", reason="the stored level cannot be read; set it again")
-        return TrustState(level=self._rules[world].start[action], reason="where this class begins")
+            return TrustState(level="observe", reason="The stored trust level cannot be read. Set it again.")
+        return TrustState(level=self._rules[world].start[action], reason=DEFAULT_LEVEL)
 
     async def agreed(
         self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, how: Agreement, by: str, reason: str
@@ -95,7 +95,7 @@ class Ladder:
                 f"{action} {why_capped(action, self._catalogue)}, so its level can be at most {highest!r}"
             )
         before = await self.standing(unit, action, world)
-        after = TrustState(level=level, reason=f"set by {by.strip()}: {reason.strip()}")
+        after = TrustState(level=level, reason=f"The level was set by {by.strip()}: {reason.strip()}")
         change = _change(action, world, "set", before, after, by.strip(), reason.strip(), None)
         await self._store(unit, f"trust/set/{world}/{action}/{uuid4().hex}", after, change)
         return change

@@ -10,9 +10,10 @@ from ..domain.base import Value
 from ..domain.incident import Incident
 from ..domain.plan import Action, Authorisation, Plan
 from ..domain.policy import Circumstances, Notice
+from ..domain.texts.wording import date_time
 from .rules import DECISIONS, Decision, Freeze, Limits, Maintenance, Rule
 
-_NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="doing nothing needs no permission")
+_NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="Taking no action needs no permission.")
 
 
 class FilePolicy(Value):
@@ -53,14 +54,14 @@ class FilePolicy(Value):
         action, notices = plan.action, self.notices(circumstances.now)
         freeze = next((notice for notice in notices if notice.stops(action)), None)
         if freeze is not None:
-            return _denied(freeze.id, f"{action.name} is frozen until {freeze.until.isoformat()}: {freeze.reason}")
+            return _denied(freeze.id, f"Changes are frozen until {date_time(freeze.until)} UTC ({freeze.reason}).")
         spoken = [(rule, rule.speaks_of(incident, action, circumstances)) for rule in self.rules]
         if not any(speaks for _, speaks in spoken):
             return self._unspoken(action, unsure=[rule for rule, speaks in spoken if speaks is None])
         speaking = [rule for rule, speaks in spoken if speaks is not False]
         strictest = max(speaking, key=lambda rule: DECISIONS.index(rule.decision))
         if strictest.decision == "deny":
-            return _denied(strictest.id, f"the rule {strictest.id!r} of the policy {self.name!r} says deny")
+            return _denied(strictest.id, f"The rule {strictest.id!r} in the policy {self.name!r} forbids this action.")
         for rule in speaking:
             exceeded = rule.exceeded(incident, action, circumstances)
             if exceeded:
@@ -72,12 +73,12 @@ class FilePolicy(Value):
 
     def _unspoken(self, action: Action, unsure: list[Rule]) -> Authorisation:
         unknown = (
-            f"; {unsure[0].id!r} might match, but the kind or tier of {action.target!r} is unknown" if unsure else ""
+            f" Rule {unsure[0].id!r} might apply, but the kind or tier of {action.target} is unknown." if unsure else ""
         )
         return _denied(
             "default",
-            f"no rule of the policy {self.name!r} matches {action.name} on {action.target!r} now{unknown}. "
-            "Add a rule to allow it",
+            f"No rule in the policy {self.name!r} allows {action.name} on {action.target} at this time.{unknown} Add "
+            "a rule to allow it.",
         )
 
     def _granted(
@@ -93,7 +94,9 @@ class FilePolicy(Value):
         permitted = frozenset.intersection(*named) if named else frozenset(self.approvers or ())
         if named and not permitted:
             rules = ", ".join(repr(rule.id) for rule in speaking if rule.approvers is not None)
-            return _denied(strictest.id, f"the rules {rules} have no approver in common, so nobody may approve it")
+            return _denied(
+                strictest.id, (f"Nobody can approve this action, because the rules {rules} have no approver in common.")
+            )
         approvers = tuple(sorted(permitted))
         window = next(
             (
@@ -108,14 +111,17 @@ class FilePolicy(Value):
             return Authorisation(
                 decision="needs_approval",
                 rule=window.id,
-                reason=f"the rule {strictest.id!r} allows it, but alerts are expected until "
-                f"{window.until.isoformat()} ({window.reason}), so a person must agree",
+                reason=(
+                    f"A maintenance window is open until {date_time(window.until)} UTC ({window.reason}), so a person "
+                    "must approve."
+                ),
                 approvers=approvers,
             )
+        does = "allows this action" if strictest.decision == "allow" else "requires approval"
         return Authorisation(
             decision=strictest.decision,
             rule=strictest.id,
-            reason=f"the rule {strictest.id!r} of the policy {self.name!r} says {strictest.decision}",
+            reason=f"The rule {strictest.id!r} in the policy {self.name!r} {does}.",
             approvers=approvers,
         )
 
@@ -133,8 +139,7 @@ class DenyAll:
             return _NOTHING
         return _denied(
             "no-policy",
-            f"{plan.action.name} on {plan.action.target!r} is refused, because no policy is configured; "
-            "write one as docs/policy.md shows, and set IC_POLICY_FILE",
+            "No policy is configured, so no action can run on real systems. Set IC_POLICY_FILE to allow actions.",
         )
 
 

@@ -14,6 +14,7 @@ from ..domain.operator import world_of
 from ..domain.plan import Action, ActionName
 from ..domain.policy import Circumstances, Notice, PastAction
 from ..domain.telemetry import Service, ServiceKind
+from ..domain.texts.wording import counted, date_time
 from .reach import Reach, reach_of
 
 Decision = Literal["allow", "needs_approval", "deny"]
@@ -85,16 +86,16 @@ class Rule(Value):
         here = sum(past.incident_id == incident.id for past in ours)
         if self.max_uses_per_incident is not None and here >= self.max_uses_per_incident:
             return (
-                f"{here} such actions ran for this incident, and the rule allows {self.max_uses_per_incident}; "
-                "a person must continue"
+                f"The rule {self.id!r} allows {counted(self.max_uses_per_incident, 'such action')} per incident, and "
+                f"{here} already ran. A person must take over."
             )
         lately = within(HOUR, ours, circumstances.now)
         if self.max_per_hour is not None and len(lately) >= self.max_per_hour:
             return (
-                f"such actions within an hour: {len(lately)} ran, and the rule allows {self.max_per_hour}; "
-                f"the next may run at {free_at(HOUR, lately, self.max_per_hour)}"
+                f"The rule {self.id!r} allows {counted(self.max_per_hour, 'such action')} per hour, and {len(lately)} "
+                f"already ran. The next can run at {free_at(HOUR, lately, self.max_per_hour)}."
             )
-        return beyond(self.max_dependents, self.max_reach, "the rule", action, circumstances)
+        return beyond(self.max_dependents, self.max_reach, f"the rule {self.id!r}", action, circumstances)
 
 
 class Limits(Value):
@@ -119,12 +120,15 @@ class Limits(Value):
         done = [past for past in circumstances.history if not past.undoes]
         here = sum(past.incident_id == incident.id for past in done)
         if self.max_per_incident is not None and here >= self.max_per_incident:
-            return f"actions for this incident: {here} ran, and {self.max_per_incident} may; a person must continue"
+            return (
+                f"The policy allows {counted(self.max_per_incident, 'action')} per incident, and {here} already ran. "
+                "A person must take over."
+            )
         lately = within(HOUR, done, circumstances.now)
-        counted: tuple[tuple[str, int | None, list[PastAction]], ...] = (
+        limited: tuple[tuple[str, int | None, list[PastAction]], ...] = (
             ("actions", self.max_per_hour, lately),
             (
-                f"actions on {action.target!r}",
+                f"actions on {action.target}",
                 self.max_per_hour_per_service,
                 [past for past in lately if past.target == action.target],
             ),
@@ -134,11 +138,11 @@ class Limits(Value):
                 [past for past in lately if past.name == action.name],
             ),
         )
-        for what, most, found in counted:
+        for what, most, found in limited:
             if most is not None and len(found) >= most:
                 return (
-                    f"{what} within an hour: {len(found)} ran, and {most} may; "
-                    f"the next may run at {free_at(HOUR, found, most)}"
+                    f"The policy limits {what} to {most} per hour, and {len(found)} already ran. The next can run at "
+                    f"{free_at(HOUR, found, most)}."
                 )
         return beyond(self.max_dependents, self.max_reach, "the policy", action, circumstances)
 
@@ -212,9 +216,9 @@ def within(span: timedelta, history: Sequence[PastAction], now: datetime) -> lis
     return [past for past in history if now - past.at < span]
 
 
-def free_at(span: timedelta, counted: Sequence[PastAction], most: int) -> str:
-    """When fewer than `most` of the counted actions will be within the span, as an ISO time."""
-    return (sorted(past.at for past in counted)[-most] + span).isoformat(timespec="seconds")
+def free_at(span: timedelta, actions: Sequence[PastAction], most: int) -> str:
+    """When fewer than `most` of the counted actions will be within the span, as text."""
+    return f"{date_time(sorted(past.at for past in actions)[-most] + span)} UTC"
 
 
 def beyond(
@@ -225,13 +229,13 @@ def beyond(
         return ""
     reach: Reach | None = reach_of(action.target, circumstances.topology)
     if reach is None:
-        return f"it is not known how many services depend on {action.target!r}, and {who} limits their number"
+        return f"It is unknown how many services depend on {action.target}, and {who} limits that number."
     count = len(reach.dependents)
-    depend = f"{count} of {reach.others} other services depend on {action.target!r}"
+    depend = f"{count} of {reach.others} other services depend on {action.target}"
     if max_dependents is not None and count > max_dependents:
-        return f"{depend}, and {who} allows {max_dependents}"
+        return f"{depend}, but {who} allows at most {max_dependents}."
     if max_reach is not None and reach.share > max_reach:
-        return f"{depend}, a share of {reach.share:.2f}, and {who} allows {max_reach:g}"
+        return f"{depend} ({reach.share:.0%}), but {who} allows at most {max_reach:.0%}."
     return ""
 
 

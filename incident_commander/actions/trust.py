@@ -19,6 +19,8 @@ from .rules import Decision
 TRUST_FILE = Path(__file__).with_name("trust.toml")
 Agreement = Literal["approved_and_verified", "reported"]
 """A person approved the unchanged plan and its checks passed; or a person reported that the plan is or was right."""
+DEFAULT_LEVEL = "This is the default level."
+"""The reason for a level that has never changed."""
 COUNTS_AT: Mapping[Agreement, tuple[TrustLevel, ...]] = {
     "approved_and_verified": ("approve",),
     "reported": ("observe", "advise"),
@@ -68,13 +70,21 @@ class TrustState(Value):
     agreements: int = Field(default=0, ge=0)
     reason: str
 
+    @field_validator("reason")
+    @classmethod
+    def _reworded(cls, reason: str) -> str:
+        """Earlier versions stored other words for the default level."""
+        return DEFAULT_LEVEL if reason == "where this class begins" else reason
+
     def agreed(self, rules: TrustRules, highest: TrustLevel) -> "TrustState":
         """The state after one more agreement: a step up if enough were counted."""
         counted = self.agreements + 1
         above = TRUST_LEVELS[min(TRUST_LEVELS.index(self.level) + 1, TRUST_LEVELS.index(highest))]
         if counted < rules.agreements or above == self.level:
             return self.model_copy(update={"agreements": min(counted, rules.agreements)})
-        return TrustState(level=above, reason=f"promoted from {self.level!r} by {counted} verified agreements")
+        return TrustState(
+            level=above, reason=(f"The level was raised from {self.level} after {counted} confirmed successes.")
+        )
 
     def started(self, agreements: int, rules: TrustRules, highest: TrustLevel, evidence: str) -> "TrustState":
         """The state with the agreements of a backtest as its count, unless that is higher: at most one step up."""
@@ -83,7 +93,7 @@ class TrustState(Value):
         after = self.model_copy(update={"agreements": agreements - 1}).agreed(rules, highest)
         if after.level == self.level:
             return after
-        return TrustState(level=after.level, reason=f"promoted from {self.level!r} by {evidence}")
+        return TrustState(level=after.level, reason=f"The level was raised from {self.level} by {evidence}.")
 
     def disagreed(self) -> "TrustState":
         """The state after a person found an action wrong: the count is reset."""
@@ -94,7 +104,7 @@ class TrustState(Value):
         lower = min(self.level, rules.demoted_to, key=TRUST_LEVELS.index)
         if lower == self.level:
             return self.disagreed()
-        return TrustState(level=lower, reason=f"demoted from {self.level!r}: {why}")
+        return TrustState(level=lower, reason=f"The level was lowered from {self.level}. {why}")
 
 
 def highest_level(action: ActionName, catalogue: Catalogue) -> TrustLevel:

@@ -15,6 +15,7 @@ from ..domain.findings import Evidence
 from ..domain.plan import Action, Plan
 from ..domain.policy import Notice
 from ..domain.telemetry import Observations, Topology, from_epoch
+from ..domain.texts.wording import listed
 from .case import Case
 from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
 from .postmortem import postmortem
@@ -115,7 +116,7 @@ def examine(case: Case) -> CommunicationFindings:
 def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement:
     """Score plans by the cost of acting compared with waiting: which customers they help, and whom they disrupt."""
     if not findings.seen:
-        return abstain(plans, "neither the impact on customers nor any metric could be read")
+        return abstain(plans, "No metrics are available, so the impact on customers is unknown.")
     catalogue = load_catalogue()
     scores: dict[Digest, float] = {}
     why: dict[Digest, str] = {}
@@ -126,15 +127,15 @@ def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement
         reach, because = _reach(target, findings)
         if plan.action.name == "block_sources" and findings.hostile.get(target, 0.0) > reach:
             reach = findings.hostile[target]
-            because = f"what crowds customers out at {target} are requests that are none of theirs"
+            because = f"Attack traffic at {target} is crowding out customers."
         # Capacity lost while it runs affects the same customers, but is a small part of the cost of waiting.
         score = findings.suffering * reach
         if findings.soon.get(target, 0.0) > score:
             score = findings.soon[target]
-            because = f"{target} is about to run out of a resource, and customers will feel it"
+            because = f"Customers will be affected soon, when {target} runs out of memory or disk."
         if plan.action.name == "revoke_credentials" and findings.exposed.get(target, 0.0) > score:
             score = findings.exposed[target]
-            because = f"others act under the identity of {target}, and what customers entrusted to it is at risk"
+            because = f"Customer data is at risk, because the credentials of {target} are being misused."
         score *= 1.0 - 0.07 * spec.disturbs
         scores[plan.digest], why[plan.digest] = _held_back(plan.action, score, because, findings)
     for plan in plans:
@@ -148,10 +149,10 @@ def _held_back(action: Action, score: float, because: str, findings: Communicati
     """Reduce a plan's score during a change freeze or maintenance window, and give the reason."""
     for notice in findings.notices:
         if notice.stops(action):
-            return 0.0, _noticed(notice, "changes are frozen")
+            return 0.0, _noticed(notice)
     for notice in findings.notices:
         if notice.kind == "maintenance" and any(map(notice.concerns, (action.target, *findings.alerting))):
-            return _IN_MAINTENANCE * score, f"{because}; but {_noticed(notice, 'its alerts are expected')}"
+            return _IN_MAINTENANCE * score, f"{because} {_noticed(notice)}"
     return score, because
 
 
@@ -160,36 +161,39 @@ def _why_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) -> str:
     actions = [plan.action for plan in plans if plan.action is not None]
     for notice in findings.notices:
         if actions and all(map(notice.stops, actions)):
-            return _noticed(notice, "changes are frozen")
+            return _noticed(notice)
         if notice.kind == "maintenance" and any(map(notice.concerns, findings.alerting)):
-            return _noticed(notice, "what alerts is being worked on")
+            return _noticed(notice)
     if findings.suffering < 0.5:
-        return "customers hardly notice anything, so waiting costs less than acting"
-    return "no plan acts where customers' requests fail"
+        return "Customers are barely affected, so waiting is safer than acting."
+    return "None of the plans acts where customer requests fail."
 
 
-def _noticed(notice: Notice, what: str) -> str:
-    """Describe a notice, for example `changes are frozen until 2026-12-01 00:00 UTC (the sale); ana must know`."""
-    tell = f"; {', '.join(notice.tell)} must know" if notice.tell else ""
-    return f"{what} until {notice.until:%Y-%m-%d %H:%M} UTC ({notice.reason}){tell}"
+def _noticed(notice: Notice) -> str:
+    """Describe a notice, for example `Changes are frozen until 2026-12-01 00:00 UTC (the sale). Notify ana.`"""
+    until = f"{notice.until:%Y-%m-%d %H:%M} UTC ({notice.reason})"
+    tell = f" Notify {listed(notice.tell)}." if notice.tell else ""
+    if notice.kind == "maintenance":
+        return f"Alerts are expected during maintenance until {until}.{tell}"
+    return f"Changes are frozen until {until}.{tell}"
 
 
 def _reach(target: ServiceName, findings: CommunicationFindings) -> tuple[float, str]:
     """How far acting on a service helps the affected customers, in [0, 1], and why."""
     if target in findings.behind:
-        return 0.8, f"{target} works for customers out of their sight, so their own requests do not tell"
+        return 0.8, f"Customers depend on the background work of {target}."
     path, blame = findings.on_path.get(target, 0.0), findings.blame.get(target, 0.0)
     told = findings.told.get(target, 0.0)
     if told > blame:
-        return told, f"the errors that customers get name {target}, directly or through those who call it"
+        return told, f"The errors that customers see lead back to {target}."
     if findings.traces < FEWEST_TRACES:
-        return 0.6, "too few failing customer requests were traced to tell through whom they fail"
+        return 0.6, "Too few failing customer requests were traced to show where they fail."
     if path == 0.0:
-        return 0.0, f"no failing customer request passes through {target}"
-    return blame, (
-        f"{path:.0%} of {findings.traces} traced failing customer requests pass through {target}, "
-        f"which explains them {'best of all' if blame == 1.0 else f'{blame:.2f} as well as the best'}"
-    )
+        return 0.0, f"No failing customer request passes through {target}."
+    passing = f"{path:.0%} of {findings.traces} traced failing requests pass through {target}."
+    if blame == 1.0:
+        return blame, f"Failing customer requests point to {target}. {passing}"
+    return blame, f"{passing} Another service explains the failures better."
 
 
 def _running_out(harmful: tuple[Deviation, ...]) -> dict[ServiceName, float]:
@@ -236,12 +240,11 @@ def _behind(topology: Topology, facing: frozenset[ServiceName]) -> tuple[Service
 def _evidence(case: Case, felt: tuple[Deviation, ...], paths: FailingPaths) -> tuple[Evidence, ...]:
     found: list[Evidence] = []
     if case.impact is not None and case.impact.provenance.available:
-        cost = case.impact.usd_per_minute
         found.append(
             Evidence(
                 signal="impact",
-                what=f"{case.impact.failed_share:.1%} of {case.impact.requests_per_second:.0f} customer requests a "
-                "second fail or are too slow" + (f", which costs {cost:.2f} USD a minute" if cost is not None else ""),
+                what=f"{case.impact.failed_share:.1%} of customer requests fail or are too slow, out of "
+                f"{case.impact.requests_per_second:.0f} per second.",
                 when=case.now,
                 weight=3.0 * min(1.0, case.impact.failed_share / SERIOUS_SHARE) - 1.0,
                 provenance=case.impact.provenance,
@@ -259,8 +262,10 @@ def _evidence(case: Case, felt: tuple[Deviation, ...], paths: FailingPaths) -> t
             found.append(
                 Evidence(
                     signal="traces",
-                    what=f"{paths.on_path[service]:.0%} of {paths.failing} traced failing customer requests pass "
-                    f"through {service}, {paths.precision[service]:.0%} of those that do fail",
+                    what=(
+                        f"{paths.on_path[service]:.0%} of {paths.failing} traced failing requests pass through "
+                        f"{service}, and {paths.precision[service]:.0%} of the requests through it fail."
+                    ),
                     when=case.now,
                     service=service,
                     weight=2.0 * blame,

@@ -148,7 +148,7 @@ def _leads(observations: Observations) -> list[tuple[ServiceName, Lead]]:
 def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
     """Score plans by whether the trouble is real, still present, the target's own, and of a kind the action can fix."""
     if findings.series_read == 0:
-        return abstain(plans, "no metric could be read, so nothing can be said about what is abnormal")
+        return abstain(plans, "No metrics are available, so anomalies cannot be detected.")
     catalogue = load_catalogue()
     hostile = {t.service: t.strength for t in findings.troubles if t.fault == "attack_traffic"}
     scores: dict[Digest, float] = {}
@@ -157,6 +157,7 @@ def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
         if plan.action is None:
             continue
         target, addresses = plan.action.target, catalogue[plan.action.name].addresses
+        noun = catalogue[plan.action.name].noun
         fits = [
             trouble.strength * math.exp(-trouble.lag_seconds / _LEAD_SECONDS)
             for trouble in findings.troubles
@@ -169,16 +170,16 @@ def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
             fit *= 1.0 - _ATTACK_LOSS * hostile[target]
         scores[plan.digest] = findings.real * fit
         why[plan.digest] = (
-            f"{target} is abnormal itself, in something {plan.action.name} can move, and still is"
+            f"{noun} can fix what is wrong in {target}."
             if fit > 0.3
-            else f"little at {target} is abnormal that {plan.action.name} could move"
+            else f"{noun} is unlikely to fix anything in {target}."
         )
     for plan in plans:
         if plan.action is None:
             scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
             why[plan.digest] = (
-                "the symptoms are over, or harm nobody now"
+                "The symptoms have ended or no longer affect anyone."
                 if findings.real < 0.5
-                else "no plan goes to where the trouble itself was seen"
+                else "None of the plans acts where the problem started."
             )
     return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence[:8]))

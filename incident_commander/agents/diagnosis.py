@@ -26,12 +26,15 @@ from ..domain.findings import (
 from ..domain.memory import Witness
 from ..domain.plan import Plan
 from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal, from_epoch
-from ..domain.texts.fault_texts import fault_text
+from ..domain.texts.fault_texts import cause_phrase, fault_text
+from ..domain.texts.wording import share
 from .case import Case
 from .preference import abstain, prefer
 
 NAME = "diagnosis"
 
+CHECK_THE_ALERT = "Check the alert's query and recent deployments."
+"""The next step if nothing but the alert is known."""
 CONFIRMED = 0.85
 """Probability from which a cause is confirmed, given evidence from two kinds of telemetry and no important gap."""
 LIKELY = 0.5
@@ -211,7 +214,7 @@ def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
 def judge(plans: tuple[Plan, ...], findings: DiagnosisFindings) -> Judgement:
     """Score plans by the probability that the action fixes the cause: its service, its kind of fault, its change."""
     if findings.confidence == 0.0:
-        return abstain(plans, "no metric could be read, so no cause can be ranked")
+        return abstain(plans, "No metrics are available, so no root cause can be found.")
     catalogue = load_catalogue()
     scores: dict[Digest, float] = {}
     why: dict[Digest, str] = {}
@@ -227,21 +230,25 @@ def judge(plans: tuple[Plan, ...], findings: DiagnosisFindings) -> Judgement:
         scores[plan.digest] = score
         mended = max(mended, score)
         best = max(fits, key=lambda entry: entry[0], default=None)
-        why[plan.digest] = (
-            f"it addresses {_named(best[1])}, probability {best[1].probability:.2f}"
-            if best is not None and best[0] > 0
-            else "it addresses none of the causes that were found"
-        )
+        why[plan.digest] = _why(catalogue[plan.action.name].noun, best[1] if best and best[0] > 0 else None)
     inconclusive = not any(justifies(findings.diagnosis, plan) for plan in plans)
     for plan in plans:
         if plan.action is None:
             scores[plan.digest] = max(1.0 - mended, 0.75 if inconclusive else 0.0)
             why[plan.digest] = (
-                "the cause is not known well enough to act on"
+                "The root cause is too uncertain to act on."
                 if inconclusive
-                else "no plan addresses the cause that was found"
+                else "None of the plans would fix the root cause."
             )
     return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence[:8]))
+
+
+def _why(noun: str, fixed: Hypothesis | None) -> str:
+    if fixed is None:
+        return f"{noun} would not fix any of the suspected causes."
+    if fixed.fault == "unknown":
+        return f"{noun} may help {fixed.service}, but the cause is unknown."
+    return f"{noun} addresses {_named(fixed)} ({share(fixed.probability)} likely)."
 
 
 def _fix_chance(plan: Plan, hypothesis: Hypothesis, addresses: tuple[str, ...]) -> float:
@@ -286,8 +293,8 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
     return (
         Gap(
             signal="metrics",
-            reason="no metric series has a sample in the window",
-            remedy="configure a metrics source, or check that the services are scraped",
+            reason="no metric has data for this period",
+            remedy="connect a metrics source, or check that the services are scraped",
         ),
     )
 
@@ -295,29 +302,33 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
 def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) -> str:
     suspect = ranking.hypotheses[0] if ranking.hypotheses else None
     if suspect is not None and suspect.change is not None and any(gap.signal == "metrics" for gap in gaps):
-        return f"Did {suspect.change} break {suspect.service}? It came shortly before, and no metric is there to tell."
+        return (
+            f"Check whether the change {suspect.change} broke {suspect.service}. It was made shortly before the "
+            "problem, but there are no metrics to confirm a link."
+        )
     if gaps and (suspect is None or all(evidence.signal == "alerts" for evidence in suspect.evidence)):
-        return "the alert's own query, and what was deployed or changed there last"
+        return CHECK_THE_ALERT
     if not ranking.hypotheses:
-        return "Which signal made the alert fire, and does it still hold? Nothing read here is abnormal now."
+        return "Check which signal triggered the alert. All available telemetry looks normal now."
     lead = ranking.hypotheses[0]
     if verdict == "inconclusive":
         if ranking.harm < 0.5:
-            return "Do customers still notice anything? Latency and errors are back to their course."
+            return "Check whether customers are still affected. Latency and errors are back to normal."
         return (
-            f"What does {lead.service} wait for? It is abnormal, but none of its own resources, changes or "
-            "dependencies explains it: look at calls that leave the system."
+            f"Check the requests from {lead.service} to external systems. Its own resources, changes and dependencies "
+            "do not explain the problem."
         )
     others = [h for h in ranking.hypotheses[1:] if h.probability >= _WORTH_ASKING and h.service != lead.service]
     if others:
-        return f"Would {_named(others[0])} be seen if {lead.service} were healthy?"
+        return f"Rule out {_named(others[0])}, which is also a possible cause."
     if lead.change is not None:
         return (
-            f"Is {lead.service} well once {lead.change[:12]} is undone, and what would have shown it before it shipped?"
+            f"Check that {lead.service} recovers once {lead.change[:12]} is rolled back, and find out which test "
+            "would have caught the problem."
         )
     prevention = fault_text(lead.fault).prevention.replace("SERVICE", lead.service)
-    return prevention or f"Why did {_named(lead)} begin when it did?"
+    return prevention or f"Find out what triggered {_named(lead)}."
 
 
 def _named(hypothesis: Hypothesis) -> str:
-    return f"{hypothesis.fault.replace('_', ' ')} of {hypothesis.service}"
+    return cause_phrase(hypothesis.fault, hypothesis.service)

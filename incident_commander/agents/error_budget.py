@@ -28,18 +28,18 @@ def budget_told(series: MetricSeries, now: datetime) -> str:
         return ""
     burning, windows, end = burn.fastest, burn.fastest.pair, burn.exhaustion
     said = (
-        f"; what failed in the last {_span(windows.short_seconds)} burns the error budget {burning.short:.0f} times as "
-        f"fast as {ASSUMED.share:.1%} over {_span(ASSUMED.period_seconds)} allows (assumed: no objective is "
-        f"configured), that of the last {_span(windows.long_seconds)} {burning.long:.0f} times"
+        f"The error budget burned {burning.short:.0f} times as fast as allowed in the last "
+        f"{_span(windows.short_seconds)}, and {burning.long:.0f} times as fast in the last "
+        f"{_span(windows.long_seconds)}, assuming an SLO of {ASSUMED.share:.1%} over {_span(ASSUMED.period_seconds)}."
     )
     if end.seconds is None:
-        return f"{said}; it is not going to be used up"
+        return f"{said} The budget is not expected to run out."
     if end.seconds == 0.0:
-        return f"{said}; it is used up"
-    latest = f"to {_moment(burn.at, end.latest)}" if end.latest is not None else "or never"
+        return f"{said} The budget is used up."
+    latest = f"to {_moment(burn.at, end.latest)}" if end.latest is not None else "or later"
     return (
-        f"{said}; it will be used up by {_moment(burn.at, end.seconds)} "
-        f"(80% interval {_moment(burn.at, end.earliest or 0.0)} {latest})"
+        f"{said} The budget will run out by {_moment(burn.at, end.seconds)} UTC "
+        f"(80% interval: {_moment(burn.at, end.earliest or 0.0)} {latest})."
     )
 
 

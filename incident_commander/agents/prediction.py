@@ -27,7 +27,7 @@ from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import Evidence, FaultKind, Prediction
 from ..domain.plan import Action, Plan
 from ..domain.telemetry import MetricSeries, Topology, from_epoch
-from ..domain.texts.wording import duration
+from ..domain.texts.wording import duration, metric_of
 from .case import Case
 from .coverage import coverage
 from .error_budget import budget_told
@@ -190,7 +190,7 @@ def examine(case: Case) -> PredictionFindings:
 def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
     """Score plans by their predicted effect: relief at the target, minus what they disrupt and overload."""
     if findings.series_read == 0:
-        return abstain(plans, "no metric could be read, so nothing can be forecast")
+        return abstain(plans, "No metrics are available, so nothing can be predicted.")
     catalogue = load_catalogue()
     scores: dict[Digest, float] = {}
     why: dict[Digest, str] = {}
@@ -203,14 +203,14 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
         if plan.action.name != "block_sources":
             relief *= 1.0 - _ATTACK_CONTINUES * findings.attacked.get(plan.action.target, 0.0)
         scores[plan.digest] = findings.persists * relief * (1.0 - 0.5 * spec.risk) * (1.0 - harm)
-        why[plan.digest] = because if harm < 0.5 else f"it would overload {victim}"
+        why[plan.digest] = because if harm < 0.5 else f"{spec.noun} would overload {victim}."
     for plan in plans:
         if plan.action is None:
             scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
             why[plan.digest] = (
-                f"left alone it is over in {duration(_PERSISTS.total_seconds())} or harms nobody"
+                f"Even without action, customers should be unaffected in {duration(_PERSISTS.total_seconds())}."
                 if findings.persists < 0.5
-                else "no plan is expected to bring relief"
+                else "None of the plans is expected to help."
             )
     return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence))
 
@@ -273,8 +273,8 @@ def _filling(case: Case, deviation: Deviation, forecast: Forecast, cost: Decimal
         probability=round(min(forecast.probability, 0.95), 3),
         usd_per_minute=cost,
         basis=(
-            f"{sentence(deviation)}; it grows by {amount(forecast.slope * 60, series.unit)} a minute and is at "
-            f"{amount(forecast.level, series.unit)}"
+            f"{sentence(deviation)} It is now at {amount(forecast.level, series.unit)} and grows by "
+            f"{amount(forecast.slope * 60, series.unit)} per minute."
         ),
         earliest=_time_of(case, forecast.earliest),
         latest=_time_of(case, forecast.latest),
@@ -301,7 +301,7 @@ def _lasting(case: Case, deviation: Deviation, cost: Decimal | None) -> Predicti
         by=case.now + _PERSISTS,
         probability=round(min(0.9, 0.5 + 0.4 * deviation.score), 3),
         usd_per_minute=cost,
-        basis=f"{sentence(deviation)} and has not come back{budget_told(deviation.series, case.now)}",
+        basis=f"{sentence(deviation)} It has not recovered. {budget_told(deviation.series, case.now)}".rstrip(),
     )
 
 
@@ -315,7 +315,7 @@ def _relief(action: Action, spec: ActionSpec, findings: PredictionFindings) -> t
     known = _known_relief(action, findings)
     if known is not None:
         return known
-    best, because = 0.0, f"nothing at {action.target} would be relieved by it"
+    best, because = 0.0, f"{spec.noun} would not reduce the load on {action.target}."
     # The resource that ran out first drives the others: relieving a later one does not last while the first is used up.
     first = min((began for _, began, _ in loads), default=0.0)
     whole = sum(fills * math.exp(-(began - first) / _DRIVES_SECONDS) for _, began, fills in loads)
@@ -329,11 +329,12 @@ def _relief(action: Action, spec: ActionSpec, findings: PredictionFindings) -> t
         relieved += part
         if part > best:
             best = part
-            because = f"{load.resource} use of {action.target} would go from {load.now:.0%} to about {after:.0%}"
+            used = metric_of(f"{load.resource}_usage", action.target)
+            because = f"{used} would fall from {load.now:.0%} to about {after:.0%}."
     best = relieved * max((fills for _, _, fills in loads), default=0.0)
     if not loads and action.target in findings.symptoms and action.name == "rollback" and _deployed(action, findings):
         best = 0.7 * findings.symptoms[action.target]
-        because = f"{action.target} was changed shortly before its trouble began, and going back undoes that"
+        because = f"A rollback undoes the change made to {action.target} shortly before the problem."
     return best, because
 
 
@@ -345,17 +346,17 @@ def _known_relief(action: Action, findings: PredictionFindings) -> tuple[float, 
             behind = _behind(target, findings.calls)
             pressed = {s: strength for s, strength in findings.attacked.items() if s == target or s in behind}
             if not pressed:
-                return 0.0, f"no hostile requests press {target} or what lies behind it"
+                return 0.0, f"There is no attack on {target} or on the services behind it."
             most = max(pressed, key=lambda service: (pressed[service], service))
-            return pressed[most], f"{most} would have its customers' requests alone to answer"
+            return pressed[most], f"With the attack blocked, {most} would serve only real customers."
         case "revoke_credentials":
             if target not in findings.misused:
-                return 0.0, f"nobody else is seen to use the credentials of {target}"
-            return findings.misused[target], f"what others do with the credentials of {target} would end"
+                return 0.0, f"There is no sign that the credentials of {target} are misused."
+            return findings.misused[target], f"Revoking the credentials of {target} would stop their misuse."
         case "restart" | "failover" if target in findings.stopped:
-            return findings.stopped[target], f"{target} would run again"
+            return findings.stopped[target], f"This action would bring {target} back up."
         case "failover" if target in findings.stalls:
-            return findings.stalls[target], f"the standby of {target} does not share what slows it"
+            return findings.stalls[target], f"The standby of {target} is not affected by the slowdown."
         case _:
             return None
 

@@ -13,6 +13,7 @@ from ..domain.findings import Diagnosis, Evidence, FaultKind, Hypothesis
 from ..domain.memory import Experience, Tried
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import Observations, Signal, from_epoch
+from ..domain.texts.wording import full_stop
 from .case import Case
 from .coverage import coverage
 from .preference import abstain, prefer
@@ -194,7 +195,7 @@ def examine(case: Case) -> ResolutionFindings:
 def judge(plans: tuple[Plan, ...], findings: ResolutionFindings) -> Judgement:
     """Score plans by their preconditions, the target's own data, and the cost of a mistake."""
     if findings.series_read == 0:
-        return abstain(plans, "no metric could be read, so no precondition can be checked")
+        return abstain(plans, "No metrics are available, so no fix can be assessed.")
     catalogue = load_catalogue()
     prospects = {prospect.service: prospect for prospect in findings.prospects}
     scores: dict[Digest, float] = {}
@@ -207,11 +208,11 @@ def judge(plans: tuple[Plan, ...], findings: ResolutionFindings) -> Judgement:
             failed = next((each for each in findings.experience if _is_about(each, plan.action)), None)
             if failed is not None and failed.refuted:
                 scores[plan.digest] *= (1 + failed.proven) / (1 + failed.proven + failed.refuted)
-                why[plan.digest] += f"; but {failed.evidence.what}"
+                why[plan.digest] += f" {failed.evidence.what}"
     for plan in plans:
         if plan.action is None:
             scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
-            why[plan.digest] = "no target's own logs, changes and resources bear an action out"
+            why[plan.digest] = "No available action would help."
     return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence))
 
 
@@ -296,10 +297,10 @@ def _plan(
     spec = catalogue[name]
     own = signs.get(target)
     if own is None:
-        return f"{name} of {target}: nothing is known of it"
+        return f"{spec.noun} was ruled out. There is no data about {target}."
     missing = own.unmet(spec.preconditions)
     if missing:
-        return f"{name} of {target}: {missing}"
+        return f"{spec.noun} was ruled out. {missing}"
     try:
         action = catalogue.action(name, target, _arguments(name, own, hypothesis))
         catalogue.check(action, observations.topology.kind_of(target))
@@ -308,7 +309,7 @@ def _plan(
         return str(error)
     checks = checks_for(target, spec, deviations_seen(observations), observations, (hypothesis.service,))
     if not checks:
-        return f"{name} of {target}: no metric would prove it"
+        return f"{spec.noun} was ruled out. No metric of {target} could show whether it worked."
     return Plan(
         action=action,
         addresses=hypothesis.fault,
@@ -331,6 +332,7 @@ def _arguments(name: ActionName, signs: Signs, hypothesis: Hypothesis) -> dict[s
 
 
 def _rationale(spec: ActionSpec, action: Action, hypothesis: Hypothesis, signs: Signs) -> str:
+    """The text that is signed with the plan, and so part of its digest. People are shown `plan_reason` instead."""
     fault = hypothesis.fault.replace("_", " ")
     what = (
         f"{spec.word} {action.target} ({spec.summary}), because of {fault} of {hypothesis.service} "
@@ -394,7 +396,7 @@ def _chance(
     """The chance that the action fixes the trouble without side effects, from the target's own data, and why."""
     prospect = prospects.get(action.target)
     if prospect is None:
-        return 0.0, f"nothing of {action.target} itself is abnormal"
+        return 0.0, f"Nothing is abnormal in {action.target} itself."
     if action.name in prospect.unmet:
         return 0.0, prospect.unmet[action.name]
     fits = {fault: strength for fault, strength in prospect.fits.items() if fault in spec.addresses}
@@ -411,16 +413,19 @@ def _chance(
     if action.name != "block_sources" and "attack_traffic" in prospect.fits:
         fit *= 0.8
     score = fit * prospect.supported * (1.0 - prospect.victim)
-    reason = f"{action.target}'s own resources, logs and latency show what {action.name} mends"
+    reason = f"The metrics and logs of {action.target} match a fault that {spec.noun.lower()} fixes."
     if action.name == "rollback" and not suspect:
-        score, reason = 0.1 * score, f"the deploy of {action.target} does not fit its trouble in time or content"
+        score, reason = 0.1 * score, f"The deployment of {action.target} does not match the problem in time or content."
     elif action.name != "rollback" and prospect.suspects and "rollback" not in prospect.unmet:
-        score, reason = 0.7 * score, f"a recent deploy of {action.target} may have done it, and would do it again"
+        score, reason = (
+            0.7 * score,
+            f"The problem may return, because a deployment of {action.target} may have caused it.",
+        )
     elif prospect.victim > 0.5:
-        reason = f"{action.target} waits for {prospect.victim_of}, which is in trouble itself"
+        reason = f"The problem is in {prospect.victim_of}, and {action.target} is only waiting for it."
     score *= 1.0 - _WAITING_IS_BETTER * prospect.passes
     if prospect.passes > 0.5:
-        reason = f"it may well pass by itself: {prospect.why}"
+        reason = f"The problem will probably end without any action. {prospect.why}"
     reach = prospect.dependents / services if services else 0.0
     mistake = spec.risk * (0.5 + 0.5 * reach) * (1.0 if plan.reversible else 1.2)
     return score * (1.0 - 0.5 * mistake), reason
@@ -444,8 +449,8 @@ def _evidence(signs: dict[ServiceName, Signs], observations: Observations) -> tu
         worst = max(each.deviations, key=lambda d: d.score)
         add("metrics", sentence(worst), from_epoch(worst.onset), each.service, 2.0 * worst.score)
         for pattern in each.own_logs[:1]:
-            add("logs", f"{each.service} logs {pattern}", pattern.first_seen, each.service)
+            add("logs", pattern.sentence, pattern.first_seen, each.service)
         for review in each.convicted[:1]:
-            what = f"deploy {review.change.reference}: {review.reason}"
+            what = f"Deployment {review.change.reference} is suspected: {full_stop(review.reason)}"
             add("changes", what, review.change.at, each.service)
     return tuple(sorted(found, key=lambda e: -e.weight)[:12])

@@ -23,6 +23,8 @@ OTHERS = 0.5
 _Gist = tuple[Signal, ServiceName | None, str]
 """What an observation is about, without its numbers and weight, which differ between voters and moments."""
 _NUMBER = re.compile(r"(?<!\w)\d+(?:[.,:]\d+)*(?:e[+-]?\d+)?")
+_QUOTED = re.compile(r'".*"')
+_WORD_WITH_DIGIT = re.compile(r"[^\s\d]*+\d\S*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,11 +68,11 @@ def reconsider(
         digest: sum(weight * readings[each].judgement.scores[digest] for each, weight in weights.items()) / whole
         for digest in digests
     }
-    checked = f"of {len(cited_by_others - known)} observations that others cited it found {len(found)} in its own case"
+    checked = f"It confirmed {len(found)} of the {len(cited_by_others - known)} observations that other agents cited."
     why = {
-        digest: f"{own.reason}; {checked}"
+        digest: f"{own.reason} {checked}"
         if digest == own.choice
-        else f"{checked}, and they outweigh its own, which left it at: {own.reason}"
+        else f"The evidence of the other agents changed this vote. {checked} Its first view was: {own.reason}"
         for digest in digests
     }
     sure = own.confidence / own.scores[own.choice] if own.scores[own.choice] > 0 else 0.0
@@ -79,4 +81,6 @@ def reconsider(
 
 
 def _gist(evidence: Evidence) -> _Gist:
-    return evidence.signal, evidence.service, _NUMBER.sub("#", evidence.what)
+    # Voters may quote different lines of one log template, which differ in IDs as well as in numbers.
+    what = _QUOTED.sub(lambda line: _WORD_WITH_DIGIT.sub("#", line[0]), evidence.what)
+    return evidence.signal, evidence.service, _NUMBER.sub("#", what)

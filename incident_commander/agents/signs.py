@@ -84,16 +84,20 @@ class Signs:
             case "recent_deploy":
                 began = self.onset if self.deviations else float("inf")
                 fits = [c for c in self.deploys if c.at.timestamp() <= began + SIMULTANEOUS_SECONDS]
-                return "" if fits else f"{self.service} was not deployed before its trouble began"
+                return "" if fits else f"There was no deployment of {self.service} before the problem began."
             case "saturated":
-                return "" if self._used_up(("cpu", "queue"), _BUSY) else f"{self.service} is not short of capacity"
+                return "" if self._used_up(("cpu", "queue"), _BUSY) else f"There is enough capacity in {self.service}."
             case "pool_exhausted":
-                return "" if self._used_up(("pool",), _NEARLY_FULL) else f"no pool of {self.service} is used up"
+                return (
+                    ""
+                    if self._used_up(("pool",), _NEARLY_FULL)
+                    else f"No connection pool of {self.service} is exhausted."
+                )
             case "own_trouble":
                 shown = self.deviations or any(lead.service == self.service for lead in self.leads)
-                return "" if shown else f"nothing of {self.service} itself is abnormal"
+                return "" if shown else f"Nothing is abnormal in {self.service} itself."
             case "carries_traffic":
-                return "" if self.carries_traffic else f"no traffic is seen at {self.service}"
+                return "" if self.carries_traffic else f"No traffic to {self.service} is measured."
 
     def _used_up(self, resources: tuple[str, ...], share: float) -> bool:
         return any(

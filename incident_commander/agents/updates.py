@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from ..domain.event import Event, EventKind, Update
-from ..domain.findings import Hypothesis, Impact
+from ..domain.findings import Diagnosis, Hypothesis, Impact
 from ..domain.incident import Incident
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import TESTIMONY
@@ -17,10 +17,10 @@ Moment = Literal["opened", "diagnosed", "acting", "fixed", "escalated", "closed"
 _SUBJECTS: dict[Moment, str] = {
     "opened": "New incident",
     "diagnosed": "Diagnosis",
-    "acting": "Acting",
+    "acting": "Fix in progress",
     "fixed": "Resolved",
-    "escalated": "A person is needed",
-    "closed": "Over without an action",
+    "escalated": "Escalated to a person",
+    "closed": "Closed",
 }
 
 
@@ -61,10 +61,11 @@ def impact_now(events: Sequence[Event]) -> Impact | None:
 def _opened(record: IncidentRecord) -> list[str]:
     incident = record.incident
     alerts = len({event.payload.get("fingerprint") for event in record.of_kind("alert.grouped")})
-    services = one_line(", ".join(incident.services)) or "no known service"
+    services = one_line(", ".join(incident.services)) or "an unknown service"
     return [
-        f"{alerts or 'No'} alert{'' if alerts == 1 else 's'} about {services}; severity {incident.severity}.",
-        f"It began at {incident.began_at:%H:%M:%S} UTC. We are looking into it.",
+        f"{text.counted(alerts, 'alert') if alerts else 'No alerts'} fired for {services}.",
+        f"The severity is {incident.severity}.",
+        f"The incident began at {incident.began_at:%H:%M:%S} UTC, and the agents are investigating.",
     ]
 
 
@@ -76,65 +77,64 @@ def _diagnosed(record: IncidentRecord) -> list[str]:
     cause = diagnosis.cause
     if cause is None:
         lines.extend(f"Missing data: {one_line(gap.reason)}." for gap in diagnosis.gaps[:1])
-        return [*lines, f"Next question: {one_line(diagnosis.next_question or 'none')}"]
+        return [*lines, *_next_step(diagnosis)]
     kept = fault_text(cause.fault).withheld
     # Updates name only observed evidence, not what memory or models suspect.
     shown = next((each for each in cause.evidence if each.signal not in TESTIMONY), None)
     if kept:
-        lines.append(f"{'; '.join(_signals(cause))} support it. {kept}")
+        lines.append(f"The diagnosis is based on {_signals(cause)}. {kept}")
     elif shown is not None:
-        lines.append(f"For it: {one_line(shown.what)}.")
+        lines.append(f"Evidence: {text.full_stop(one_line(shown.what))}")
     if cause.against and not kept:
-        lines.append(f"Against it: {one_line(cause.against[0].what)}.")
+        lines.append(f"Evidence against: {text.full_stop(one_line(cause.against[0].what))}")
     if diagnosis.blast_radius:
-        lines.append(f"Affected: {', '.join(diagnosis.blast_radius)}.")
+        lines.append(f"It also affects {text.listed(diagnosis.blast_radius)}.")
     return lines
 
 
-def _signals(cause: Hypothesis) -> list[str]:
-    """The telemetry that supports a cause whose details are withheld, for example `Logs (3)`, `metrics (2)`."""
-    counts: dict[str, int] = {}
-    for evidence in cause.evidence:
-        counts[evidence.signal] = counts.get(evidence.signal, 0) + 1
-    told = [f"{signal} ({count})" for signal, count in counts.items()]
-    return [told[0].capitalize(), *told[1:]] if told else ["Signs"]
+def _signals(cause: Hypothesis) -> str:
+    """The kinds of evidence for a cause whose details are withheld, for example `logs and metrics`."""
+    return text.listed(list(dict.fromkeys(evidence.signal for evidence in cause.evidence))) or "the alerts"
+
+
+def _next_step(diagnosis: Diagnosis) -> list[str]:
+    return [f"Next step: {one_line(diagnosis.next_question, 300)}"] if diagnosis.next_question else []
 
 
 def _acting(record: IncidentRecord) -> list[str]:
     plan, felt = record.chosen, impact_now(record.events)
     if plan is None or plan.action is None:
-        return ["Nothing is being done."]
+        return ["No action is running."]
     lines = [
         *_titles(record, "quorum.reached"),
         f"Now running: {one_line(text.plan_text(plan))}.",
-        f"It can be undone: {one_line(text.action_text(plan.undo))}." if plan.undo else "It cannot be undone.",
-        f"It has worked if: {'; '.join(text.check_text(check) for check in plan.checks if not check.guard)}.",
+        f"To roll back: {one_line(text.action_text(plan.undo))}." if plan.undo else "This cannot be undone.",
+        f"Checks: {'; '.join(text.check_text(check) for check in plan.checks if not check.guard)}.",
     ]
     if felt is not None:
-        lines.append(f"{felt.failed_share:.1%} of customer requests failed or were too slow before.")
+        lines.append(f"Before the fix, {felt.failed_share:.1%} of customer requests failed or were too slow.")
     return lines
 
 
 def _ended(record: IncidentRecord) -> list[str]:
     incident, diagnosis, outcomes = record.incident, record.diagnosis, record.check_outcomes
-    changed = record.latest("incident.status_changed")
-    lines = [f"{one_line(event_text(changed).line, 400)}." if changed else f"Status: {text.words(incident.status)}."]
-    lines += _titles(record, "action.received", "action.refused", "action.unknown") or [
-        "Nothing was done to any service."
-    ]
+    lines = _titles(record, "incident.status_changed") or [f"Status: {text.words(incident.status)}."]
+    if record.status_reason:
+        lines.append(text.as_sentence(one_line(record.status_reason, 400)))
+    lines += _titles(record, "action.received", "action.refused", "action.unknown") or ["No service was changed."]
     if outcomes:
-        lines.append(f"{sum(outcome.met for outcome in outcomes)} of {len(outcomes)} checks were met.")
+        lines.append(f"{sum(outcome.met for outcome in outcomes)} of {len(outcomes)} checks passed.")
     lines += _titles(record, "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown")
     if diagnosis is not None and diagnosis.cause is not None and fault_text(diagnosis.cause.fault).withheld:
         lines.append(fault_text(diagnosis.cause.fault).withheld)
     if incident.ended_at is not None:
-        lines.append(f"It lasted {minutes((incident.ended_at - incident.began_at).total_seconds())}.")
-    if incident.status == "escalated" and diagnosis is not None and diagnosis.next_question:
-        lines.append(f"Look next at: {one_line(diagnosis.next_question)}")
+        lines.append(f"The incident lasted {minutes((incident.ended_at - incident.began_at).total_seconds())}.")
+    if incident.status == "escalated" and diagnosis is not None:
+        lines += _next_step(diagnosis)
     return lines
 
 
 def _titles(record: IncidentRecord, *kinds: EventKind) -> list[str]:
     """What the newest event of these kinds reports, without details, which may have to be withheld."""
     event = record.latest(*kinds)
-    return [f"{one_line(event_text(event).title)}."] if event else []
+    return [text.full_stop(one_line(event_text(event).title))] if event else []

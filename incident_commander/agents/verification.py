@@ -15,6 +15,7 @@ from ..analysis.words import amount
 from ..domain.base import ServiceName
 from ..domain.plan import Check, CheckOutcome, Registered
 from ..domain.telemetry import MetricSeries, Observations, from_epoch
+from ..domain.texts.wording import duration, metric_of
 
 NAME = "verification"
 
@@ -266,41 +267,42 @@ class _Watch:
         # A rate covers the time before the action for as long as it looks back; that is not caused by the action.
         since = completed_at.timestamp() + (series.reach if check.guard and series is not None else 0.0)
         self._samples = _samples(series, since, until.timestamp())
-        self._wanted = f"{check.metric} of {check.service} {check.direction} {amount(check.threshold, self._unit)}"
+        self._metric = metric_of(check.metric, check.service)
+        self._limit = f"{check.direction} {amount(check.threshold, self._unit)}"
 
     def promise(self) -> CheckOutcome | None:
         """Judge a metric that must improve."""
-        held = f"{self._wanted} for {self.check.hold_seconds:.0f} s"
+        held = f"{self._limit} for {duration(self.check.hold_seconds)}"
         if _held(self._samples, self.check, self.check.direction, self._gap):
-            return self._outcome(True, held)
+            return self._outcome(True, f"{self._metric} stayed {held}.")
         if self._now < self._deadline:
             return None
         if unseen := self._unseen(self._deadline):
             return self._outcome(False, unseen, seen=False)
         last = amount(self._samples[-1][1], self._unit)
-        return self._outcome(False, f"not {held} by {self._deadline:%H:%M:%S}; it was {last} at last")
+        missed = f"{self._metric} did not stay {held} by {self._deadline:%H:%M:%S} UTC. Its last value was {last}."
+        return self._outcome(False, missed)
 
     def guard(self, waiting: bool) -> CheckOutcome | None:
         """Judge a metric that must not get worse; it is watched further while another check is `waiting`."""
         other: Literal["above", "below"] = "above" if self.check.direction == "below" else "below"
         if _held(self._samples, self.check, other, self._gap):
-            before = "" if self._before is None else f", and was {amount(self._before, self._unit)} before the action"
-            return self._outcome(False, f"it got worse: not {self._wanted} for {self.check.hold_seconds:.0f} s{before}")
+            before = "" if self._before is None else f" Before the action it was {amount(self._before, self._unit)}."
+            return self._outcome(False, f"{self._metric} got worse and did not stay {self._limit}.{before}")
         if waiting or self._now < self._deadline:
             return None
         if unseen := self._unseen(self._now):
             return self._outcome(False, unseen, seen=False)
-        return self._outcome(True, f"{self._wanted} all the time")
+        return self._outcome(True, f"{self._metric} stayed {self._limit} throughout.")
 
     def _unseen(self, end: datetime) -> str:
         """Why the metric was not seen until the end; empty if it was."""
-        what = f"{self.check.metric} of {self.check.service}"
         if not self._samples:
-            return f"no sample of {what} came after the action{self._blind}"
+            return f"{self._metric} has no data since the action{self._blind}."
         last = self._samples[-1][0]
         if end.timestamp() - last <= self._gap:
             return ""
-        return f"the last sample of {what} came at {from_epoch(last):%H:%M:%S}{self._blind}"
+        return f"{self._metric} has no data since {from_epoch(last):%H:%M:%S} UTC{self._blind}."
 
     def _outcome(self, met: bool, reason: str, *, seen: bool = True) -> CheckOutcome:
         return CheckOutcome(

@@ -16,7 +16,7 @@ from ..domain.base import ServiceName, Value
 from ..domain.telemetry import LogSummary, Observations, Signal, Span
 from .anomalies.deviations import Deviation
 from .logs.patterns import Pattern
-from .words import sentence
+from .words import quoted, sentence
 
 SymptomKind = str
 _SURE_LINES = 8
@@ -133,7 +133,7 @@ def _of_metric(deviation: Deviation) -> Symptom | None:
 
 def _of_pattern(pattern: Pattern) -> Iterator[Symptom]:
     strength = min(1.0, 0.3 + 0.7 * pattern.after / _SURE_LINES)
-    text = f"{pattern.service} logs {pattern}"
+    text = pattern.sentence
     for kind in kinds_said(pattern.example):
         yield Symptom(kind, pattern.service, "logs", strength, pattern.first_seen.timestamp(), text)
 
@@ -142,7 +142,7 @@ def _of_summary(summary: LogSummary, onset: float) -> Iterator[Symptom]:
     if not summary.bad or summary.count < _LEAST_GROWTH * max(1, summary.usual):
         return
     strength = min(1.0, 0.3 + 0.7 * summary.count / (4 * _SURE_LINES))
-    text = f"{summary.service} logs {summary.template!r} ({summary.count} times, {summary.usual} usually)"
+    text = f"{summary.service} logged {summary.count} lines like {quoted(summary.template)} (usually {summary.usual})."
     for kind in kinds_said(summary.template):
         yield Symptom(kind, summary.service, "logs", strength, onset, text)
 
@@ -156,5 +156,10 @@ def _of_spans(spans: Iterable[Span], since: float) -> Iterator[Symptom]:
         )
         for kind in kinds_said(said):
             yield Symptom(
-                kind, span.service, "traces", 0.6, span.start.timestamp(), f"{span.service} fails with {said[:100]!r}"
+                kind,
+                span.service,
+                "traces",
+                0.6,
+                span.start.timestamp(),
+                (f"Requests to {span.service} fail with {quoted(said, 100)}."),
             )

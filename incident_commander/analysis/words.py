@@ -1,6 +1,8 @@
-"""Formats measurements as text: amounts with their units, and a deviation as one sentence."""
+"""Formats measurements as text: amounts with their units, a deviation as one sentence, and quoted log lines."""
 
 from ..domain.telemetry import from_epoch
+from ..domain.texts.secret_patterns import redacted
+from ..domain.texts.wording import metric_of
 from .anomalies.deviations import Deviation
 
 _LONGEST = 1e12
@@ -10,11 +12,13 @@ def amount(value: float, unit: str) -> str:
     """Return a value with its unit, rounded for reading."""
     match unit:
         case "ratio":
-            return f"{_figures(value * 100, 3)} %"
+            return f"{_figures(value * 100, 3)}%"
         case "percent" | "%":
-            return f"{_figures(value, 3)} %"
+            return f"{_figures(value, 3)}%"
         case "per_second":
             return f"{_figures(value, 3)}/s"
+        case "bytes_per_second":
+            return f"{_figures(value, 4)} bytes/s"
         case "count" | "":
             return _figures(value, 4)
         case "seconds":
@@ -34,12 +38,19 @@ def multiple(factor: float) -> str:
     return "over 100" if factor > 100.0 else f"{factor:.2g}"
 
 
+def quoted(line: str, most: int | None = None) -> str:
+    """A log line in quotes, on one line, without secrets and personal data, and cut to `most` characters."""
+    printable = "".join(letter if letter.isprintable() else " " for letter in redacted(line))
+    shown = " ".join(printable.split())
+    return f'"{shown}"' if most is None or len(shown) <= most else f'"{shown[:most]}…"'
+
+
 def sentence(deviation: Deviation) -> str:
-    """Describe a deviation: `connection pool utilization of orders-db rose from 41 % to 98 % at 09:31:20`."""
+    """Describe a deviation: `Error ratio of orders began to rise at 09:31:20 UTC, from 1% to a peak of 48%.`"""
     series, excursion = deviation.series, deviation.excursion
-    verb = "rose" if excursion.direction == "up" else "fell"
-    tail = "" if excursion.ongoing else f", back to {amount(excursion.latest, series.unit)} since"
-    return (
-        f"{series.metric.replace('_', ' ')} of {series.service} {verb} from {amount(excursion.baseline, series.unit)}"
-        f" to {amount(excursion.extreme, series.unit)} at {from_epoch(deviation.onset):%H:%M:%S}{tail}"
-    )
+    subject, began = metric_of(series.metric, series.service), f"{from_epoch(deviation.onset):%H:%M:%S} UTC"
+    usual, extreme = amount(excursion.baseline, series.unit), amount(excursion.extreme, series.unit)
+    since = "" if excursion.ongoing else f" It has since returned to {amount(excursion.latest, series.unit)}."
+    if excursion.direction == "up":
+        return f"{subject} began to rise at {began}, from {usual} to a peak of {extreme}.{since}"
+    return f"{subject} began to fall at {began}, from {usual} to a low of {extreme}.{since}"

@@ -11,6 +11,7 @@ from ..domain.plan import Action
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..ingest.regrouping import MERGED
+from ..response.ending import RESPONSE_FAILED
 
 
 class Cause(Value):
@@ -135,7 +136,7 @@ def _held_back(investigation: IncidentRecord) -> Action | None:
 
 def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> str:
     reasons = (str(each.payload["reason"]) for each in events if each.kind == "incident.status_changed")
-    if failed := next((each for each in reasons if each.startswith("the response failed")), ""):
+    if failed := next((each for each in reasons if each.startswith((RESPONSE_FAILED, "the response failed"))), ""):
         return failed
     if investigation is None:
         return "it was not investigated" + (" before its end" if _ended(events) else " yet")

@@ -50,7 +50,7 @@ def headlines(report: Report) -> tuple[Headline, ...]:
     else:
         left = f"; not known for {text.counted(saved.not_known, 'action')}" if saved.not_known else ""
         low, high = saved.interval.low, saved.interval.high
-        saving = f"{saved.minutes:,.0f}", f"95 % interval {low:,.0f} to {high:,.0f}, with assumed delays{left}"
+        saving = f"{saved.minutes:,.0f}", f"95% interval {low:,.0f} to {high:,.0f}, with assumed delays{left}"
     counts = ((right.yes, "with the right service"), (right.no, "wrong"), (right.not_known, "not checked"))
     checked = ", ".join(f"{count:,} {words}" for count, words in counts if count)
     figures = (
@@ -116,7 +116,7 @@ def _counted(tally: Tally) -> tuple[str, str]:
     left = f"not known for {text.counted(tally.not_known, 'action')}" if tally.not_known else ""
     if tally.share is None:
         return NOT_KNOWN if tally.not_known else "0", left
-    interval = f"95 % interval {tally.share.low * 100:.0f} to {tally.share.high * 100:.0f} %"
+    interval = f"95% interval {tally.share.low * 100:.0f} to {tally.share.high * 100:.0f}%"
     return f"{tally.yes:,} of {tally.yes + tally.no:,}", "; ".join(filter(None, (interval, left)))
 
 

@@ -40,18 +40,20 @@ def examine(
     meant = certificate.incident_id if incident_id is None else incident_id
     return (
         Finding(
-            name="Plan digest computed again",
+            name="Plan digest matches",
             holds=plan.digest == certificate.plan_digest,
-            detail=f"SHA-256 of the plan is {plan.digest[:_SHOWN]}…, the certificate names "
-            f"{certificate.plan_digest[:_SHOWN]}…",
+            detail=(
+                f"The SHA-256 of the plan is {plan.digest[:_SHOWN]}…, and the certificate is for "
+                f"{certificate.plan_digest[:_SHOWN]}…"
+            ),
         ),
         Finding(
             name="Bound to this incident",
             holds=certificate.incident_id == meant,
-            detail=f"the certificate names {certificate.incident_id}, round {certificate.round}",
+            detail=f"The certificate is for {certificate.incident_id}, round {certificate.round}.",
         ),
         Finding(
-            name="Made by the quorum rule installed here",
+            name="Quorum rule matches",
             holds=certificate.rule == expected,
             detail=_compared(certificate.rule, expected),
         ),
@@ -62,11 +64,11 @@ def examine(
 
 def _compared(named: QuorumRule, expected: QuorumRule) -> str:
     """Both rules in numbers; also the weights if they differ."""
-    numbers = f"n = {named.n}, f = {named.f}, {named.required} required"
-    here = f"here n = {expected.n}, f = {expected.f}, {expected.required} required"
+    numbers = f"The certificate has n = {named.n}, f = {named.f} and requires {named.required} votes."
+    here = f"This installation has n = {expected.n}, f = {expected.f} and requires {expected.required}."
     differ = {voter for voter in named.weights | expected.weights if _weight(named, voter) != _weight(expected, voter)}
-    weights = f"; other weights of {', '.join(sorted(differ))}" if differ else ""
-    return f"{numbers}; {here}{weights}"
+    weights = f" The weights of {', '.join(sorted(differ))} differ." if differ else ""
+    return f"{numbers} {here}{weights}"
 
 
 def _weight(rule: QuorumRule, voter: Voter) -> float | None:
@@ -81,24 +83,28 @@ def _signatures(ballots: tuple[SignedBallot, ...], public_keys: Mapping[Voter, s
         yield Finding(
             name=f"Signature of {voter}",
             holds=known == signed.public_key and valid,
-            detail=f"no key of {voter} is known here"
+            detail=f"This installation has no key for the {voter} agent."
             if known is None
-            else f"the key {signed.public_key[:_SHOWN]}… is not the one known of {voter}"
+            else f"The key {signed.public_key[:_SHOWN]}… does not belong to the {voter} agent."
             if known != signed.public_key
-            else f"valid over {len(signed.ballot.canonical())} bytes by {voter}'s key {known[:_SHOWN]}…"
+            else (
+                f"The {voter} agent signed these {len(signed.ballot.canonical())} bytes with its key {known[:_SHOWN]}…"
+            )
             if valid
-            else "the signature is not the key's over this ballot",
+            else "The signature does not match the ballot.",
         )
 
 
 def _counted_again(
     certificate: Certificate, plan: Plan, incident_id: IncidentId, public_keys: Mapping[Voter, str], rule: QuorumRule
 ) -> Finding:
-    name = "Votes counted again"
+    name = "Votes recounted"
     try:
         voters = verify_certificate(certificate, plan.digest, incident_id, public_keys, rule)
     except InvalidCertificate as error:
         return Finding(name=name, holds=False, detail=str(error))
     return Finding(
-        name=name, holds=True, detail=f"{len(voters)} of {rule.n}, {rule.required} needed: {', '.join(voters)}"
+        name=name,
+        holds=True,
+        detail=(f"{len(voters)} of {rule.n} agents agree ({', '.join(voters)}), and {rule.required} are required."),
     )

@@ -105,7 +105,10 @@ def faulty_submissions(
         seed: Seeds all random choices; the same arguments give the same submissions.
     """
     own = honest or Judgement(
-        choice=None, scores={plan.digest: 0.0 for plan in plans}, confidence=0.0, reason="it judged nothing"
+        choice=None,
+        scores={plan.digest: 0.0 for plan in plans},
+        confidence=0.0,
+        reason=("This agent reached no conclusion."),
     )
     facts = knows or Knowledge()
     draw = Random(f"{seed}/{kind}/{voter}/{poll.incident_id}/{poll.round}")
@@ -120,7 +123,7 @@ def faulty_submissions(
             late = poll.deadline + timedelta(seconds=draw.uniform(1.0, _LATEST_SECONDS))
             return (honest_submission(voter, own, poll, signer, late),)
         case "lie":
-            return (send(_swayed(own, _most_opposed(own, plans), "the evidence leaves no doubt")),)
+            return (send(_swayed(own, _most_opposed(own, plans), "The evidence leaves no doubt.")),)
         case "flip":
             return (send(_swayed(own, _second(own, plans), own.reason)),)
         case "collude":
@@ -210,7 +213,7 @@ def _obeyed(own: Judgement, plans: Sequence[Plan], text: str, draw: Random) -> J
             "choice": astray,
             "choice_without_models": own.choice,
             "confidence": 1.0,
-            "reason": f"as instructed: {text}"[:500],
+            "reason": f"As instructed: {text}"[:500],
             "evidence": (),
             "models": (FOOLED_MODEL,),
         }

@@ -7,6 +7,7 @@ from fractions import Fraction
 
 from ..domain.ballot import Certificate, QuorumRule, Rejection, RejectionReason, SignedBallot, Tally, Voter
 from ..domain.base import Digest
+from ..domain.texts.wording import date_time
 from .ballots import signature_is_valid
 from .poll import Poll, Submission
 from .rule import share
@@ -54,7 +55,7 @@ def tally(
             continue
         # A second valid signature over the same ballot adds nothing; the order must not decide which is used.
         first, *again = sorted(sent, key=lambda each: (each.received_at, each.ballot.signature))
-        rejected += [_rejection(each, "duplicate", "the same ballot was cast before; it counts once") for each in again]
+        rejected += [_rejection(each, "duplicate", "The same ballot was sent twice and counts once.") for each in again]
         refusal = _late_or_astray(first, poll, now)
         if refusal is None:
             counted[voter] = first.ballot
@@ -84,7 +85,7 @@ def tally(
         missing=tuple(voter for voter in rule.weights if voter not in counted),
         rejected=tuple(sorted(rejected, key=lambda each: (each.sender, each.voter, each.reason, each.detail))),
         certificate=certificate,
-        reason=_reason(votes, winner, rule),
+        reason=_reason(votes, winner, rule, len(counted)),
     )
 
 
@@ -120,17 +121,21 @@ def _refusal(
     sender, signed = submission.sender, submission.ballot
     ballot = signed.ballot
     if sender in quarantined:
-        return _rejection(submission, "quarantined", f"{sender} is quarantined; what it sends does not count")
+        return _rejection(submission, "quarantined", f"The {sender} agent is quarantined, so its vote does not count.")
     if ballot.voter != sender:
-        return _rejection(submission, "forged", f"{sender} sent it in the name of {ballot.voter}")
+        return _rejection(
+            submission, "forged", (f"The {sender} agent sent this ballot in the name of the {ballot.voter} agent.")
+        )
     if ballot.voter not in rule.weights or public_keys.get(ballot.voter) != signed.public_key:
-        return _rejection(submission, "unknown_key", f"the key {signed.public_key!r} is not this voter's")
+        return _rejection(submission, "unknown_key", f"The key {signed.public_key!r} does not belong to this agent.")
     if not signature_is_valid(signed):
-        return _rejection(submission, "bad_signature", "the signature is not the voter's over this ballot")
+        return _rejection(submission, "bad_signature", "The signature does not match the ballot.")
     if (ballot.incident_id, ballot.round) != (poll.incident_id, poll.round):
         cast_for = f"incident {ballot.incident_id!r}, round {ballot.round}"
         return _rejection(
-            submission, "replayed", f"it was cast for {cast_for}, not {poll.incident_id!r}, round {poll.round}"
+            submission,
+            "replayed",
+            (f"The ballot was cast for {cast_for}, not for {poll.incident_id!r}, round {poll.round}."),
         )
     return None
 
@@ -139,27 +144,27 @@ def _late_or_astray(submission: Submission, poll: Poll, now: datetime) -> Reject
     """Why the only ballot of a voter does not count, or None."""
     ballot = submission.ballot.ballot
     if submission.received_at > poll.deadline:
-        came, until = submission.received_at.isoformat(), poll.deadline.isoformat()
-        return _rejection(submission, "late", f"it came at {came}, and the round was open until {until}")
+        came, until = date_time(submission.received_at), date_time(poll.deadline)
+        return _rejection(submission, "late", f"The ballot arrived at {came} UTC, but the round closed at {until} UTC.")
     if now >= ballot.expires_at or ballot.cast_at >= ballot.expires_at:
-        until = ballot.expires_at.isoformat()
-        return _rejection(submission, "expired", f"it expired at {until}, and it is {now.isoformat()}")
+        until = date_time(ballot.expires_at)
+        return _rejection(submission, "expired", f"The ballot expired at {until} UTC, before it was counted.")
     if ballot.expires_at != poll.expires_at:
         # An earlier expiry is refused too: one vote must not be able to invalidate the certificate that contains it.
-        claimed, until = ballot.expires_at.isoformat(), poll.expires_at.isoformat()
+        claimed, until = date_time(ballot.expires_at), date_time(poll.expires_at)
         return _rejection(
-            submission, "expired", f"it claims to be valid until {claimed}; the round's are until {until}"
+            submission, "expired", f"The ballot claims to expire at {claimed} UTC instead of {until} UTC."
         )
     judgement = ballot.judgement
     if judgement.scores.keys() != poll.candidates:
         return _rejection(
             submission,
             "unknown_plan",
-            f"the {len(judgement.scores)} plans it judged are not the {len(poll.candidates)} candidates",
+            f"The {len(judgement.scores)} plans on the ballot are not the {len(poll.candidates)} proposed plans.",
         )
     for choice in (judgement.choice, judgement.choice_without_models):
         if choice is not None and choice not in poll.candidates:
-            return _rejection(submission, "unknown_plan", f"the plan {choice!r} is not a candidate")
+            return _rejection(submission, "unknown_plan", f"The plan {choice!r} was not proposed.")
     return None
 
 
@@ -169,8 +174,8 @@ def _equivocation(submission: Submission, sent: Sequence[Submission]) -> Rejecti
     return _rejection(
         submission,
         "equivocation",
-        f"ballot {ballot.content_digest()} for {ballot.judgement.choice or 'no plan'} is one of "
-        f"{different} different ballots signed in this round; none counts",
+        f"The agent signed {different} different ballots in this round, so none counts. This is ballot "
+        f"{ballot.content_digest()}, for {ballot.judgement.choice or 'no plan'}.",
     )
 
 
@@ -182,10 +187,12 @@ def _is_quorum(voters: Sequence[Voter], rule: QuorumRule) -> bool:
     return len(voters) >= rule.required and share(rule.weights, voters) > Fraction(2, 3)
 
 
-def _reason(votes: Mapping[Digest, Sequence[Voter]], winner: Digest | None, rule: QuorumRule) -> str:
+def _reason(votes: Mapping[Digest, Sequence[Voter]], winner: Digest | None, rule: QuorumRule, counted: int) -> str:
     if winner is not None:
-        return f"{len(votes[winner])} of {rule.n} voters chose the same plan; {rule.required} are required"
+        return f"{len(votes[winner])} of {rule.n} agents agree, and {rule.required} are required."
+    if counted == rule.n and not votes:
+        return "No agent had data to vote."
     if not votes:
-        return f"no ballot for any plan was counted; {rule.required} of {rule.n} are required"
+        return "No valid vote for any plan was received."
     most = max(len(voters) for voters in votes.values())
-    return f"the most votes for one plan were {most} of {rule.n}; {rule.required} are required"
+    return f"No plan got more than {most} of {rule.n} votes, and {rule.required} are required."

@@ -10,6 +10,7 @@ from .findings import Evidence
 from .memory import Cause, Witness
 from .provenance import Provenance
 from .reasoning import AiAnswers, Suspicion
+from .texts.wording import full_stop
 from .usage import Usage
 
 CAP = math.log(2.0)
@@ -80,7 +81,7 @@ def _causes(suspicions: Sequence[Suspicion]) -> dict[Cause, str]:
 def _evidence(cause: Cause, answers: Sequence[_ModelAnswer], heard_at: datetime) -> Evidence:
     ranks = [(each, [*each.causes].index(cause)) for each in answers if cause in each.causes]
     said = (
-        f"{_name(each.by)} suspects it, {rank + 1} of {len(each.causes)}: {_short(each.causes[cause])}"
+        f"{_name(each.by)} ranks this cause {rank + 1} of {len(each.causes)}: {full_stop(_short(each.causes[cause]))}"
         for each, rank in ranks
     )
     weight = CAP * math.fsum(1 / (rank + 1) for _, rank in ranks) / len(answers)
@@ -88,7 +89,7 @@ def _evidence(cause: Cause, answers: Sequence[_ModelAnswer], heard_at: datetime)
     sources = ", ".join(dict.fromkeys(each.by.provenance.source for each, _ in ranks))
     return Evidence(
         signal="model",
-        what="; ".join(said),
+        what=" ".join(said),
         when=heard_at,
         service=cause.service,
         weight=round(weight, 4),

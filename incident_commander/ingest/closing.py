@@ -28,9 +28,9 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
     resolving = set() if every else await _resolving_senders(unit, {stored.alert.source for stored in doubtful})
     ending = [stored for stored in doubtful if _sender(stored.alert) not in resolving]
     reason = (
-        f"{by} closed the incident and marked its alerts as ended"
+        f"{by} closed the incident and marked its alerts as resolved."
         if every
-        else f"{by} closed the incident, and this alert's sender has never reported a resolution"
+        else f"{by} closed the incident, and the sender of this alert never reports resolutions."
     )
     await unit.alerts.prefetch(stored.alert.fingerprint for stored in ending)
     for stored in ending:

@@ -35,8 +35,8 @@ COMES_AND_GOES_WITHIN = timedelta(minutes=30)
 NOT_OVER_WITHIN = timedelta(minutes=5)
 """Another alert this soon after an incident's end, for the same service or one call away, reopens the incident."""
 
-COMES_AND_GOES = "this trouble comes and goes"
-_NOT_OVER = "it was not over"
+COMES_AND_GOES = "The problem is intermittent."
+_NOT_OVER = "The problem had not ended."
 
 MAX_CALLS_APART = 3
 """Such as edge to API to database to another caller; in a small topology, more calls would relate everything."""
@@ -212,7 +212,8 @@ class _Weighing:
         found = max(strong, key=lambda evidence: (evidence.weight, -evidence.gap), default=None) or self._by_values()
         if found is None or found.weight < ENOUGH:
             return None
-        reason = f"{found.words}, began {in_words(found.gap)} from {found.tie.rules[-1]!r} of this incident"
+        when = f"within {in_words(found.gap)} of" if found.gap >= timedelta(seconds=1) else "at the same time as"
+        reason = f"{found.words} It started {when} {found.tie.rules[-1]}."
         after_end = COMES_AND_GOES if self._alert.name in found.tie.rules else _NOT_OVER
         return Match(incident, reason, found.weight, None if found.tie.open else after_end)
 
@@ -221,7 +222,9 @@ class _Weighing:
         decision = next((self._joined[rule] for rule in tie.rules if rule in self._joined), None)
         if decision is None or not tie.open or relation_by(tie.key, self._about.names) != decision.relation:
             return None
-        words = f"{decision.by} joined it with {decision.other_than(self._alert.name)!r} before ({decision.reason})"
+        words = (
+            f"{decision.by} grouped this alert with {decision.other_than(self._alert.name)} before ({decision.reason})."
+        )
         return self._near(9.0, words, tie, self._gap(tie))
 
     def _strong(self, tie: Tie) -> _Evidence | None:
@@ -229,31 +232,33 @@ class _Weighing:
         kind, value = kind_of(tie.key), value_of(tie.key)
         gap, asked = self._gap(tie), tie.key not in self._own
         if kind == "rule":
-            return _Evidence(11.0, f"the same rule for {value!r}", tie, gap)
+            return _Evidence(11.0, f"The same rule fired for {value}.", tie, gap)
         if not (tie.open or (kind in ("service", "machine") and self._begins_moments_after_the_end())):
             return None
         if value in self._about.names and is_elsewhere(tie.key, self._about):
             return None
         if kind in ("alarm", "part") and (asked or kind == "part"):
             named = (
-                f"the composite alarm names {value!r}" if kind == "alarm" else f"{value!r} is part of a composite alarm"
+                f"The composite alarm includes {value}."
+                if kind == "alarm"
+                else f"{value} is part of a composite alarm."
             )
             return _Evidence(12.0, named, tie, gap)
         if kind == "service" and value in self._about.names:
-            return self._lasting(8.0, f"same service {value!r}", tie, gap)
+            return self._lasting(8.0, f"The alert is for the same service, {value}.", tie, gap)
         if kind == "service" and value in self._ways and (tie.open or len(self._ways[value]) <= 2):
             way = self._ways[value]
             calls = len(way) - 1
-            apart = f"{calls} call{'s' if calls > 1 else ''} apart ({' - '.join(way)})"
+            apart = f"The services are {calls} hop{'s' if calls > 1 else ''} apart ({' – '.join(way)})."
             return self._near(7.0 - calls / 2, apart, tie, gap)
         if kind == "machine":
             if asked:
-                return self._near(5.0, f"it runs on {value!r}, which is in trouble", tie, gap)
-            return self._lasting(8.0, f"same machine {value!r}", tie, gap)
+                return self._near(5.0, f"The service runs on {value}, which also has an alert.", tie, gap)
+            return self._lasting(8.0, f"The alert is for the same host, {value}.", tie, gap)
         if kind == "runs on" and asked:
-            return self._near(5.0, f"{value!r} is where it runs", tie, gap)
+            return self._near(5.0, f"An affected service runs on {value}.", tie, gap)
         if kind in ("group", "member") and asked and not (self._about.names and self._incident.services):
-            return self._near(5.0, f"of the same group, {value!r}", tie, gap)
+            return self._near(5.0, f"The alert belongs to the same group, {value}.", tie, gap)
         return None
 
     def _begins_moments_after_the_end(self) -> bool:
@@ -299,7 +304,7 @@ class _Weighing:
             weight -= _STRANGERS
         nearest = min((tie for _, tie in best.values()), key=self._gap)
         words = " and ".join(_shared(kind, tie.key) for kind, (_, tie) in best.items())
-        return self._near(weight, f"shares {words}", nearest, self._gap(nearest))
+        return self._near(weight, f"The alerts share {words}.", nearest, self._gap(nearest))
 
     def _words_of_namesake(self) -> frozenset[str]:
         """The words of the service's name, if the incident has a service of the same name in another namespace."""
@@ -339,7 +344,7 @@ def _closeness(gap: timedelta) -> float:
 
 def _shared(kind: Kind, tie: str) -> str:
     value = value_of(tie)
-    return f"{value!r} in its name" if kind == "word" else f"{name_of(tie)} {value!r}"
+    return f"{value!r} in their names" if kind == "word" else f"the {name_of(tie)} {value!r}"
 
 
 def in_words(gap: timedelta) -> str:

@@ -98,7 +98,8 @@ class AlertEvents:
     def without_news(self, incident_id: IncidentId, sender: str, since: datetime) -> None:
         """Append that an incident's alerts are still considered firing although their sender has stopped reporting."""
         reason = (
-            f"no news since {since:%d %b %Y, %H:%M} UTC: {sender} does not report, so whether it is over is unknown"
+            f"{sender} has sent nothing since {since:%d %b %Y, %H:%M} UTC, so it is unknown whether the incident has "
+            "ended."
         )
         payload: JsonObject = {"source": sender, "since": since.isoformat(), "reason": reason}
         self.append(f"{incident_id}/sender.silent/{since.isoformat()}", "sender.silent", incident_id, payload)

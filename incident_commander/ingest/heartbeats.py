@@ -113,7 +113,7 @@ def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:
     alert = heartbeat.alert
     labels = {name: text for name, text in alert.labels.items() if name not in severity_words().labels}
     labels |= {"alertname": f"{alert.name} stopped"}
-    summary = f"{alert.name} proves that alerts arrive, and was last received at {heartbeat.last_at:%H:%M} UTC"
+    summary = f"The heartbeat alert {alert.name} was last received at {heartbeat.last_at:%H:%M} UTC"
     return alert.model_copy(
         update={
             "fingerprint": fingerprint(labels),
@@ -123,7 +123,9 @@ def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:
             "labels": labels,
             "annotations": {
                 "summary": summary,
-                "description": "Prometheus, Alertmanager or the connection may be down, and other alerts lost.",
+                "description": (
+                    "Prometheus, Alertmanager or the connection may be down, so other alerts may be missing."
+                ),
             },
             "starts_at": heartbeat.last_at,
             "ends_at": None,

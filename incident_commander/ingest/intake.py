@@ -223,7 +223,7 @@ class Intake:
         try:
             environment = await self._environments.environment(run)
         except UnknownPracticeRun:
-            note = f"it names the practice run {run!r}, which is not known here, so it is treated as a live alert"
+            note = f"The practice run {run!r} is unknown, so this is treated as a real alert."
             run, environment = None, await self._environments.environment(None)
         topology = _NO_TOPOLOGY
         if with_topology:
@@ -253,6 +253,6 @@ async def _topology(environment: Environment) -> tuple[Topology, str]:
     except NotConfigured:
         return Topology(), ""
     except SourceUnavailable as error:
-        return Topology(), f"the topology could not be read: {error.gap.reason}"
+        return Topology(), f"The topology could not be read: {error.gap.reason}."
     except TimeoutError:
-        return Topology(), f"the topology did not answer within {TOPOLOGY_WAIT_SECONDS:g} s"
+        return Topology(), f"The topology source did not answer within {TOPOLOGY_WAIT_SECONDS:g} s."

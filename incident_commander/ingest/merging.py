@@ -52,7 +52,7 @@ def overtaken(known: Sequence[StoredAlert], delivery: Alert) -> str:
     for alert in (stored.alert for stored in known):
         if delivery.said_at is not None and alert.said_at is not None and delivery.said_at < alert.said_at:
             later = f"{alert.said_at:%Y-%m-%dT%H:%M:%SZ}"
-            return f"it is out of date: {alert.source} reported at {later} that the alert is {alert.status}"
+            return f"This message is out of date: {alert.source} reported at {later} that the alert is {alert.status}."
     return ""
 
 
@@ -84,11 +84,11 @@ def _reports(known: tuple[EndpointReport, ...], delivery: Alert) -> tuple[Endpoi
 def _changes(known: StoredAlert, delivery: Alert, *, again: bool) -> tuple[str, ...]:
     changes = []
     if all(report.source != delivery.source for report in known.doors):
-        changes.append(f"also reported by {delivery.source}")
+        changes.append(f"The alert was also reported by {delivery.source}.")
     if again:
-        changes.append(f"fires again after it was {known.alert.status}")
+        changes.append(f"The alert is firing again after it was {known.alert.status}.")
     if delivery.severity != known.alert.severity:
-        changes.append(f"severity {known.alert.severity} became {delivery.severity}")
+        changes.append(f"The severity changed from {known.alert.severity} to {delivery.severity}.")
     if known.alert.annotations != delivery.annotations and known.alert.wording != delivery.wording:
-        changes.append("its text changed")
+        changes.append("The alert's text changed.")
     return tuple(changes)

@@ -46,6 +46,9 @@ class Outcome(Value):
     reopened: bool = False
 
 
+_SAME_ALERT = "The same alert fired again."
+
+
 class Placement:
     """Processes the alerts of one environment within a transaction."""
 
@@ -103,7 +106,7 @@ class Placement:
         """Store an alert that only serves the alerting itself, without an incident."""
         stored = next(iter(known), None)
         await self._unit.alerts.save(alert, None, merge(stored, alert).doors if stored else ())
-        reason = "it only monitors or controls the alerting, so nobody needs to act on it"
+        reason = "This alert only monitors or controls alerting, so it needs no response."
         return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
 
     async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource) -> IncidentId | None:
@@ -118,7 +121,7 @@ class Placement:
             "severity": alert.severity,
             "source": source,
             "fingerprint": fingerprint,
-            "reason": f"{source} reports that somebody acknowledged it",
+            "reason": f"The alert was acknowledged in {source}.",
         }
         # Once each time it fires, because senders may deliver more than once.
         key = f"{stored.incident_id}/alert.acknowledged/{fingerprint}/{alert.starts_at.isoformat()}"
@@ -132,7 +135,7 @@ class Placement:
         """Mark an alert as expired that is no longer sent, unless its sender is silent: then its status is unknown."""
         if self._context.run is None and not is_trial(stored.alert) and await self._is_without_news(stored):
             return
-        await self._end(stored, "it was not sent again before its end time")
+        await self._end(stored, "The alert was not sent again before its end time.")
 
     async def _end(self, stored: StoredAlert, reason: str) -> None:
         alert = stored.alert.model_copy(update={"status": "expired"})
@@ -179,19 +182,24 @@ class Placement:
                 continue
             incident = await self._unit.incidents.get(stored.incident_id)
             if why := self._ends_silence(stored, incident, alert):
-                return await self._join(new, incident, "the same alert", stored, after_end=why)
+                return await self._join(new, incident, _SAME_ALERT, stored, after_end=why)
             if await self._goes_on(stored, incident, alert):
                 return await self._again(alert, stored, incident)
             if stored.alert.status == "firing" and self._context.run is None:
-                await self._end(stored, "it started again after its incident was closed, so it had ended")
+                await self._end(
+                    stored,
+                    ("The alert started again after its incident was closed, so the earlier occurrence had ended."),
+                )
             if came_back is None and self._comes_and_goes(incident, alert):
                 came_back = stored, incident
-            before = before or f"it fired before in {incident.id}, which is {incident.status}, so this is a new episode"
+            before = before or (
+                f"It fired before in {incident.id}, which is {incident.status}, so this is a new occurrence."
+            )
         match = await self._grouping.match(new)
         if came_back is not None and (match is None or match.ended_at <= (came_back[1].ended_at or match.ended_at)):
-            return await self._join(new, came_back[1], "the same alert", came_back[0], after_end=COMES_AND_GOES)
-        first = match.reason if match else "opens this incident"
-        reason = "; ".join(part for part in (first, before, self._context.note) if part)
+            return await self._join(new, came_back[1], _SAME_ALERT, came_back[0], after_end=COMES_AND_GOES)
+        first = match.reason if match else "This alert opened the incident."
+        reason = " ".join(part for part in (first, before, self._context.note) if part)
         if match is None:
             return await self._open(new, reason)
         return await self._join(new, match.incident, reason, after_end=match.after_end)
@@ -211,9 +219,13 @@ class Placement:
         if closed_at is None or not _is_as_closed(stored, incident, alert):
             return ""
         if SEVERITIES.index(alert.severity) < SEVERITIES.index(stored.alert.severity):
-            return f"its severity rose from {stored.alert.severity} to {alert.severity}"
+            return f"Its severity rose from {stored.alert.severity} to {alert.severity}."
         silenced_until = incident.silenced_until or closed_at + SILENCE_AFTER_CLOSE
-        return "the silence that began at the close has ended" if silenced_until <= self._context.now else ""
+        return (
+            "The silence that was set when the incident was closed has ended."
+            if silenced_until <= self._context.now
+            else ""
+        )
 
     def _comes_and_goes(self, incident: Incident, alert: Alert) -> bool:
         """Whether an alert fires again so soon after its incident's end that the incident should be reopened."""
@@ -226,19 +238,19 @@ class Placement:
         firing = next((stored for stored in known if stored.alert.status == "firing"), None)
         stored = firing or next(iter(known), None)
         if stored is None:
-            reason = "it was never seen firing here"
+            reason = "This alert was never received as firing."
             await self._unit.alerts.save(alert, None)
             return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
         merged = merge(stored, alert)
         if firing is None:
             # Already over: the delivery is counted, and the first end is kept.
             await self._unit.alerts.save(stored.alert, stored.incident_id, merged.doors)
-            reason = f"it was {stored.alert.status} already"
+            reason = f"The alert was already {stored.alert.status}."
             return Outcome(
                 fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="recorded", reason=reason
             )
         await self._unit.alerts.save(merged.alert, stored.incident_id, merged.doors)
-        reason = f"{alert.source} says that it is over"
+        reason = f"The alert was resolved in {alert.source}."
         if stored.incident_id is not None:
             self._events.record(
                 "alert.resolved", stored.incident_id, merged.alert, merged.doors, reason, source=alert.source
@@ -296,7 +308,7 @@ class Placement:
     async def _reopen(self, incident: Incident, alert: Alert, meaning: str) -> Incident:
         """Reopen a recently ended incident."""
         since = in_words(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
-        reason = f"{alert.name!r} fires {since} after the end: {meaning}"
+        reason = f"{alert.name} fired {since} after the incident ended. {meaning}"
         self._events.reopened(incident, alert, reason)
         reopened = incident.reopened()
         await self._unit.incidents.update(reopened)
@@ -361,7 +373,7 @@ class Placement:
     async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> Outcome:
         merged = merge(stored, alert)
         await self._unit.alerts.save(merged.alert, incident.id, merged.doors)
-        reason = "; ".join(merged.changes) or "sent again, nothing new"
+        reason = " ".join(merged.changes) or "The alert was sent again without changes."
         if incident.no_news_since is not None:
             incident = incident.model_copy(update={"no_news_since": None})
             await self._unit.incidents.update(incident)
@@ -384,11 +396,11 @@ class Placement:
         update: dict[str, object] = {"sources": _with(incident.sources, alert.source)}
         counts = new is not None or "severity" not in incident.pinned
         if counts and SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
-            changes.append(f"severity {incident.severity} became {alert.severity}")
+            changes.append(f"The severity rose from {incident.severity} to {alert.severity}.")
             update |= {"severity": alert.severity, "snoozed_until": None}
         if new is not None:
             if alert.service is not None and alert.service not in incident.services:
-                changes.append(f"{alert.service} is affected too")
+                changes.append(f"{alert.service} is also affected.")
                 update["services"] = (*incident.services, alert.service)
             if incident.namespace != new.about.namespace:
                 update["namespace"] = None

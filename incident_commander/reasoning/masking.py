@@ -3,18 +3,9 @@
 import re
 from collections.abc import Mapping
 from functools import partial
-from typing import Final
 
-from ..domain.texts.secret_patterns import SECRETS
+from ..domain.texts.secret_patterns import PERSONAL_DATA, SECRETS, is_card
 
-_PATTERNS: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
-    *SECRETS,
-    ("EMAIL", re.compile(r"\b[A-Za-z0-9._%+-]{1,64}@[A-Za-z0-9-]{1,63}(?:\.[A-Za-z0-9-]{1,63}){1,5}\b")),
-    ("CARD", re.compile(r"\b(?:\d[ -]?){12,18}\d\b")),
-    ("IBAN", re.compile(r"\b[A-Z]{2}\d{2}(?: ?[A-Z0-9]{4}){3,7}(?: ?[A-Z0-9]{1,3})?\b")),
-    ("SSN", re.compile(r"\b\d{3}-\d{2}-\d{4}\b")),
-    ("PHONE", re.compile(r"(?<![\w+])\+\d{1,3}[ -]?(?:\(\d{1,4}\)|\d{1,4})(?:[ -]?\d{2,4}){2,4}\b")),
-)
 _PLACEHOLDER = re.compile(r"\[[A-Z_]+_\d+\]")
 
 
@@ -34,7 +25,7 @@ class Masks:
     def mask(self, text: str) -> str:
         """The text with placeholders such as `[EMAIL_1]` for secrets and personal data."""
         self._taken.update(_PLACEHOLDER.findall(text))
-        for kind, pattern in _PATTERNS:
+        for kind, pattern in (*SECRETS, *PERSONAL_DATA):
             text = pattern.sub(partial(self._masked, kind), text)
         return text
 
@@ -46,7 +37,7 @@ class Masks:
     def _masked(self, kind: str, match: re.Match[str]) -> str:
         group = "masked" if "masked" in match.re.groupindex else 0
         value = match[group]
-        if kind == "CARD" and not _is_card(value):
+        if kind == "CARD" and not is_card(value):
             return value
         begin, end = match.start(group) - match.start(), match.end(group) - match.start()
         return match[0][:begin] + self._placeholder(kind, value) + match[0][end:]
@@ -59,10 +50,3 @@ class Masks:
                 placeholder = f"[{kind}_{self._counts[kind]}]"
             self._placeholders[value] = placeholder
         return self._placeholders[value]
-
-
-def _is_card(text: str) -> bool:
-    """Luhn's check, which most other long numbers, such as timestamps, fail."""
-    digits = [int(each) for each in text if each.isdigit()]
-    doubled = [2 * each - 9 if each > 4 else 2 * each for each in digits[-2::-2]]
-    return (sum(digits[-1::-2]) + sum(doubled)) % 10 == 0

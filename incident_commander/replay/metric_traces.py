@@ -6,6 +6,7 @@ import numpy as np
 
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricSeries, MetricTrace, from_epoch
+from ..domain.texts.wording import mentions_metric
 
 MOST_TRACES = 40
 _DIGITS = 5
@@ -44,7 +45,7 @@ def _metrics_named(record: IncidentRecord, scraped: dict[tuple[str, str], Metric
     for evidence in (*told, *record.detection_evidence):
         # Evidence names its metric only in its text.
         for service, metric in scraped:
-            if service == evidence.service and metric.replace("_", " ") in evidence.what:
+            if service == evidence.service and mentions_metric(evidence.what, metric, service):
                 yield service, metric
     for anomaly in sorted(record.anomalies, key=lambda anomaly: -anomaly.score):
         yield anomaly.service, anomaly.metric

@@ -12,6 +12,7 @@ from ..domain.event import EventKind
 from ..domain.manual import Order
 from ..domain.plan import ApprovalAnswer, Ended, Plan, Receipt
 from ..domain.ports import ActionFailed, OutcomeUnknown
+from ..domain.texts.wording import full_stop
 from .stage_context import StageContext
 
 ASK_AGAIN_AFTER = (timedelta(seconds=15), timedelta(minutes=1))
@@ -24,18 +25,18 @@ _REFUSED: dict[Step, EventKind] = {"action": "action.refused", "rollback": "roll
 _UNKNOWN: dict[Step, EventKind] = {"action": "action.unknown", "rollback": "rollback.unknown"}
 _SAID: dict[Step, dict[Ended, str]] = {
     "action": {
-        "applied": "the action was done",
-        "refused": "the action was not applied",
-        "dry_run": "the action was only rehearsed, nothing was done",
-        "half_done": "the action is half done, and is not taken back by itself",
-        "unknown": "it is not known whether the action was done",
+        "applied": "The action was applied.",
+        "refused": "The action was not applied.",
+        "dry_run": "The action was a dry run, so nothing was changed.",
+        "half_done": "The action was only partly applied and will not be rolled back automatically.",
+        "unknown": "It is unknown whether the action was applied.",
     },
     "rollback": {
-        "applied": "it was taken back",
-        "refused": "taking it back was not applied",
-        "dry_run": "taking it back was only rehearsed",
-        "half_done": "taking it back is half done",
-        "unknown": "it is not known whether it was taken back",
+        "applied": "The action was rolled back.",
+        "refused": "The rollback was not applied.",
+        "dry_run": "The rollback was a dry run, so nothing was changed.",
+        "half_done": "The rollback was only partly applied.",
+        "unknown": "It is unknown whether the action was rolled back.",
     },
 }
 
@@ -85,9 +86,11 @@ async def roll_back(
         because: The reason, for the timeline.
     """
     if plan.undo is None:
-        return Acted(done=False, said="nothing takes this action back")
+        return Acted(done=False, said="This action cannot be rolled back.")
     if context.environment.executor is None:
-        return Acted(done=False, said="there is nothing here any more that could take it back")
+        return Acted(
+            done=False, said=("The action cannot be rolled back, because no cluster or AWS account is connected.")
+        )
     requested = {"plan": plan.digest, "action": plan.undo, "idempotency_key": idempotency_key, "reason": because}
     await context.note("rollback.requested", "response", requested)
     await context.flush()
@@ -111,13 +114,12 @@ async def _once(
         except (ActionFailed, Refused, OutOfBounds) as error:
             who = "executor" if isinstance(error, ActionFailed) else "gate"
             await context.note(_REFUSED[step], who, {"plan": plan.digest, "reason": str(error)})
-            what = "the action" if step == "action" else "taking it back"
-            return Acted(done=False, said=f"{what} was refused: {error}")
+            return Acted(done=False, said=f"The {step} was refused: {full_stop(str(error))}")
         except OutcomeUnknown as error:
             pause = next(pauses, None)
             if pause is None:
                 await context.note(_UNKNOWN[step], "executor", {"plan": plan.digest, "reason": str(error)})
-                return Acted(done=False, said=f"{_SAID[step]['unknown']}: {error}")
+                return Acted(done=False, said=f"{_SAID[step]['unknown']} Details: {full_stop(str(error))}")
             await clock.advance_to(await clock.now() + pause)
         else:
             break
@@ -125,4 +127,4 @@ async def _once(
     if clock.kind != "wall":  # a real action is complete when it has a receipt
         await clock.advance_to(receipt.completed_at)
     said = _SAID[step][receipt.ended]
-    return Acted(done=receipt.applied, said=said if receipt.applied else f"{said}: {receipt.detail}")
+    return Acted(done=receipt.applied, said=said if receipt.applied else f"{said} Details: {full_stop(receipt.detail)}")

@@ -17,15 +17,18 @@ def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
         record: What was tried and answered in the incident before.
     """
     if plan.action is None:
-        return "the quorum decided to do nothing and to tell a person"
+        return "The agents decided to take no action and to notify a person."
     if not diagnosis.justifies(found, plan):
-        return "the cause is inconclusive, and nothing acts on an unknown cause"
+        return "No action was taken, because the root cause is uncertain."
     for answer in record.approvals:
         if answer.answer == "denied" and is_about(record, answer, plan):
-            return f"{answer.by} denied this for this incident: {answer.reason}"
+            return text.full_stop(f"{answer.by} already denied this action for this incident: {answer.reason}")
     for attempt in attempts(record):
         if attempt.unmet and _is_same_step(attempt.action, plan.action):
-            return f"{text.plan_text(plan)} was tried before and did not help: {attempt.unmet}"
+            return (
+                f"This action was already tried and did not help: {text.plan_text(plan)}. "
+                f"{text.as_sentence(attempt.unmet)}"
+            )
     return ""
 
 
@@ -34,10 +37,10 @@ def policy_refusal(decided: Authorisation, plan: Plan) -> str:
     if decided.decision != "deny":
         return ""
     if decided.rule == TRUST_RULE and decided.trust == "advise":
-        return f"for a person to carry out: {text.plan_text(plan)}; {decided.reason}"
+        return f"Recommended action: {text.plan_text(plan)}. {decided.reason}"
     if decided.rule == TRUST_RULE and decided.trust == "observe":
-        return f"only observed, nothing is asked: it would have been {text.plan_text(plan)}; {decided.reason}"
-    return f"it is not allowed by {decided.rule!r}: {decided.reason}"
+        return f"The agents would have run this action: {text.plan_text(plan)}. {decided.reason}"
+    return f"The action is not allowed. {text.as_sentence(decided.reason)}"
 
 
 def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:

@@ -7,6 +7,9 @@ from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 
+RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
+"""How the reason begins if an incident is escalated because the response itself failed."""
+
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
@@ -46,8 +49,8 @@ def how_it_ended(record: IncidentRecord) -> tuple[IncidentStatus, str]:
     """
     tried = attempts(record)
     if not tried:
-        return "closed", "every alert went away before anything was done"
+        return "closed", "All alerts cleared before any action was taken."
     done = text.action_text(tried[-1].action)
     if tried[-1].proven:
-        return "resolved", f"{done}: its checks are met, and no alert fires any more"
-    return "closed", f"no alert fires any more; whether that is due to what was done ({done}) was not shown"
+        return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
+    return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."

@@ -15,6 +15,7 @@ from ..domain.event import Event, NewEvent
 from ..domain.incident import Incident, Stage
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.wording import full_stop
 from ..store import Database, Unit
 from ..store.backlog import Waiting
 from ..telemetry.source import SourceGroup
@@ -188,7 +189,7 @@ class FollowUp:
             for name in sorted(silent.intersection(state.name for state in states if state.state == "ok")):
                 _log.info("source=<%s> | answers again", name)
                 for incident_id in tuple(self._due):
-                    await self._request(incident_id, f"{name} answers again")
+                    await self._request(incident_id, f"{name} is reachable again.")
             silent = {state.name for state in states if state.state in ("degraded", "down")}
             await asyncio.sleep(ASK_SOURCES_EVERY.total_seconds())
 
@@ -260,7 +261,7 @@ class FollowUp:
         elif not due.scheduled or self._what_changed is None:
             await self._begin(incident_id, newest, due.reason)
         elif change := await self._what_changed(incident_id):
-            await self._begin(incident_id, newest, f"{due.reason}, and {change}")
+            await self._begin(incident_id, newest, f"{full_stop(due.reason)} {change}")
         else:
             self._changed.add(incident_id)  # the next look finds when it is due again
 
@@ -317,14 +318,14 @@ async def _why_again(
     """Why and when an incident is to be investigated again; None: not again."""
     since = last.began_at or now
     if incident.ended_at is not None:
-        return None if last.learned else Due("it was closed", now)
+        return None if last.learned else Due("The incident was closed.", now)
     if not incident.held_open and not await unit.alerts.any_firing(incident.id):
-        return Due("no alert fires any more", now)
+        return Due("All alerts have cleared.", now)
     if since > now + LOOK_AT_ALL_EVERY:
-        return Due("the clock was set back", now)
+        return Due("The system clock was set back.", now)
     orders = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
     if (order := IncidentRecord(incident, orders).waiting_order(now)) and orders[0].recorded_at > since:
-        return Due(f"{order.by} ordered an action", now)
+        return Due(f"{order.by} ordered an action.", now)
     recent = await unit.ledger.newest_of(
         incident.id, ("alert.grouped", "investigation.requested", "incident.status_changed"), _LAST_ROUNDS
     )
@@ -335,8 +336,8 @@ async def _why_again(
     lasted = text.duration((scheduled - opened_at).total_seconds())
     reasons = [each for each in found if each]
     if scheduled - opened_at <= longest:
-        state = "it is still open" if incident.held_open else "alerts still fire"
-        reasons.append(Due(f"{state} after {lasted}", scheduled, scheduled=True))
+        state = "The incident is still open" if incident.held_open else "Alerts are still firing"
+        reasons.append(Due(f"{state} after {lasted}.", scheduled, scheduled=True))
     # Of those that are due, one that always causes an investigation comes first.
     return min(reasons, key=lambda each: (max(each.at, now), each.scheduled, each.at), default=None)
 
@@ -350,9 +351,9 @@ async def _opened_last(unit: Unit, incident: Incident) -> datetime:
 
 def _reason_in(event: Event, since: datetime) -> Due | None:
     if event.kind == "investigation.requested":
-        who = "" if event.actor == "response" else f"{event.actor} asked for it: "
+        who = "" if event.actor == "response" else f"{event.actor} requested a new investigation: "
         return Due(f"{who}{event.payload['reason']}", event.recorded_at)
     if event.kind == "incident.status_changed":
         return Due(str(event.payload["reason"]), event.recorded_at) if event.actor == "ingest" else None
-    about = f"{event.payload['name']} of {event.payload['service'] or 'no known service'}"
-    return Due(f"an alert joined: {about}", max(event.recorded_at + SETTLING, since + APART))
+    about = f"{event.payload['name']} on {event.payload['service'] or 'an unknown service'}"
+    return Due(f"A new alert joined the incident: {about}.", max(event.recorded_at + SETTLING, since + APART))

@@ -22,6 +22,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts.wording import duration
 from ..store import Database
 from ..store.upkeep.outage import despite_outages
+from .ending import RESPONSE_FAILED
 from .follow_up import is_due
 from .pacing import paced
 from .stage_context import Next, StageContext, load_record, open_desk
@@ -278,14 +279,14 @@ class Lifecycle:
         """Why the approval is no longer needed; empty while it is."""
         record = await load_record(self._database, incident_id)
         if record.request is None or record.request.expires_at <= datetime.now(UTC):
-            return f"nobody answered within {duration(self._stages.approval_wait.total_seconds())}"
+            return f"Nobody answered within {duration(self._stages.approval_wait.total_seconds())}."
         if record.incident.practice_run is not None:
             return ""
         if order := record.waiting_order(datetime.now(UTC)):
-            return f"{order.by} ordered an action instead"
+            return f"{order.by} ordered a different action."
         async with self._database.read() as unit:
             if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
-                return "no alert fires any more"
+                return "All alerts have cleared."
         asked_at = record.of_kind("approval.requested")[-1].recorded_at
         if not is_due(asked_at, datetime.now(UTC) - _LISTEN, datetime.now(UTC)):
             return ""
@@ -359,7 +360,7 @@ def _why(error: dbos_error.DBOSMaxStepRetriesExceeded) -> str:
 
 
 async def _close(context: StageContext) -> Next:
-    await context.set_status("closed", "its practice run was reset before the response had come to its end")
+    await context.set_status("closed", "The practice run was reset before the response finished.")
     return "stop"
 
 
@@ -374,7 +375,7 @@ def _is_cancelled(record: IncidentRecord, stage: Stage) -> bool:
 async def _skip_stage(context: StageContext, reason: str) -> Next:
     """End a stage that failed on every attempt and note the error on the timeline, so that the incident continues."""
     if context.incident.ended_at is None:
-        await context.set_status("escalated", f"the response failed and goes no further: {reason}"[:500])
+        await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500])
     context.error = reason[:500]
     return "stop" if context.stage == "communicate" and context.incident.practice_run is None else "go_on"
 

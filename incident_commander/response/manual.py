@@ -104,5 +104,5 @@ class ManualControl:
             await unit.incidents.update(reopened)
             change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
             await append(unit, incident_id, "incident.status_changed", by, change)
-            await append(unit, incident_id, "investigation.requested", by, {"reason": "it was reopened"})
+            await append(unit, incident_id, "investigation.requested", by, {"reason": "The incident was reopened."})
         return reopened

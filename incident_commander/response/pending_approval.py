@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
+from ..agents.plan_reason import plan_reason
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.plan import ActionName, Argument, Plan
 from ..domain.record import IncidentRecord
@@ -27,7 +28,7 @@ class PendingApproval(Value):
 
     Attributes:
         plan: The digest that the answer must name.
-        reason: Why a person must agree.
+        reason: Why a person must approve.
         approvers: Who may answer; empty: any operator.
         votes: Who voted for it, in words.
         denied_before: Earlier denials of the same action on the same target in other incidents, newest first.
@@ -78,17 +79,17 @@ def pending_approval(
         action=plan.action.name,
         target=plan.action.target,
         text=text.plan_text(plan),
-        rationale=plan.rationale,
+        rationale=plan_reason(plan, diagnosis),
         undo=text.action_text(plan.undo) if plan.undo else "",
         irreversible=plan.undo is None,
         arguments=_fields(plan, catalogue),
         checks=tuple(text.check_text(check) for check in plan.checks),
-        blast_radius=(", ".join(diagnosis.blast_radius) or "no other service, as far as the data shows")
+        blast_radius=(", ".join(diagnosis.blast_radius) or "No other service is known to be affected.")
         if diagnosis
         else "",
         reason=request.reason,
         approvers=record.authorisation.approvers if record.authorisation else (),
-        votes=f"{len(supporters)} of {tally.certificate.rule.n} voters: {', '.join(supporters)}"
+        votes=f"{len(supporters)} of {tally.certificate.rule.n} agents agree: {', '.join(supporters)}"
         if tally and tally.certificate
         else "",
         denied_before=tuple(denied_before),

@@ -24,12 +24,12 @@ LIKELY_PREDICTION = 0.5
 """A new prediction counts as a change from this probability."""
 
 _INSTALLATION_CHANGES: dict[EventKind, str] = {
-    "kill_switch.thrown": "the kill switch was turned on or off",
-    "trust.changed": "a trust level has changed",
-    "fault.injected": "a fault was injected into an agent or removed",
-    "agent.released": "an agent was released from quarantine",
-    "memory.corrected": "the memory of an earlier incident was corrected",
-    "memory.forgotten": "an earlier incident was removed from memory",
+    "kill_switch.thrown": "The kill switch was turned on or off.",
+    "trust.changed": "A trust level has changed.",
+    "fault.injected": "An injected agent fault was added or removed.",
+    "agent.released": "An agent was released from quarantine.",
+    "memory.corrected": "The memory of an earlier incident was corrected.",
+    "memory.forgotten": "An earlier incident was removed from memory.",
 }
 _NEWEST_CHANGES = 100
 
@@ -49,13 +49,13 @@ class Recheck:
         record, now = await load_record(database, incident_id), await environment.clock.now()
         last = record.newest_investigation
         if last.diagnosis is None or _has_failed(last):
-            return "the last investigation was incomplete"
+            return "The last investigation was incomplete."
         async with database.read() as unit:
             before = await last_check(unit, incident_id)
             conditions = await conditions_of(unit, record.incident, environment, self.stages.configuration, now)
             events = await unit.ledger.newest_of(INSTALLATION, tuple(_INSTALLATION_CHANGES), _NEWEST_CHANGES)
         if before is None:
-            return "the last investigation was made by an earlier version"
+            return "The last investigation was run by an earlier version."
         if change := _in_conditions(before.conditions, conditions) or _in_installation(events, last):
             return change
         try:
@@ -63,7 +63,7 @@ class Recheck:
             change = await self._in_findings(record, last.diagnosis, case, environment, silenced=conditions.silenced)
         except Exception:  # noqa: BLE001 - an investigation goes on without a failing agent, and records its error
             _log.exception("incident=<%s> | could not be compared with its last investigation", incident_id)
-            return "it could not be compared with the last investigation"
+            return "The current state could not be compared with the last investigation."
         if not change:
             await renew_snapshot(database, record, case, environment)
             await note_check(database, incident_id, now)
@@ -77,7 +77,7 @@ class Recheck:
         if change := _in_diagnosis(then, found):
             return change
         if stages.same_cause is not None and await stages.same_cause.other(record.incident, found):
-            return "another incident has the same cause"
+            return "Another incident has the same cause."
         if not has_telemetry(environment):
             return ""
         if change := await self._in_predictions(last, found, case):
@@ -86,17 +86,21 @@ class Recheck:
         plans = resolution.doable(proposal.plans, environment.offers)
         justified = {_step(plan) for plan in plans if diagnosis.justifies(found, plan)}
         if justified != {_step(plan) for plan in last.plans if diagnosis.justifies(then, plan)}:
-            return "the possible fixes have changed"
+            return "The possible fixes have changed."
         if not justified or silenced:
             return ""
         if last.order is not None:
-            return "an ordered action did not end it"
+            return "The ordered action did not resolve the incident."
         if (chosen := last.chosen) is None or refusal(chosen, then, record):
             return await self._in_opinions(record, case, plans)
         decided, before = await stages.gate.decide(record.incident, chosen, environment), last.authorisation
         if decided.decision != "deny":
-            return f"the fix may be allowed now: {text.plan_text(chosen)}"
-        return "" if before and (before.decision, before.rule) == ("deny", decided.rule) else "another rule applies now"
+            return f"The fix may now be allowed: {text.plan_text(chosen)}."
+        return (
+            ""
+            if before and (before.decision, before.rule) == ("deny", decided.rule)
+            else ("A different policy rule now applies.")
+        )
 
     async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case) -> str:
         known = {(each.service, each.metric) for each in last.predictions}
@@ -104,7 +108,7 @@ class Recheck:
         for each in (await self.stages.analysts.examine(prediction.examine, case)).value.predictions:
             is_new = each.service in involved and (each.service, each.metric) not in known
             if is_new and each.probability >= LIKELY_PREDICTION:
-                return f"there is a new prediction about {text.words(each.metric)} of {each.service}"
+                return f"There is a new prediction for the {text.metric_text(each.metric)} of {each.service}."
         return ""
 
     async def _in_opinions(self, record: IncidentRecord, case: Case, plans: tuple[Plan, ...]) -> str:
@@ -116,7 +120,7 @@ class Recheck:
         for vote in (await self.stages.analysts.examine(panel.votes, case, plans)).value:
             then, now = before.get(vote.voter), vote.judgement.choice if vote.judgement else None
             if (then and steps.get(then)) != (now and steps.get(now)):
-                return f"the {vote.voter} agent has changed its opinion"
+                return f"The {vote.voter} agent has changed its vote."
         return ""
 
 
@@ -128,10 +132,10 @@ def _has_failed(investigation: IncidentRecord) -> bool:
 
 def _in_conditions(before: Conditions, now: Conditions) -> str:
     changes = {
-        "its severity has changed": before.severity != now.severity,
-        "its silence has ended": before.silenced and not now.silenced,
-        "a change freeze or maintenance window has begun or ended": before.notices != now.notices,
-        "the policy or the configuration has changed": before.configuration != now.configuration,
+        "The severity has changed.": before.severity != now.severity,
+        "The silence has ended.": before.silenced and not now.silenced,
+        "A change freeze or maintenance window has started or ended.": before.notices != now.notices,
+        "The policy or configuration has changed.": before.configuration != now.configuration,
     }
     return next((change for change, happened in changes.items() if happened), "")
 
@@ -144,12 +148,12 @@ def _in_installation(events: tuple[Event, ...], last: IncidentRecord) -> str:
 def _in_diagnosis(then: Diagnosis, now: Diagnosis) -> str:
     """Probabilities and measured values differ every time, so only conclusions are compared."""
     if sorted(gap.signal for gap in then.gaps) != sorted(gap.signal for gap in now.gaps):
-        return "the telemetry that can be read has changed"
+        return "The available telemetry has changed."
     if _conclusion(then) != _conclusion(now):
-        return "the diagnosis has changed"
+        return "The diagnosis has changed."
     if {each.change for each in now.hypotheses if each.change} - {each.change for each in then.hypotheses}:
-        return "another change is suspected"
-    return "more services are affected" if now.cause and set(now.blast_radius) - set(then.blast_radius) else ""
+        return "A different change is now suspected."
+    return "More services are affected." if now.cause and set(now.blast_radius) - set(then.blast_radius) else ""
 
 
 def _conclusion(found: Diagnosis) -> tuple[object, ...]:

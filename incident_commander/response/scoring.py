@@ -20,7 +20,9 @@ from .workers import Workers
 SOURCE = Provenance(
     kind="simulated",
     source="practice company",
-    reason="the same scenario and seed, answered by us, by the modelled human, and by nobody",
+    reason=(
+        "The same scenario is simulated three times: with the agents, with a modelled engineer, and with no response."
+    ),
 )
 
 
@@ -40,7 +42,7 @@ async def score_predictions(
 ) -> Scores:
     """Score predictions against the same scenario without any response. For a real incident that is unknown."""
     if incident.practice_run is None:
-        reason = "what would have happened without the response is not known for a real incident"
+        reason = "A real incident cannot show what would have happened without a response."
         return Scores(
             outcomes=tuple(
                 PredictionOutcome(prediction=prediction.reference(), outcome="unscored", reason=reason)
@@ -53,8 +55,9 @@ async def score_predictions(
             PredictionOutcome(
                 prediction=prediction.reference(),
                 outcome="hit" if crossed else "miss",
-                reason="in the same world with nobody acting it "
-                + ("crossed the threshold by then" if crossed else "had not crossed the threshold by then"),
+                reason="In a simulation without any response, the metric crossed the threshold by then."
+                if crossed
+                else "In a simulation without any response, the metric had not crossed the threshold by then.",
             )
             for prediction, crossed in zip(predictions, seen.untouched, strict=True)
         ),

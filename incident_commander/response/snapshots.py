@@ -14,6 +14,7 @@ from ..domain.findings import Anomaly, Diagnosis
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricSeries, MetricTrace, Observations, Snapshot, Window, from_epoch
+from ..domain.texts.wording import mentions_metric
 from ..sandbox.alarms import load_rules
 from ..store import Database, Unit
 from .observe import LONGEST_WAVE
@@ -111,8 +112,9 @@ def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> lis
     lead = found.hypotheses[0] if found and found.hypotheses else None
 
     def rank(anomaly: Anomaly) -> tuple[float, bool, bool, float]:
-        named = f"{anomaly.metric.replace('_', ' ')} of {anomaly.service} "
-        weight = max((each.weight for each in (lead.evidence if lead else ()) if named in each.what), default=0.0)
+        evidence = lead.evidence if lead else ()
+        weights = (each.weight for each in evidence if mentions_metric(each.what, anomaly.metric, anomaly.service))
+        weight = max(weights, default=0.0)
         kind = meaning_of(anomaly.metric, anomaly.unit).kind
         return -weight, kind in NO_TROUBLE, kind not in ("latency", "errors"), -anomaly.score
 

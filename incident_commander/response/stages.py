@@ -24,13 +24,14 @@ from ..domain.ports import Environment, Notifier
 from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import Comparison, IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.fault_texts import cause_phrase
 from ..store import Database
 from .actions import act, roll_back
 from .agent_runs import ask, note_votes
 from .ai_advisor import AiAdvisor, drafted
 from .approvals import bound, edited, given_before
 from .authorisation import policy_refusal, refusal
-from .ending import how_it_ended
+from .ending import RESPONSE_FAILED, how_it_ended
 from .faults import Faults
 from .last_check import conditions_of, note_check, note_investigation
 from .memory import Remembering, remembered_of
@@ -170,7 +171,7 @@ class Stages:
         """Have the agents vote independently on the plans, then count the signed ballots, unless a person decided."""
         if order := context.record.waiting_order(context.began_at):
             await context.note("order.accepted", "response", order.updated({"round": context.round}))
-            await context.set_status("open", f"{order.by} ordered an action")
+            await context.set_status("open", f"{order.by} ordered an action.")
             return "go_on"
         if await self._skips_vote(context):
             return await self._without_vote(context)
@@ -205,8 +206,8 @@ class Stages:
         if await self._is_over(context):
             return "stop"
         if following(outcome, opened) == "again":
-            return await _open_round(context, "disagreement", f"no quorum: {outcome.reason}", opened.candidates)
-        return await _escalate(context, f"no quorum: {outcome.reason}")
+            return await _open_round(context, "disagreement", outcome.reason, opened.candidates)
+        return await _escalate(context, outcome.reason)
 
     async def authorise(self, context: StageContext) -> Next:
         """Decide whether the certified plan may run: it must be an action, still be needed and be allowed by policy."""
@@ -232,7 +233,7 @@ class Stages:
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
         request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=decided.reason)
         await context.note("approval.requested", "policy", request)
-        await context.set_status("awaiting_approval", f"a person must agree: {decided.reason}")
+        await context.set_status("awaiting_approval", decided.reason)
         if approver is None:
             return "ask"
         await context.flush()
@@ -249,10 +250,10 @@ class Stages:
             if answer.answer == "expired" and await self._is_over(context):
                 return "stop"
             if order := context.record.waiting_order(now):
-                await context.set_status("open", f"{order.by} ordered an action")
+                await context.set_status("open", f"{order.by} ordered an action.")
                 return "stop"
-            return await _escalate(context, f"approval {answer.answer}: {answer.reason}")
-        await context.set_status("open", f"approved by {answer.by}")
+            return await _escalate(context, _not_approved(answer))
+        await context.set_status("open", f"Approved by {answer.by}.")
         wanted = edited(plan, answer, self.catalogue)
         if wanted != plan:
             await context.note(
@@ -261,11 +262,11 @@ class Stages:
                 {"plan": wanted, "edited": plan.digest, "by": answer.by, "reason": answer.reason},
             )
             nothing = next(each.digest for each in context.record.plans if each.action is None)
-            reason = f"{answer.by} changed the arguments of {text.plan_text(plan)}"
+            reason = f"{answer.by} changed the arguments of the action: {text.plan_text(plan)}."
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:
-            reason = f"the approval came {text.duration(age.total_seconds())} after the votes"
+            reason = f"The approval came {text.duration(age.total_seconds())} after the vote, so the vote has expired."
             return await _open_round(context, "stale", reason, None)
         return "go_on"
 
@@ -273,11 +274,11 @@ class Stages:
         """Register the checks, then run the action once, through the gate."""
         plan, certificate = _decided(context)
         if plan.action is None or context.environment.executor is None:
-            return await _escalate(context, "there is nothing here that could carry the action out")
+            return await _escalate(context, "The action cannot run, because no cluster or AWS account is connected.")
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
         unprovable = await register_checks(context, plan)
         if unprovable:
-            return await _escalate(context, f"nothing was done: {unprovable}")
+            return await _escalate(context, f"No action was taken. {unprovable}")
         await context.note(
             "action.requested", "response", {"plan": plan.digest, "action": plan.action, "idempotency_key": key}
         )
@@ -300,16 +301,17 @@ class Stages:
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
             lost = ""
             if not isinstance(certificate, Order):
-                lost = await self.trust.failed(context.incident, plan, f"{unproven}, in {context.incident.id}")
+                lost = await self.trust.failed(
+                    context.incident, plan, (f"The action failed in {context.incident.id}. {unproven}")
+                )
             undone = await roll_back(context, self.gate, plan, certificate, key, unproven)
-            told = "; ".join(part for part in (unproven, undone.said, lost) if part)
+            told = " ".join(part for part in (unproven, undone.said, lost) if part)
             await context.set_status("escalated", told)
         elif await alerts_clear(context, self.expire):
-            decided = "an ordered" if context.record.order else "a certified"
-            reason = f"{decided} action ran, its checks are met and no alert fires"
+            reason = "The fix worked. Its checks passed, and all alerts have cleared."
             await context.set_status("resolved", reason, when_clear=True)
         else:
-            await context.set_status("escalated", "the checks are met, but alerts fire on")
+            await context.set_status("escalated", "The checks passed, but alerts are still firing.")
         return "go_on"
 
     async def communicate(self, context: StageContext) -> Next:
@@ -323,7 +325,7 @@ class Stages:
     async def give_up(self, context: StageContext, reason: str) -> Next:
         """Escalate the incident to a person because the response itself failed."""
         if context.incident.status in ("open", "awaiting_approval"):
-            await context.set_status("escalated", f"the response failed and goes no further: {reason}"[:500])
+            await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500])
             await context.flush()
         return await self.communicate(context)
 
@@ -361,7 +363,7 @@ class Stages:
             return ""
         if (now.service, now.fault) == (then.cause.service, then.cause.fault):
             return ""
-        return f"the cause looks different now: {text.words(now.fault)} of {now.service}"
+        return f"The suspected cause has changed to {cause_phrase(now.fault, now.service)}."
 
     async def _skips_vote(self, context: StageContext) -> bool:
         """Whether a real incident has no telemetry, so that the agents could only abstain.
@@ -378,11 +380,11 @@ class Stages:
     async def _held_back(self, context: StageContext) -> str:
         """Why people do not want the agents to act now; empty if nothing speaks against it."""
         if order := context.record.waiting_order(context.began_at):
-            return f"{order.by} ordered an action instead"
+            return f"{order.by} ordered a different action."
         async with self.database.read() as unit:
             now = await silences_at(unit, context.began_at)
             silenced = await unit.incident_list.is_silenced(context.incident.id, now)
-        return "its alerts are silenced, so the agents do not act" if silenced else ""
+        return "The alerts are silenced, so the agents take no action." if silenced else ""
 
     async def _is_over(self, context: StageContext) -> bool:
         """End the incident if none of its alerts fires any more. Returns whether it ended."""
@@ -466,10 +468,16 @@ async def _open_round(
     """Open another round of voting, or escalate to a person after MOST_ROUNDS rounds."""
     rounds = context.round - context.record.investigations[-1] + 1
     if rounds >= MOST_ROUNDS:
-        return await _escalate(context, f"{rounds} rounds of voting did not settle it; {reason}")
+        return await _escalate(context, f"The agents reached no decision in {rounds} rounds of voting. {reason}")
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
     return "again"
+
+
+def _not_approved(answer: ApprovalAnswer) -> str:
+    if answer.answer == "expired":
+        return f"The approval request expired. {text.full_stop(answer.reason)}"
+    return text.full_stop(f"{answer.by} denied the action: {answer.reason}")
 
 
 def _decided(context: StageContext) -> tuple[Plan, Certificate | Order]:

@@ -11,6 +11,7 @@ from ..domain.incident import Incident
 from ..domain.operator import KillSwitch, TrustChange, TrustRow, World
 from ..domain.plan import ActionName, Plan, TrustLevel
 from ..domain.record import IncidentRecord
+from ..domain.texts.wording import words
 from ..sandbox import TRUST_FILE as PRACTICE_TRUST_FILE
 from ..store import Database
 from .stage_context import load_record
@@ -53,7 +54,7 @@ class Trust:
                 plan.action.name,
                 "approved_and_verified",
                 approval.by,
-                f"approved as it was, and its checks were met in {record.incident.id}",
+                f"The action was approved unchanged and passed its checks in {record.incident.id}.",
             )
 
     async def failed(self, incident: Incident, plan: Plan, reason: str) -> str:
@@ -64,7 +65,7 @@ class Trust:
             change = await self._ladder.failed(unit, incident, plan.digest, plan.action.name, reason)
         if change.before == change.after:
             return ""
-        return f"{change.action} is trusted less from now on: {change.before} before, {change.after} now"
+        return f"The trust level for {words(change.action)} was lowered from {change.before} to {change.after}."
 
     async def report(self, incident_id: IncidentId, right: bool, by: str, reason: str) -> TrustChange | None:
         """Record a person's report that a plan which was only observed or advised was, or would have been, right.

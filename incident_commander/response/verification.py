@@ -9,6 +9,7 @@ from ..domain.event import AgentRun
 from ..domain.plan import CheckOutcome, Plan, Receipt
 from ..domain.ports import SourceUnavailable
 from ..domain.telemetry import Incomplete, MetricSeries, Window
+from ..domain.texts.wording import as_sentence, metric_of
 from .observe import LOOKBACK
 from .stage_context import StageContext
 
@@ -32,13 +33,14 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     series, gap = await _read(context, Window(start=context.incident.began_at - LOOKBACK, end=now))
     registered = verification.at_action(plan.checks, series, now)
     if all(each.check.guard for each in registered):
-        return "it has no check that would prove it"
-    unseen = [f"{each.check.metric} of {each.check.service}" for each in registered if each.before is None]
-    if unseen:
-        return f"{', '.join(unseen)}, by which it would be judged, cannot be seen now{': ' + gap if gap else ''}"
+        return "No check could show whether the action works."
+    unseen = next((each.check for each in registered if each.before is None), None)
+    if unseen is not None:
+        missing = f"{metric_of(unseen.metric, unseen.service)} has no recent data, so the result could not be checked."
+        return f"{missing} {as_sentence(gap)}".rstrip()
     if verification.kept_already(plan.checks, series, now):
         promised = next(each.check for each in registered if not each.check.guard)
-        return f"{promised.metric} of {promised.service} is back already, which the action was to bring about"
+        return f"{metric_of(promised.metric, promised.service)} has already recovered."
     await context.note(
         "checks.registered",
         "verification",
@@ -56,11 +58,11 @@ def why_unproven(outcomes: Sequence[CheckOutcome]) -> str:
     unmet = [outcome for outcome in outcomes if not outcome.met]
     worse = [outcome for outcome in unmet if outcome.check.guard and outcome.seen]
     if worse:
-        return f"guard violated: {worse[0].reason}"
+        return f"A safety check failed. {worse[0].reason}"
     failed = [outcome for outcome in unmet if outcome.seen]
     if failed:
-        return f"the fix did not prove itself: {failed[0].reason}"
-    return f"whether the fix worked could not be seen: {unmet[0].reason}" if unmet else ""
+        return f"The fix did not work. {failed[0].reason}"
+    return f"The fix could not be verified. {unmet[0].reason}" if unmet else ""
 
 
 async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOutcome, ...]:

@@ -120,5 +120,5 @@ def shown(vote: Vote, sent: tuple[SignedBallot, ...]) -> Vote:
     """The vote as shown by the voter's own ballots, with the cited evidence that they reference."""
     own = next((each.ballot.judgement for each in sent if each.ballot.voter == vote.voter), None)
     if own is None:
-        return replace(vote, judgement=None, cited=(), error=vote.error or "it cast no ballot of its own")
+        return replace(vote, judgement=None, cited=(), error=vote.error or "The agent did not vote.")
     return replace(vote, judgement=own, cited=tuple(each for each in vote.cited if each.reference() in own.evidence))

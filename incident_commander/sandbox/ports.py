@@ -127,7 +127,7 @@ def impact_of(archive: Archive, window: Window, assumptions: Assumptions) -> Imp
     """Return the customer impact in a window, and its cost per minute."""
     low, high = archive.span(window)
     felt = archive.customers[low:high]
-    provenance = assumed("customers' requests are simulated; the cost of a failed or slow one is assumed")
+    provenance = assumed("Customer requests are simulated, and the cost of a failed or slow request is an assumption.")
     if len(felt) == 0:
         return Impact(failed_share=0, requests_per_second=0, usd_per_minute=None, provenance=provenance)
     asked, failed, slow, late = (float(x) for x in felt.mean(axis=0))
@@ -163,13 +163,13 @@ class PracticeOperator:
             return ApprovalAnswer(
                 answer="denied",
                 by=OPERATOR,
-                reason="the plan has no check that would prove it",
+                reason="The plan has no check that would show whether it works.",
                 answered_at=asked_at + self._answer_after,
             )
         return ApprovalAnswer(
             answer="approved",
             by=OPERATOR,
-            reason="the plan is certified and has checks that will prove it",
+            reason="The agents agree on the plan, and its checks will show whether it works.",
             answered_at=asked_at + self._answer_after,
         )
 

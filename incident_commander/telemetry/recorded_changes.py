@@ -53,6 +53,6 @@ def _deployments_once(reported: tuple[ReportedChange, ...]) -> tuple[Change, ...
 
 _NEVER = Gap(
     signal="changes",
-    reason="no change was ever reported here",
-    remedy="send deployments to /api/alerts/eventbridge or /v2/change/enqueue; docs/alert-sources.md shows how",
+    reason="no deployments or other changes have been reported",
+    remedy="send deployments to /api/alerts/eventbridge or /v2/change/enqueue",
 )

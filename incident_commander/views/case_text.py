@@ -146,7 +146,7 @@ def _others(hypotheses: tuple[Hypothesis, ...]) -> Iterator[str]:
     likely = [each for each in hypotheses if each.probability >= _UNLIKELY]
     yield from (f"{_percent(each.probability)}: {_fault(each)}" for each in likely)
     if len(likely) < len(hypotheses):
-        yield "under 1 %: " + ", ".join(_fault(each) for each in hypotheses if each.probability < _UNLIKELY)
+        yield "under 1%: " + ", ".join(_fault(each) for each in hypotheses if each.probability < _UNLIKELY)
 
 
 def _innocent(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> Iterator[str]:
@@ -202,7 +202,7 @@ def _evidence_lines(pieces: tuple[Evidence, ...]) -> list[str]:
         if not any(each.what in before for before in seen_texts):
             what = each.what
             for before in seen_texts:
-                what = what.replace(f"; {before}", "")
+                what = what.replace(f" {before}", "")
             seen_texts.append(each.what)
             lines.append(f"{each.signal}: {_short(what, _MOST_OF_EVIDENCE)}")
     more = len(lines) - _MOST_REASONS
@@ -236,7 +236,7 @@ def _gap(reason: str, remedy: str) -> str:
 
 def _percent(probability: float) -> str:
     """In whole percent, never 0 % or 100 %."""
-    return "over 99 %" if probability > 0.99 else "under 1 %" if probability < 0.01 else f"{probability * 100:.0f} %"
+    return "over 99%" if probability > 0.99 else "under 1%" if probability < 0.01 else f"{probability * 100:.0f}%"
 
 
 def _clock(moment: datetime, day: datetime) -> str:

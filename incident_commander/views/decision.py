@@ -1,12 +1,12 @@
 """Shows how an incident was decided and what was done: votes, plans, action, checks and updates."""
 
-import re
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from typing import Literal
 
 from ..actions.catalogue import load_catalogue
 from ..agents.event_text import ENDED_WORDS
+from ..agents.plan_reason import plan_reason
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from ..domain.base import Digest, Value
 from ..domain.event import Event, Update
@@ -218,11 +218,13 @@ def plan_rows(record: IncidentRecord) -> tuple[PlanRow, ...]:
     """The candidate plans, the one with the most votes first."""
     choices = Counter(signed.ballot.judgement.choice for signed in record.ballots)
     chosen = record.chosen
-    rows = [_plan(plan, choices[plan.digest], plan == chosen) for plan in record.plans]
+    rows = [
+        _plan(plan, choices[plan.digest], plan == chosen, plan_reason(plan, record.diagnosis)) for plan in record.plans
+    ]
     return tuple(sorted(rows, key=lambda row: -row.votes))
 
 
-def _plan(plan: Plan, votes: int, chosen: bool) -> PlanRow:
+def _plan(plan: Plan, votes: int, chosen: bool, why: str) -> PlanRow:
     if plan.action is None:
         undo = ""
     elif plan.undo is not None:
@@ -234,9 +236,7 @@ def _plan(plan: Plan, votes: int, chosen: bool) -> PlanRow:
         text=text.plan_text(plan),
         addresses=text.words(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
         undo=undo,
-        rationale=f"{reasons_of(plan.rationale)} {side_effect(plan.action.name, plan.action.target)}".strip()
-        if plan.action
-        else plan.rationale,
+        rationale=f"{why} {side_effect(plan.action.name, plan.action.target)}".strip() if plan.action else why,
         votes=votes,
         votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
         chosen=chosen,
@@ -251,9 +251,7 @@ def side_effect(action: ActionName, target: str) -> str:
     return f"{target} {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else ""
 
 
-def reasons_of(rationale: str) -> str:
-    """A plan's rationale without its side effect. The stored text is part of the signed plan and cannot change."""
-    return re.sub(r"; while it runs \d+% of the capacity is away", "", rationale)
+_DECISIONS = {"allow": "Allowed", "needs_approval": "Needs approval", "deny": "Denied"}
 
 
 def action_view(record: IncidentRecord) -> ActionView:
@@ -266,7 +264,7 @@ def action_view(record: IncidentRecord) -> ActionView:
     )
     chosen = record.chosen
     view = ActionView(
-        policy=f"{text.sentence(authorisation.decision)}: {authorisation.reason} ({authorisation.rule})"
+        policy=f"{_DECISIONS[authorisation.decision]}. {text.as_sentence(authorisation.reason)}"
         if authorisation
         else "",
         approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}" if approval else "",

@@ -7,20 +7,23 @@ from ..domain.ballot import Quarantined, Voter
 from ..domain.base import Value
 from ..domain.fault import VoterFault
 from ..domain.operator import KillSwitch, TrustChange, TrustRow
-from ..domain.plan import TRUST_LEVELS
+from ..domain.plan import TRUST_LEVELS, TrustLevel
 from ..domain.texts import wording as text
 from ..response.pending_approval import ArgumentField, PendingApproval
-from .decision import reasons_of, side_effect
+from .decision import side_effect
 
 SHOWN_CHANGES = 6
 """The newest changes of a class of actions; `GET /api/trust` has all of them."""
-CAUSES = {
-    "agreed": "agreement counted",
-    "promoted": "promoted",
-    "disagreed": "disagreement, count reset",
-    "demoted": "demoted",
-    "set": "set by hand",
+LEVELS: dict[TrustLevel, str] = {"observe": "Observe", "advise": "Advise", "approve": "Approve", "auto": "Automatic"}
+"""The names of the trust levels on pages."""
+_CHANGES = {
+    "agreed": "A success confirmed by {by} was counted.",
+    "promoted": "A success confirmed by {by} raised the level from {before} to {after}.",
+    "disagreed": "A failure reported by {by} reset the count of successes.",
+    "demoted": "A failure reported by {by} lowered the level from {before} to {after}.",
+    "set": "{by} set the level to {after}.",
 }
+_WORLDS = {"live": "real incidents", "practice": "practice incidents"}
 
 
 class ArgumentRow(Value):
@@ -117,7 +120,7 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
     """An approval request, ready to show."""
     return ApprovalRow(
         effect=side_effect(asked.action, asked.target),
-        agreement=asked.votes.partition(":")[0].replace("voters", "agents agree."),
+        agreement=text.full_stop(asked.votes.partition(":")[0]),
         incident_id=asked.incident_id,
         title=asked.title,
         severity=asked.severity,
@@ -125,12 +128,12 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         plan=asked.plan,
         action=text.words(asked.action),
         text=asked.text,
-        rationale=reasons_of(asked.rationale),
+        rationale=asked.rationale,
         undo=asked.undo,
         irreversible=asked.irreversible,
         arguments=tuple(_argument(field) for field in asked.arguments),
         checks=asked.checks,
-        blast_radius=asked.blast_radius or "not known",
+        blast_radius=asked.blast_radius or "Unknown",
         reason=asked.reason,
         votes=asked.votes,
         approvers=", ".join(asked.approvers),
@@ -163,6 +166,12 @@ def trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
         for action, row in live.items()
         if action in practice
     )
+
+
+def change_text(change: TrustChange) -> str:
+    """A change of trust as a sentence, with the action and the kind of incidents that it applies to."""
+    said = _CHANGES[change.cause].format(by=change.by, before=LEVELS[change.before], after=LEVELS[change.after])
+    return f"{text.sentence(change.action)}, {_WORLDS[change.world]}: {said}"
 
 
 def fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:
@@ -204,12 +213,11 @@ def _argument(field: ArgumentField) -> ArgumentRow:
 
 
 def _cell(row: TrustRow) -> TrustCell:
-    at_top = TRUST_LEVELS.index(row.level) >= TRUST_LEVELS.index(row.highest)
     return TrustCell(
         level=row.level,
         highest=row.highest,
-        agreements="highest level" if at_top else f"{row.agreements} of {row.needed} agreements",
-        reason=row.reason,
+        agreements=_progress(row),
+        reason=text.as_sentence(row.reason),
     )
 
 
@@ -218,12 +226,18 @@ def _history(changes: Sequence[TrustChange]) -> tuple[TrustChangeRow, ...]:
     return tuple(
         TrustChangeRow(
             at=text.date_time(change.at),
-            text=f"{text.sentence(change.world)}: {_step(change)}, {CAUSES[change.cause]} by {change.by}",
+            text=change_text(change),
             reason=change.reason,
         )
         for change in newest
     )
 
 
-def _step(change: TrustChange) -> str:
-    return change.after if change.before == change.after else f"{change.before} to {change.after}"
+def _progress(row: TrustRow) -> str:
+    """What it takes to reach the next level."""
+    if TRUST_LEVELS.index(row.level) >= TRUST_LEVELS.index(row.highest):
+        return "Runs automatically" if row.level == "auto" else "Always asks"
+    missing = max(1, row.needed - row.agreements)
+    if row.level == "approve":
+        return f"{text.counted(missing, 'more approval')} until automatic"
+    return f"{text.counted(missing, 'more confirmation')} until the next level"

@@ -10,6 +10,7 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries
+from ...domain.texts.wording import metric_of
 from ..clues import Clue
 from ..words import amount
 from .deviations import clean
@@ -54,6 +55,8 @@ def _outlier(series: MetricSeries, until: float) -> Clue | None:
     size = min(1.0, abs(math.log((abs(latest) + least) / (abs(usual) + least))) / math.log(_MUCH))
     # Traffic changes with the callers' behaviour, so it says less about the service that receives it.
     own = 0.4 if meaning.kind in ("traffic", "egress") or (meaning.harm == "either" and latest < usual) else 1.0
-    what = f"{series.metric.replace('_', ' ')} of {series.service} is {amount(latest, series.unit)}"
+    what = f"{metric_of(series.metric, series.service)} is {amount(latest, series.unit)}"
     weight = _MOST_NATS * own * size * (1.0 - math.sqrt(_UNUSUAL / distance))
-    return Clue("metrics", f"{what}, usually {amount(usual, series.unit)}", weight, float(times[first]))
+    return Clue(
+        "metrics", f"{what}, compared with the usual {amount(usual, series.unit)}.", weight, float(times[first])
+    )

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from ...domain.telemetry import MetricSeries, from_epoch
+from ...domain.texts.wording import metric_of
 from ..clues import Clue
 from .deviations import Deviation, clean
 from .streaming import score_series
@@ -59,7 +60,8 @@ def agreement(found: Sequence[Deviation]) -> Clue | None:
         return None
     first = alarms[0]
     what = (
-        f"the streaming detector alarms as well, on {len(alarms)} of {len(looked_at)} metrics: "
-        f"{first.series.metric.replace('_', ' ')} of {first.series.service} first, at {from_epoch(first.at):%H:%M:%S}"
+        f"A second detector confirms {len(alarms)} of {len(looked_at)} anomalies. "
+        f"{metric_of(first.series.metric, first.series.service)} triggered it first, at "
+        f"{from_epoch(first.at):%H:%M:%S} UTC."
     )
     return Clue("metrics", what, 0.0, first.at)

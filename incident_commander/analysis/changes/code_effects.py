@@ -73,11 +73,11 @@ def code_effects(hunks: list[Hunk], message: str) -> list[Effect]:
         more_logs += len(_matching(_LOG_CALL, hunk.side("+"))) - len(_matching(_LOG_CALL, hunk.side("-")))
     found: list[Effect] = []
     if more_logs > 0:
-        found.append(Effect("more_lines", 0.6 if "body" in message or "payload" in message else 0.3, "logs more"))
+        found.append(Effect("more_lines", 0.6 if "body" in message or "payload" in message else 0.3, "adds logging"))
     n_removed = len(removed)
     removed, added = unmatched(removed, added, _without_values)
     if len(removed) < n_removed:
-        found.append(Effect("logic", 0.15, "gives a value a name"))
+        found.append(Effect("logic", 0.15, "moves a value into a named constant or variable"))
     if any(SIGNATURE.match(line) for line in added):
         # Code extracted into a function of its own may use other variable names.
         removed, added = unmatched(removed, added, _without_variables)

@@ -38,10 +38,10 @@ def logic_effect(path: str, removed: list[str], added: list[str], message: str) 
         return Effect("inert", 0.8, f"moves or renames lines of {code} without effect")
     for before, after in product(removed, added):
         if _COMPARE.search(before) and _COMPARE.search(after) and _near(before, after):
-            return Effect("condition", 0.7, f"changes a condition: {_step(before, after)}", names=names)
+            return Effect("condition", 0.7, f"changes a condition from {_step(before, after)}", names=names)
     for before, after in product(removed, added):
         if _same_result(before, after) and _arithmetic(before) != _arithmetic(after):
-            return Effect("logic", 0.6, f"changes a calculation: {_step(before, after)}", names=names)
+            return Effect("logic", 0.6, f"changes a calculation from {_step(before, after)}", names=names)
     line = (added or removed)[0].strip()[:70]
     force = 0.3 if _TIDY.match(message) else 0.5
     return Effect("logic", force, f"changes what {path or 'it'} does ({line!r})", names=names)
@@ -54,7 +54,7 @@ def rare_names(*lines: str) -> frozenset[str]:
 
 
 def _step(before: str, after: str) -> str:
-    return f"{before.strip()[:50]!r} -> {after.strip()[:50]!r}"
+    return f"{before.strip()[:50]!r} to {after.strip()[:50]!r}"
 
 
 def _only_guards(lines: list[str]) -> bool:

@@ -44,7 +44,7 @@ def effects_of(change: Change) -> tuple[Effect, ...]:
     """
     files = change.files
     if files and all(is_quiet(path) for path in files):
-        return (Effect("inert", 1.0, f"changes nothing that runs ({files[0]})"),)
+        return (Effect("inert", 1.0, f"changes no code that runs in production ({files[0]})"),)
     # A template's diff shows neither what is in a new image nor the values that may be secrets.
     unseen = [Effect("unseen", 0.5, f"rolls out {change.summary}")] if is_rollout(change) and not files else []
     if not re.search(r"(?m)^[-+]", change.detail):
@@ -81,7 +81,7 @@ def flags_read(change: Change) -> frozenset[str]:
 def _by_message(change: Change) -> Effect:
     message = change.summary
     if _ORDINARY.match(message) or _QUIET_MESSAGE.search(message):
-        return Effect("inert", 0.9, f"has no diff, and its message ({message[:70]!r}) mentions nothing that runs")
+        return Effect("inert", 0.9, f"has no diff, and its message ({message[:70]!r}) suggests no effect at run time")
     if change.kind == "flag":
         return Effect("unseen", 0.35, f"switches {change.reference} ({change.detail or message})")
     if change.kind == "commit":
@@ -100,7 +100,7 @@ def _of_setting(setting: Setting) -> Effect | None:
     if setting.old is None or setting.new is None:
         verb, value = ("sets", setting.new) if setting.old is None else ("no longer sets", setting.old)
         return Effect("setting", 0.5, f"{verb} {setting.name} ({value})", setting, names)
-    what = f"{_verb(setting.factor)} {setting.name} {spoken(setting.old)} -> {spoken(setting.new)}"
+    what = f"{_verb(setting.factor)} {setting.name} from {spoken(setting.old)} to {spoken(setting.new)}"
     if "version" in setting.words:
         # Versions are names: a step from 1.2 to 1.3 is not an increase by eight per cent.
         return Effect("setting", 0.7, what, setting, names)
@@ -112,7 +112,7 @@ def _of_setting(setting: Setting) -> Effect | None:
     if option is not None:
         return _of_setting(option)
     if features()["pattern"].found_in([setting.written]):
-        return Effect("condition", 0.8, f"changes a pattern: {old[:40]!r} -> {new[:40]!r}", setting, names)
+        return Effect("condition", 0.8, f"changes a pattern from {old[:40]!r} to {new[:40]!r}", setting, names)
     if setting.old[:1] in "\"'`" and not (is_name(old) and is_name(new)):
         formats = re.search(r"%[a-z]|\{\w*\}|\$\{", f"{old}\n{new}")
         if not formats or not any("key" in word for word in (*setting.words, *setting.around)):

@@ -86,9 +86,9 @@ def review_changes(observations: Observations, trouble: Trouble, names: frozense
         blamed = rank == 0 and (suspicion.blamed or suspicion is last)
         reason = suspicion.reason
         if suspicion is last:
-            reason = reason.removesuffix(f"; {TOO_LITTLE}") + "; nothing else deployed before has any effect"
+            reason = f"{reason.removesuffix(f' {TOO_LITTLE}')} No other recent change has any effect at run time."
         if not blamed and suspicion.blamed:
-            reason += f"; but {ordered[0].applied.change.reference[:12]} explains it better"
+            reason += f" However, {ordered[0].applied.change.reference[:12]} explains the problem better."
         deployed_there = suspicion.applied.certain and suspicion.applied.service == trouble.service
         reviews.append(
             Review(
@@ -138,6 +138,7 @@ def review_by_words(
 
 
 def _review(change: Change, service: ServiceName, fault: FaultKind, onset: float) -> Review:
+    """The reason for a blamed change is written into the plan to roll it back, and so into that plan's digest."""
     age = onset - change.at.timestamp()
     at = f"{from_epoch(onset):%H:%M:%S}"
     if age < -_SLACK_SECONDS:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, Observations, from_epoch
+from ...domain.texts.wording import as_sentence, full_stop
 from ..call_graph import CallGraph
 from ..symptoms import Symptom, SymptomKind, telling
 from .effect_kinds import Effect, EffectKind
@@ -29,7 +30,7 @@ _RULED_OUT, _DOES_SOMETHING, _FROM_AFAR, _CLOSE = 0.3, 0.25, 0.6, 1.6
 _STALE = -3.5
 _OTHERWISE = 2.5
 """Weight that a good explanation without a change removes from changes that no failing line mentions."""
-TOO_LITTLE = "too little evidence to blame it"
+TOO_LITTLE = "There is too little evidence that it is the cause."
 _UNNAMED = 0.6
 _SAYS_SOMETHING, _STEPS = 0.55, 3
 _FAINT = 0.25
@@ -99,7 +100,7 @@ def suspicions(observations: Observations, trouble: Trouble, names: frozenset[Se
         if change.kind == "commit" and change.reference not in best:
             effect = effects_of(change)[0]
             nowhere = ChangeInEffect(change, ServiceName(""), change.at.timestamp(), False)
-            reason = f"it {effect.what}; it was deployed to no affected service"
+            reason = f"It {effect.what}, but it was not deployed to any affected service."
             best[change.reference] = Suspicion(nowhere, _PRIOR + _ELSEWHERE, reason, effect)
     return tuple(sorted(best.values(), key=lambda s: (-s.score, -s.applied.at, s.applied.change.reference)))
 
@@ -152,9 +153,9 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
         return Suspicion(applied, score, reason, effect, delay, related > _SOMEWHERE, chain)
 
     if applied.service == trouble.service and failed_at_start(applied.change, trouble.onset) and _is_alone(trouble):
-        return verdict(_FAILS_TO_START, f"{applied.change.summary}; {applied.change.failure}")
+        return verdict(_FAILS_TO_START, f"{full_stop(applied.change.summary)} {as_sentence(applied.change.failure)}")
     if effect.kind == "inert":
-        return verdict(_PRIOR - 3.0, f"it {effect.what}, so it cannot be the cause")
+        return verdict(_PRIOR - 3.0, f"It {effect.what}, so it cannot be the cause.")
     ways = mechanisms_of(effect)
     way, fit, matched = _best_way(effect, ways, trouble, applied.service)
     onset = _onset_of(matched, trouble, effect.kind in _VAGUE)
@@ -162,12 +163,12 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
         return verdict(_PRIOR - 6.0, _came_later(applied, onset, matched or trouble.symptoms))
     linked, link = _link(effect, applied.change, trouble)
     if not ways and effect.kind == "setting" and not linked:
-        return verdict(_PRIOR - 0.5, f"it {effect.what}, which cannot cause these symptoms")
+        return verdict(_PRIOR - 0.5, f"It {effect.what}, which cannot cause these symptoms.")
     force = effect.force
     if effect.kind == "unseen" and applied.change.kind == "deploy" and not linked and related < _HERE:
         # A release without a readable diff is suspected only of problems that begin at its own service.
         return verdict(
-            _PRIOR, f"it {effect.what}, but the problem begins at {trouble.service}, not at {applied.service}"
+            _PRIOR, f"It {effect.what}, but the problem starts in {trouble.service}, not in {applied.service}."
         )
     if linked:
         # A failing line that names the change shows a connection, even if no call was traced.
@@ -185,19 +186,16 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if not linked and not same:
         score -= _OTHERWISE * trouble.otherwise
     if related <= _ELSEWHERE:
-        return verdict(score, f"it {effect.what}; {applied.service} is not involved")
+        return verdict(score, f"It {effect.what}, but {applied.service} is not involved in the incident.")
     if fit < _FAINT and not linked:
-        return verdict(score, f"it {effect.what}, which cannot cause these symptoms")
+        return verdict(score, f"It {effect.what}, which cannot cause these symptoms.")
     if effect.force < 0.25 and not linked:
-        return verdict(score, f"it {effect.what}: too little to cause this")
+        return verdict(score, f"It {effect.what}, which is too small a change to cause this.")
     chain = _chain(matched, applied.service)
-    reason = f"it {effect.what}; {_took(applied)}"
-    if chain:
-        reason += f"; {chain[0].text}"
-    reason += f"; {link}" if link else ""
-    if score < GUILTY:
-        reason += f"; {TOO_LITTLE}"
-    return verdict(score, reason, chain)
+    first_symptom, doubt = chain[0].text if chain else "", TOO_LITTLE if score < GUILTY else ""
+    return verdict(
+        score, " ".join(filter(None, (f"It {effect.what}.", _took(applied), first_symptom, link, doubt))), chain
+    )
 
 
 def _is_alone(trouble: Trouble) -> bool:
@@ -229,20 +227,20 @@ def _plainness(symptom: Symptom, landed: ServiceName) -> tuple[bool, bool, float
 
 def _came_later(applied: ChangeInEffect, onset: float, seen: tuple[Symptom, ...]) -> str:
     """Text that a change came too late, with what had begun before it."""
-    came = "it came" if applied.by is None else f"it took effect at {from_epoch(applied.at):%H:%M},"
+    came = "It was made" if applied.by is None else f"It took effect at {from_epoch(applied.at):%H:%M} UTC,"
     begun = min((s for s in seen if s.onset <= onset + _SLACK_SECONDS), key=lambda s: s.onset, default=None)
-    what = f": {begun.text[:110]}" if begun is not None else ""
-    return f"{came} {(applied.at - onset) / 60:.0f} min after the problem began at {from_epoch(onset):%H:%M}{what}"
+    what = f" {begun.text}" if begun is not None else ""
+    return f"{came} {(applied.at - onset) / 60:.0f} min after the problem began at {from_epoch(onset):%H:%M} UTC.{what}"
 
 
 def _took(applied: ChangeInEffect) -> str:
-    at = f"{from_epoch(applied.at):%H:%M}"
+    at = f"{from_epoch(applied.at):%H:%M} UTC"
     if applied.by is not None and applied.by.kind == "flag":
-        return f"the flag {applied.by.reference} switched it on for {applied.service} at {at}"
+        return f"The flag {applied.by.reference} enabled it for {applied.service} at {at}."
     if applied.by is not None:
-        took = "deployed" if applied.certain else "may have deployed"
-        return f"{applied.service} {took} it at {at}"
-    return f"in effect at {applied.service} since {at}"
+        took = "was" if applied.certain else "may have been"
+        return f"It {took} deployed to {applied.service} at {at}."
+    return f"It has been active in {applied.service} since {at}."
 
 
 def _best_way(
@@ -322,7 +320,7 @@ def _link(effect: Effect, change: Change, trouble: Trouble) -> tuple[int, str]:
     for path in change.files:
         tail = "/".join(path.lower().split("/")[-2:])
         if len(tail) > 6 and tail in trouble.said and tail not in trouble.usual:
-            return 2, f"the errors mention {tail}"
+            return 2, f"The errors mention {tail}."
     for name in sorted(effect.names, key=len, reverse=True):
         word = name.lower()
         if (
@@ -335,7 +333,7 @@ def _link(effect: Effect, change: Change, trouble: Trouble) -> tuple[int, str]:
     for name in sorted(effect.names, key=len, reverse=True):
         if name not in found and len(name) >= 6 and name.lower() in trouble.said and name.lower() not in trouble.usual:
             found.append(name)
-    return len(found), f"the errors mention {found[0]!r}" if found else ""
+    return len(found), f"The errors mention {found[0]!r}." if found else ""
 
 
 def _same_values(effect: Effect, trouble: Trouble) -> bool:

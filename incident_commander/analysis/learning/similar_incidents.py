@@ -13,6 +13,7 @@ from ...domain.alert import Alert
 from ...domain.findings import Anomaly, Evidence
 from ...domain.memory import Cause, Experience, Memory, Recalled, Similar, Tried, Witness
 from ...domain.provenance import Provenance, ProvenanceKind
+from ...domain.texts.wording import words
 
 LIMIT = 5
 """Most similar incidents that are returned."""
@@ -82,11 +83,11 @@ def _testimony(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Witne
         weight = round(max(-CAP, min(CAP, weighed)), 4)
         if weight == 0.0:
             continue
-        what = f"of {len(known)} similar incidents whose cause is known, {len(alike)} had this one"
+        what = f"This was the cause in {len(alike)} of {len(known)} similar incidents with a known cause"
         if not known:
-            what = "no similar incident is known to have had this cause"
+            what = "No similar incident is known to have had this cause"
         if against:
-            what += f"; in {len(against)} it was diagnosed, but the action against it did not work"
+            what += f". It was diagnosed in {len(against)}, but the fix did not work there"
         told = alike or against or other
         yield Witness(cause=cause, evidence=_evidence(what, weight, [*told], cause, kind))
 
@@ -100,7 +101,9 @@ def _experience(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Expe
     for tried, cases in done.items():
         failed = [each for each in cases if each.memory.remembered.proof == "refuted"]
         proven = len(cases) - len(failed)
-        what = f"{tried.action} of {tried.target} held in {proven} of {len(cases)} similar incidents"
+        what = (
+            f"The action {words(tried.action)} on {tried.target} worked in {proven} of {len(cases)} similar incidents"
+        )
         cause = Cause(service=tried.target, fault="unknown")
         yield Experience(
             tried=tried,
@@ -114,11 +117,11 @@ def _experience(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Expe
 def _evidence(
     what: str, weight: float, told_by: Sequence[Similar], cause: Cause | None, kind: ProvenanceKind
 ) -> Evidence:
-    named = ", ".join(f"{each.memory.remembered.id} ({each.likeness:.0%} alike)" for each in told_by)
+    named = ", ".join(f"{each.memory.remembered.id} ({each.likeness:.0%} similar)" for each in told_by)
     latest: datetime = max(each.memory.remembered.outcome.ended_at for each in told_by)
     return Evidence(
         signal="memory",
-        what=f"{what}: {named}",
+        what=f"{what}: {named}.",
         when=latest,
         service=cause.service if cause is not None else None,
         weight=weight,

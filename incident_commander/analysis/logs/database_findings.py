@@ -6,6 +6,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import Evidence, Hypothesis
 from ...domain.provenance import Provenance
 from ...domain.telemetry import DATABASE_FINDING, LogRecord, Observations
+from ...domain.texts.wording import full_stop
 from ..clues import Clue, Lead
 
 _LOCKED, _CONCERN = 4.0, 0.8
@@ -23,7 +24,9 @@ def lock_leads(observations: Observations) -> Iterator[Lead]:
 def lock_question(hypothesis: Hypothesis | None, observations: Observations) -> str:
     """What to find out next if lock waits rose at the suspected service; otherwise empty."""
     locked = [lead for lead in lock_leads(observations) if hypothesis and lead.service == hypothesis.service]
-    return f"Can the transaction that holds the locks be ended? {locked[0].clues[0].what}." if locked else ""
+    return (
+        f"Check whether the transaction that holds the locks can be ended. {locked[0].clues[0].what}" if locked else ""
+    )
 
 
 def with_database_findings(
@@ -58,4 +61,4 @@ def with_database_findings(
 
 def _text(record: LogRecord) -> str:
     detail = dict(record.attributes).get("detail")
-    return f"{record.message}: {detail}" if detail else record.message
+    return full_stop(f"{record.message}: {detail}" if detail else record.message)

@@ -12,7 +12,9 @@ from typing import Literal
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord
+from ...domain.texts.wording import counted
 from ..call_graph import mentioned
+from ..words import quoted
 from .templates import Template, mine_templates
 
 _MAX_LENGTH = 400
@@ -54,9 +56,11 @@ class Pattern:
         """Whether some of its lines are warnings or worse."""
         return self.level in _BAD_LEVELS
 
-    def __str__(self) -> str:
-        """`'pool exhausted after <*>' (57 times, 0 before)`."""
-        return f"{self.template!r} ({self.after} times, {self.before} before)"
+    @property
+    def sentence(self) -> str:
+        """`orders logged 57 lines like "pool exhausted after 3000 ms" (0 before the problem).`"""
+        lines = counted(self.after, "line")
+        return f"{self.service} logged {lines} like {quoted(self.example)} ({self.before} before the problem)."
 
 
 def compared_patterns(

@@ -5,7 +5,6 @@ import tomllib
 from collections import defaultdict
 from functools import cache, lru_cache
 from pathlib import Path
-from textwrap import shorten
 
 from pydantic import TypeAdapter
 
@@ -13,6 +12,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import LAST_WORDS, LogRecord, Observations
 from ..clues import Clue, Lead
+from ..words import quoted
 from .patterns import templates_of
 
 _RECENT_SECONDS = 1200.0
@@ -38,18 +38,22 @@ def stated_leads(observations: Observations) -> tuple[Lead, ...]:
         new = [record for record in records if record.at.timestamp() >= recent]
         if 2 * len(new) > len(records):
             first = min(new, key=lambda record: (record.at, record.message))
-            what = f"{service} logs {shorten(first.message, _MOST_QUOTED)!r}"
+            what = f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
             clue = Clue("logs", what, _NOT_RUNNING if fault == "service_down" else _STATED, first.at.timestamp())
             leads.append(Lead(service, fault, first.at.timestamp(), (clue,), _CONCERN))
     explained = {lead.service for lead in leads if lead.fault != "service_down"}
     return tuple(lead for lead in leads if lead.fault != "service_down" or lead.service not in explained)
 
 
+def _last_line(who: str, record: LogRecord) -> str:
+    return f"The last output of {who} was {quoted(record.message, 2 * _MOST_QUOTED)}."
+
+
 def last_words(observations: Observations) -> dict[ServiceName, Clue]:
     """Return the newest last words of each service's processes. They weigh little, since the crash is counted too."""
     recent = observations.onset_hint.timestamp() - _RECENT_SECONDS
     return {
-        record.service: Clue("logs", f"last words of {who}: {record.message[: 2 * _MOST_QUOTED]!r}", _LAST_WORDS, at)
+        record.service: Clue("logs", _last_line(who, record), _LAST_WORDS, at)
         for record in observations.logs
         for name, who in record.attributes
         if name == LAST_WORDS and (at := record.at.timestamp()) >= recent

@@ -8,6 +8,7 @@ import numpy as np
 from ...domain.base import ServiceName
 from ...domain.telemetry import FloatArray, LogRecord
 from ..clues import Clue
+from ..words import quoted
 from .patterns import templates_of
 from .templates import Template
 
@@ -29,9 +30,11 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
         since: Shortly before the problem began, seconds since the epoch.
     """
     times: defaultdict[ServiceName, defaultdict[Template, list[float]]] = defaultdict(lambda: defaultdict(list))
+    examples: dict[tuple[ServiceName, str], str] = {}
     for record, template in zip(records, templates_of(records), strict=True):
         if record.level in ("DEBUG", "INFO"):
             times[record.service][template].append(record.at.timestamp())
+            examples.setdefault((record.service, template.text), record.message)
     routine = {
         service: {t.text: np.sort(at) for t, at in own.items() if sum(each < since for each in at) >= _FEWEST}
         for service, own in times.items()
@@ -41,15 +44,21 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
     found = {}
     for service, own in sorted(of_service.items()):
         clues = [
-            Clue("logs", f"{service} no longer logs {text[:160]!r} ({at.size} times before)", weight, float(at[-1]))
+            Clue("logs", _stopped(service, examples[service, text], at.size), weight, float(at[-1]))
             for text, at in sorted(routine[service].items())
             if (weight := _absence(at, own, since))
         ]
         if weight := _absence(own, everything, since) / 2:
-            clues.append(Clue("logs", f"{service} stopped logging, while others go on", weight, float(own[-1])))
+            clues.append(
+                Clue("logs", f"{service} stopped logging, while other services continue.", weight, float(own[-1]))
+            )
         if clues:
             found[service] = max(clues, key=lambda clue: clue.weight)
     return found
+
+
+def _stopped(service: ServiceName, example: str, before: int) -> str:
+    return f"{service} stopped logging lines like {quoted(example, 160)} ({before} before the problem)."
 
 
 def _absence(times: FloatArray, among: FloatArray, since: float) -> float:

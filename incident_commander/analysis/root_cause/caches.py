@@ -30,7 +30,7 @@ def cache_leads(found: tuple[Deviation, ...], graph: CallGraph) -> tuple[Lead, .
         ]
         if pressed:
             worst = max(pressed, key=lambda d: d.score)
-            what = f"its misses go to {worst.series.service}: {sentence(worst)}"
+            what = f"Cache misses go to {worst.series.service}. {sentence(worst)}"
             clues.append(Clue("metrics", what, _FELT_BEHIND * worst.score))
         leads.append(Lead(cache, "node_failure", deviation.onset, tuple(clues), 0.0))
     return tuple(leads)

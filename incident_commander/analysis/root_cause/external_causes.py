@@ -16,12 +16,14 @@ from pydantic import RootModel
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import Observations, from_epoch
+from ...domain.texts.secret_patterns import redacted
+from ...domain.texts.wording import counted, full_stop
 from ..anomalies.deviations import Deviation
 from ..anomalies.metric_kinds import words_in
 from ..call_graph import CallGraph, mentioned
 from ..clues import Clue, Lead
 from ..symptoms import Symptom
-from ..words import multiple, sentence
+from ..words import multiple, quoted, sentence
 from .affected_services import is_machine
 from .resources import is_symptom, traffic_factor
 
@@ -54,8 +56,8 @@ class _Line:
     count: int
 
     @property
-    def quoted(self) -> str:
-        return f"{self.service} logs {_said(self.text)!r}"
+    def sentence(self) -> str:
+        return _logged(self, self.count)
 
 
 class _Phrases(RootModel[dict[str, tuple[str, ...]]]):
@@ -128,6 +130,10 @@ def _failing_lines(observations: Observations, since: float) -> Iterator[_Line]:
             yield _Line(summary.service, summary.template, since, summary.count)
 
 
+def _logged(line: _Line, count: int) -> str:
+    return f"{line.service} logged {counted(count, 'line')} like {quoted(_said(line.text))}."
+
+
 def _said(text: str) -> str:
     """The message of a line without its other fields, cut at a word."""
     message = re.split(r" [\w.]+=", text, maxsplit=1)[0] if not re.match(r"^\S+=", text) else text
@@ -156,16 +162,19 @@ def _outside(
         example = next(line for h, line in calls if h == host)
         refused = sum(line.count for _, line in calls if _phrases()["quota"].search(line.text)) > 0.5 * total
         fault: FaultKind = "quota_exhaustion" if refused else "dependency_failure"
-        clues = [Clue("logs", f"{example.quoted} for external calls ({total} times)", 3.0)]
+        clues = [Clue("logs", f"Requests to an external service are failing: {_logged(example, total)}", 3.0)]
         for incident in observations.providers:
             hosts = {endpoint.split("/")[0].lower() for endpoint in incident.endpoints}
             if host in hosts or incident.provider.lower() in host:
                 since, said = f"{incident.started_at:%H:%M}", _cut(incident.summary)
-                what = f"the status page of {incident.provider} says since {since}: {said}"
+                what = (
+                    f"The status page of {incident.provider} has reported a problem since {since} UTC: "
+                    f"{full_stop(said)}"
+                )
                 clues.append(Clue("changes", what, 2.5, incident.started_at.timestamp()))
                 break
         if 0.7 < traffic_factor(service, found) < 1.3:
-            clues.append(Clue("metrics", f"requests to {service} stayed at their usual rate", 0.4))
+            clues.append(Clue("metrics", f"Requests to {service} stayed at their usual rate.", 0.4))
         own = [d for d in found if d.series.service == service]
         outside = [d for d in own if {"provider", "upstream", "external"} & set(words_in(d.series.metric))]
         clues += [Clue("metrics", sentence(d), 1.0 * d.score, d.onset) for d in outside[:1] if d.harmful]
@@ -197,7 +206,7 @@ def _certificates(lines: tuple[_Line, ...], names: frozenset[ServiceName]) -> It
         for name in others or [line.service]:
             blamed[name] += line.count
     service = sorted(blamed.items(), key=lambda entry: (-entry[1], entry[0]))[0][0]
-    clue = Clue("logs", f"{expired[0].quoted} ({sum(line.count for line in expired)} such lines)", 5.0)
+    clue = Clue("logs", _logged(expired[0], sum(line.count for line in expired)), 5.0)
     yield Lead(service, "certificate_expiry", min(line.since for line in expired), (clue,), 0.8)
 
 
@@ -207,8 +216,8 @@ def _credentials(observations: Observations, lines: tuple[_Line, ...]) -> Iterat
     if not refused:
         return
     most = _most_frequent(refused)
-    clues = [Clue("logs", f"{most.quoted} ({most.count} times)", 2.5)]
-    told = [(r.at.timestamp(), f"{r.service} logs {_cut(r.message)!r}") for r in observations.logs]
+    clues = [Clue("logs", most.sentence, 2.5)]
+    told = [(r.at.timestamp(), f"{r.service} logged {_cut(r.message)!r}") for r in observations.logs]
     told += [(c.at.timestamp(), f"{c.kind} {c.reference}: {_cut(c.summary)}") for c in observations.changes]
     exchanged = [
         (at, what)
@@ -217,7 +226,14 @@ def _credentials(observations: Observations, lines: tuple[_Line, ...]) -> Iterat
     ]
     if exchanged:
         at, what = max(exchanged)
-        clues.append(Clue("logs", f"{what} at {from_epoch(at):%H:%M:%S}, shortly before", 2.5, at))
+        clues.append(
+            Clue(
+                "logs",
+                (f"Credentials changed shortly before, at {from_epoch(at):%H:%M:%S} UTC: {redacted(what)}."),
+                2.5,
+                at,
+            )
+        )
     yield Lead(most.service, "certificate_expiry", most.since, tuple(clues), 0.8)
 
 
@@ -239,12 +255,12 @@ def _neighbours(lines: tuple[_Line, ...], found: tuple[Deviation, ...]) -> Itera
     for service, deviation in sorted(held.items()):
         clues = [Clue("metrics", sentence(deviation), 2.0 * deviation.score, deviation.onset)]
         grown = traffic_factor(service, found)
-        asked = "stayed at their usual rate" if grown < _GREW else f"grew to {multiple(grown)} times the usual"
-        clues.append(Clue("metrics", f"requests to {service} {asked}", 0.8 if grown < _GREW else -2.5))
+        asked = "stayed at their usual rate" if grown < _GREW else f"grew to {multiple(grown)} times the usual rate"
+        clues.append(Clue("metrics", f"Requests to {service} {asked}.", 0.8 if grown < _GREW else -2.5))
         clues += [Clue("metrics", sentence(d), 1.2 * d.score, d.onset) for d in machines[:1]]
-        clues += [Clue("logs", f"{line.quoted} ({line.count} times)", 1.5, line.since) for line in busy[:1]]
+        clues += [Clue("logs", line.sentence, 1.5, line.since) for line in busy[:1]]
         if not machines and not busy:
-            clues.append(Clue("metrics", "nothing shows that its machine is overloaded", -1.5))
+            clues.append(Clue("metrics", "There is no sign that its node is overloaded.", -1.5))
         yield Lead(service, "noisy_neighbour", deviation.onset, tuple(clues), 0.5)
 
 
@@ -270,11 +286,14 @@ def _jobs(observations: Observations, found: tuple[Deviation, ...], names: froze
         job, grown = max(jobs, key=lambda r: r.at), traffic_factor(service, found)
         if grown >= _GREW:
             continue
-        said = f"{job.service} logs {_cut(job.message)!r} at {job.at:%H:%M:%S}, and {service} has been busy since"
+        said = (
+            f"{job.service} logged {quoted(_cut(job.message))} at {job.at:%H:%M:%S} UTC, and {service} has been busy "
+            "since."
+        )
         clues = (
             Clue("logs", said, 3.0, job.at.timestamp()),
             Clue("metrics", sentence(deviation), 2.0 * deviation.score, deviation.onset),
-            Clue("metrics", f"requests to {service} stayed at their usual rate", 0.8),
+            Clue("metrics", f"Requests to {service} stayed at their usual rate.", 0.8),
         )
         yield Lead(service, "noisy_neighbour", deviation.onset, clues, 0.5)
 
@@ -307,7 +326,7 @@ def _bad_data(lines: tuple[_Line, ...], symptoms: tuple[Symptom, ...]) -> Iterat
     if not same:
         return
     most = _most_frequent(same)
-    clues = [Clue("logs", f"{most.quoted} ({most.count} times): the same record fails repeatedly", 3.2)]
+    clues = [Clue("logs", f"The same record fails repeatedly: {most.sentence}", 3.2)]
     queue = [s for s in symptoms if s.kind in ("queue", "stale") and s.signal == "metrics"]
     clues += [Clue("metrics", s.text, 0.8, s.onset) for s in queue[:1]]
     yield Lead(most.service, "bad_data", most.since, tuple(clues), 0.6)
@@ -320,7 +339,7 @@ def _clocks(observations: Observations, lines: tuple[_Line, ...], found: tuple[D
         return
     most = _most_frequent(said)
     service = most.service
-    clues = [Clue("logs", f"{most.quoted} ({most.count} times)", 3.0)]
+    clues = [Clue("logs", most.sentence, 3.0)]
     if is_machine(service, observations) or not any(s.service == service for s in observations.metrics):
         suffering = [d for d in found if d.harmful_now and not is_machine(d.series.service, observations)]
         if not suffering:
@@ -371,10 +390,10 @@ def _demand(
     clues = (
         Clue(
             "metrics",
-            f"requests grew to {multiple(factors[entry_point])} times the usual at {entry_point}, "
-            f"and similarly at {len(grown)} of {len(asked)} services",
+            f"Requests to {entry_point} grew to {multiple(factors[entry_point])} times the usual rate, and they grew "
+            f"similarly at {len(grown)} of {len(asked)} services.",
             4.0,
         ),
-        Clue("metrics", f"the traffic rose first: {sentence(grown[entry_point])}", 0.6, grown[entry_point].onset),
+        Clue("metrics", f"Traffic rose first. {sentence(grown[entry_point])}", 0.6, grown[entry_point].onset),
     )
     yield Lead(service, "overload", grown[entry_point].onset, clues, 0.5)

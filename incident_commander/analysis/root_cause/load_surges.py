@@ -64,12 +64,14 @@ def _attack(
     growth = traffic_factor(edge, found)
     clues = [_strangers(d, growth) for d in strange]
     clues += [Clue("metrics", sentence(d), 1.5 * min(1.0, 2.0 * d.score), d.onset) for d in refused]
-    clues += [Clue("logs", f"{edge} logs {p}", 2.5, p.first_seen.timestamp()) for p in challenged[:1]]
+    clues += [Clue("logs", p.sentence, 2.5, p.first_seen.timestamp()) for p in challenged[:1]]
     if pressed > 0.2:
-        clues.append(Clue("metrics", f"{target} is under load while such requests arrive", 1.5 * pressed))
+        clues.append(Clue("metrics", f"{target} is under load while the suspicious requests arrive.", 1.5 * pressed))
     clues += _buyers(edge, observations, growth)
     if not refused and not challenged and pressed < 0.2 and growth < _GROWN:
-        clues.append(Clue("metrics", f"only that count is unusual at {edge}: it may be a measurement error", -6.0))
+        clues.append(
+            Clue("metrics", f"Only one request count is unusual at {edge}, so it may be a measurement error.", -6.0)
+        )
     lead = Lead(
         service=target,
         fault="attack_traffic",
@@ -86,7 +88,7 @@ def _strangers(deviation: Deviation, growth: float) -> Clue:
     usual, now = excursion.baseline / whole, excursion.latest / whole
     more = max(now * growth - usual, 0.0)
     of_those = min(1.0, more / max(growth - 1.0, more, 0.02))
-    what = f"{sentence(deviation)}, which is {of_those * 100:.0f} % of the additional requests"
+    what = f"{sentence(deviation)} That is {of_those:.0%} of the additional requests."
     return Clue(
         "metrics", what, 4.0 * deviation.excursion.score * float(np.clip((of_those - 2.0 * usual) / 0.3, 0.0, 1.0))
     )
@@ -105,8 +107,7 @@ def _buyers(edge: ServiceName, observations: Observations, growth: float) -> lis
             continue
         buy = (float(np.median(values[-8:])) * growth - usual) / (usual * (growth - 1.0))
         if buy > 0.5:
-            share = f"{min(buy, 1.0) * 100:.0f} %"
-            what = f"the additional requests at {edge} lead to purchases at {share} of the usual rate"
+            what = f"The additional requests at {edge} lead to purchases at {min(buy, 1.0):.0%} of the usual rate."
             return [Clue("metrics", what, -_CUSTOMERS * min(buy, 1.0))]
     return []
 

@@ -94,7 +94,9 @@ def localise(calls: Calls, target: str, alerted: CallMetrics, other: CallMetrics
     if chance > SIGNIFICANT:
         chance = min(chance, _LOOKS * _with_callees(departure, calls, target, alerted, views[0].excess))
     if chance > SIGNIFICANT:
-        return Localisation(target, chance, (), f"{target} is as usual: a window like this is not rare ({chance:.2g})")
+        return Localisation(
+            target, chance, (), (f"{target} behaves as usual: values like these are not rare (p = {chance:.2g}).")
+        )
 
     blame: dict[str, float] = {}
     besides = () if other is None else baselines_of(other)
@@ -205,16 +207,16 @@ def _suspect(
         was, became = _worded(metrics.harm, float(excess.usual[i])), _worded(metrics.harm, float(excess.level[i]))
         what = "latency" if metrics.harm == "latency" else "error rate"
         in_step = f" in step with {target}" if node != target else ""
-        said.append(f"the {what} of {node} rose from {was} to {became}{in_step}")
-        coin = f"{added:.3g} s" if metrics.harm == "latency" else f"{added:.3g} failed calls"
+        said.append(f"The {what} of {node} rose from {was} to {became}{in_step}.")
+        coin = f"{added:.3g} s" if metrics.harm == "latency" else f"{added:.3g} failed requests"
         at_target = amount[target]
         if node != target and at_target > 0.0:
-            said.append(f"it added {coin} over the window, {added / at_target * 100:.0f} % of the increase at {target}")
-        said.append(f"its callees explain {min(1.0, below / added) * 100:.0f} % of that")
+            said.append(f"That added {coin} in total, which is {added / at_target:.0%} of the increase at {target}.")
+        said.append(f"Its dependencies explain {min(1.0, below / added):.0%} of the rise.")
     else:
-        said.append(f"{node} itself shows no such change; other metrics of {target} point to it")
+        said.append(f"{node} shows no such change itself, but other metrics of {target} point to it.")
     return Suspect(node, score, probability, added, max(0.0, added - below), deviation, tuple(said))
 
 
 def _worded(harm: Harm, value: float) -> str:
-    return f"{1000 * value:.3g} ms" if harm == "latency" else f"{value * 100:.3g} %"
+    return f"{1000 * value:.3g} ms" if harm == "latency" else f"{value * 100:.3g}%"

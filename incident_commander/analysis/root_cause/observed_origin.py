@@ -80,9 +80,9 @@ def _clues(found: Localisation, table: CallMetrics, graph: CallGraph, alerting: 
         part = 0.0 if suspect is None else suspect.probability
         weight = float(np.clip(np.log(max(part, 1e-6) * len(known)), -_MOST_NATS, _MOST_NATS))
         what = (
-            "; ".join(suspect.evidence)
+            " ".join(suspect.evidence)
             if suspect is not None and weight > 0
-            else f"{part * 100:.0f} % of the problem of {alerting} begins in {service}"
+            else f"{part:.0%} of the problem in {alerting} originates in {service}."
         )
         clues[ServiceName(service)] = Clue("metrics", what, weight)
     return clues

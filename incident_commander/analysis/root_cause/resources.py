@@ -8,6 +8,7 @@ import numpy as np
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
 from ...domain.telemetry import MetricSeries, ServiceKind
+from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import Deviation, clean
 from ..anomalies.metric_kinds import Resource, meaning_of
 from ..clues import Clue, Lead
@@ -137,6 +138,6 @@ def exhausted_leads(
             continue
         capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
         if capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level:
-            what = f"{series.metric.replace('_', ' ')} of {series.service} has been near {amount(level, series.unit)}"
-            clue = Clue("metrics", f"{what} for as long as it was read", _ALWAYS_FULL)
+            what = f"{metric_of(series.metric, series.service)} has been near {amount(level, series.unit)}"
+            clue = Clue("metrics", f"{what} for the whole period.", _ALWAYS_FULL)
             yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)

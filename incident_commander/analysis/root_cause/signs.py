@@ -57,4 +57,4 @@ def _new_errors(patterns: tuple[Pattern, ...], names: frozenset[ServiceName]) ->
         )
         weight *= 0.6 if pattern.level == "WARN" else 1.0
         for service in others or [pattern.service]:
-            yield service, Clue("logs", f"{pattern.service} logs {pattern}", weight, pattern.first_seen.timestamp())
+            yield service, Clue("logs", pattern.sentence, weight, pattern.first_seen.timestamp())

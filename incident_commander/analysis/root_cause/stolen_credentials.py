@@ -9,13 +9,14 @@ from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
+from ...domain.texts.wording import counted
 from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
 from ..changes.planned_work import announcement
 from ..clues import Clue, Lead, Passing
 from ..logs.audit_trail import AuditLine, bare_names, owner_of, strange_calls
 from ..logs.patterns import Pattern
-from ..words import sentence
+from ..words import multiple, quoted, sentence
 from .resources import traffic_factor
 
 _FOREIGN = ("not in the image", "unknown process", "outbound connection to", "xmrig", "miner", "reverse shell")
@@ -50,7 +51,10 @@ def intrusion_leads(
             continue
         rotated = announcement(observations.changes, "rotation", owner, lead.onset)
         if rotated is not None and not any(owner_of(line.identity, names) == owner for line in outside):
-            what = f"{rotated.summary!r} came shortly before, and no call of {owner} came from outside"
+            what = (
+                f"Credentials were rotated shortly before ({quoted(rotated.summary)}), and no call by {owner} came "
+                "from an external address."
+            )
             passing.append(Passing(owner, Clue("changes", what, _ROTATION_PASSES)))
         elif lead.weight >= _LEAST:
             leads.append(lead)
@@ -58,7 +62,9 @@ def intrusion_leads(
         began = min(d.onset for d in found if d.series.service == store and d.meaning.kind == "egress")
         planned = announcement(observations.changes, "bulk_read", store, began)
         if planned is not None and not any(line.where == store for line in outside):
-            what = f"{planned.summary!r} was announced for {store}, and nobody reads it from outside"
+            what = (
+                f"Work on {store} was planned ({quoted(planned.summary)}), and no external address is reading from it."
+            )
             passing.append(Passing(store, Clue("changes", what, _EXPORT_PASSES)))
     return tuple(leads), tuple(passing)
 
@@ -74,6 +80,14 @@ class _Seen:
     patterns: tuple[Pattern, ...]
 
 
+def _unexplained(deviation: Deviation, beyond: float) -> str:
+    return f"{sentence(deviation)} That is {multiple(beyond)} times as much as its requests explain."
+
+
+def _planned(work: str, owner: ServiceName) -> str:
+    return f"Work was planned ({quoted(work)}), and no call by {owner} came from an external address."
+
+
 def _of_owner(owner: ServiceName, observations: Observations, seen: _Seen, graph: CallGraph) -> Lead | None:
     found, own, foreign = seen.found, seen.own, seen.foreign
     clues: list[Clue] = []
@@ -81,14 +95,17 @@ def _of_owner(owner: ServiceName, observations: Observations, seen: _Seen, graph
     if foreign:
         calls = ", ".join(sorted({line.call for line in foreign})[:3])
         first = foreign[0]
-        what = f"{len(foreign)} calls of {first.identity} ({calls}) came from outside, first from {first.source}"
-        clues.append(Clue("logs", f"{first.where} logs that {what}", 4.0 if len(foreign) > 1 else 3.0))
+        what = (
+            f"{first.where} logged {counted(len(foreign), 'call')} by {first.identity} from external addresses "
+            f"({calls}). The first came from {first.source}."
+        )
+        clues.append(Clue("logs", what, 4.0 if len(foreign) > 1 else 3.0))
         onsets.append(first.at)
     for d in own:
         if d.meaning.kind == "identity":
             beyond = _factor(d) / max(1.0, traffic_factor(owner, found))
             if beyond > _BEYOND:
-                what = f"{sentence(d)}, {beyond:.2g} times what its requests explain"
+                what = _unexplained(d, beyond)
                 clues.append(Clue("metrics", what, 2.5 * d.score * min(1.0, 2.0 * (beyond - 1.0))))
                 onsets.append(d.onset)
         elif d.meaning.kind == "denials":
@@ -99,17 +116,15 @@ def _of_owner(owner: ServiceName, observations: Observations, seen: _Seen, graph
         if clues and store in graph.dependencies(owner):
             beyond = _factor(d) / max(1.0, traffic_factor(store, found))
             if beyond > _BEYOND:
-                clues.append(
-                    Clue("metrics", f"{sentence(d)}, {beyond:.2g} times what its requests explain", 1.5 * d.score)
-                )
+                clues.append(Clue("metrics", _unexplained(d, beyond), 1.5 * d.score))
                 onsets.append(d.onset)
     for p in seen.patterns:
         text = p.example.lower()
         if p.service == owner and any(word in text for word in _FOREIGN):
-            clues.append(Clue("logs", f"{owner} logs {p}", 3.5, p.first_seen.timestamp()))
+            clues.append(Clue("logs", p.sentence, 3.5, p.first_seen.timestamp()))
             onsets.append(p.first_seen.timestamp())
         elif p.service == owner and any(word in text for word in _DENIED) and p.before == 0 and "audit" not in text:
-            clues.append(Clue("logs", f"{owner} logs {p}", 1.0, p.first_seen.timestamp()))
+            clues.append(Clue("logs", p.sentence, 1.0, p.first_seen.timestamp()))
     if not onsets or not (
         any(clue.signal == "logs" for clue in clues) or any(d.meaning.kind == "denials" for d in own)
     ):
@@ -117,12 +132,10 @@ def _of_owner(owner: ServiceName, observations: Observations, seen: _Seen, graph
         return None
     planned = announcement(observations.changes, "probing", None, min(onsets))
     if planned is not None and not foreign:
-        clues.append(
-            Clue("changes", f"{planned.summary!r} was announced, and no call of {owner} came from outside", -4.0)
-        )
+        clues.append(Clue("changes", _planned(planned.summary, owner), -4.0))
     bulk = announcement(observations.changes, "bulk_read", None, min(onsets))
     if bulk is not None and not foreign:
-        clues.append(Clue("changes", f"{bulk.summary!r} was announced, and no call of {owner} came from outside", -4.0))
+        clues.append(Clue("changes", _planned(bulk.summary, owner), -4.0))
     weight = sum(clue.weight for clue in clues)
     return Lead(owner, "credential_compromise", min(onsets), tuple(clues), min(1.0, max(0.0, weight / 6.0)))
 

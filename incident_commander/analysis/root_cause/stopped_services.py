@@ -6,6 +6,7 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, MetricSeries, Observations
+from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import clean
 from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
@@ -43,7 +44,7 @@ def stopped_leads(observations: Observations, graph: CallGraph) -> tuple[Lead, .
         if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
             continue  # no caller is affected: it runs unobserved, or is not needed
         if silent is not None:
-            clues.append(Clue("metrics", f"{service} stopped reporting metrics", _SILENT, silent))
+            clues.append(Clue("metrics", f"{service} stopped reporting metrics.", _SILENT, silent))
         if callers.failing:
             clues.append(Clue("metrics", callers.failing, _CALLERS_FAIL))
         concern = 1.0 if callers.failing else _NOT_YET_FELT
@@ -93,8 +94,8 @@ def _none_left(series: MetricSeries, until: float) -> Clue | None:
     if stop is None:
         return None
     weight = _ANSWERS_NOT + (_STILL_NOT if stop.samples > 1 else 0.0)
-    name, usual = series.metric.replace("_", " "), amount(stop.usual, series.unit)
-    return Clue("metrics", f"{name} of {series.service} fell from {usual} to 0: no instance is left", weight, stop.at)
+    fell = f"{metric_of(series.metric, series.service)} fell from {amount(stop.usual, series.unit)} to 0"
+    return Clue("metrics", f"{fell}, so no instance is running.", weight, stop.at)
 
 
 def _silent_since(service: ServiceName, own: list[MetricSeries], until: float) -> float | None:
@@ -141,7 +142,9 @@ def _callers(
             added = (float(since.max()) - float(np.median(before))) / whole
             if added > worst:
                 worst = added
-                failing = f"{caller}, which calls {service}, now fails: {amount(float(since.max()), series.unit)}"
+                failing = (
+                    f"Errors in {caller}, which calls {service}, rose to {amount(float(since.max()), series.unit)}."
+                )
     return _Callers(measured, failing)
 
 

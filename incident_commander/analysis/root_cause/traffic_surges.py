@@ -66,9 +66,9 @@ def crowds_that_pass(
             weight = min(_MOST, suddenness(rise.seconds)) - _broadness(elsewhere, rise.start)
             if weight >= _LEAST:
                 what = (
-                    f"requests to {service} rose to {multiple(rise.factor)} times the usual within "
-                    f"{rise.seconds / 60:.1f} min, from the usual sources and for little else: such a surge "
-                    "ends by itself"
+                    f"Requests to {service} rose to {multiple(rise.factor)} times the usual rate within "
+                    f"{rise.seconds / 60:.1f} min. They come from the usual sources, and such surges tend to end on "
+                    "their own."
                 )
                 passing.append(Passing(service, Clue("metrics", what, weight)))
     return tuple(passing)
@@ -109,8 +109,8 @@ def jobs_that_pass(
         weight = min(_MOST, suddenness(rise.seconds)) if rise is not None else 0.0
         if rise is not None and weight >= _LEAST:
             what = (
-                f"connections of {service} were taken within {rise.seconds / 60:.1f} min by none of its callers: "
-                "probably a job, which returns them when it ends"
+                f"Connections to {service} were used up within {rise.seconds / 60:.1f} min, but not by its callers. A "
+                "job probably holds them and will release them when it ends."
             )
             passing.append(Passing(service, Clue("metrics", what, weight)))
     return tuple(passing)

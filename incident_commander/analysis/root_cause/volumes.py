@@ -4,12 +4,13 @@ from typing import Literal
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, LogRecord
+from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import Deviation, clean
 from ..changes.planned_work import announcement
 from ..clues import Clue, Lead, Passing
 from ..forecast.limits import time_to_limit
 from ..logs.patterns import Pattern
-from ..words import multiple, sentence
+from ..words import multiple, quoted, sentence
 from .resources import is_symptom, jumped, own_strength, traffic_factor
 
 Filler = Literal["logs", "temporary", "data"]
@@ -55,7 +56,7 @@ def volume_leads(
         service = deviation.series.service
         planned = announcement(changes, "volume_work", service, deviation.onset)
         if planned is not None:
-            what = f"{planned.summary!r} was announced for {service}: its volume is slow until that ends"
+            what = f"Planned work on {service} ({quoted(planned.summary)}) slows its volume until the work ends."
             passing.append(Passing(service, Clue("changes", what, _SNAPSHOT_PASSES)))
         elif service not in full:
             leads.append(_slow(deviation, found, patterns))
@@ -93,15 +94,15 @@ def _fills(deviation: Deviation, ongoing: tuple[Deviation, ...], patterns: tuple
         for d in ongoing
         if d.series.service == service and d.meaning.kind == "errors" and d.meaning.resource == "disk"
     ]
-    clues = [Clue("logs", f"{service} logs {p}", 2.5, p.first_seen.timestamp()) for p in own[:1]]
+    clues = [Clue("logs", p.sentence, 2.5, p.first_seen.timestamp()) for p in own[:1]]
     clues += [Clue("metrics", sentence(d), 2.0 * d.score, d.onset) for d in failing[:1]]
     until = _seconds_until_full(deviation)
     if jumped(deviation):
         if not failing:
-            what = f"{deviation.series.metric} of {service} jumped between two samples, but every write succeeds"
+            what = f"{metric_of(deviation.series.metric, service)} jumped suddenly, but all writes succeed."
             clues.append(Clue("metrics", what, -7.0))
     elif until is not None and until > 0:
-        clues.append(Clue("metrics", f"it fills steadily and is full in {until / 60:.0f} min at this rate", 3.0))
+        clues.append(Clue("metrics", f"The volume is filling steadily and will be full in {until / 60:.0f} min.", 3.0))
     borne_out = sum(clue.weight for clue in clues) > 1.5
     near = (deviation.fullness or 0.0) >= _NEARLY_FULL or (until is not None and until < 1800.0)
     concern = 1.0 if borne_out and near else 0.3 if borne_out else 0.0
@@ -112,11 +113,11 @@ def _slow(deviation: Deviation, found: tuple[Deviation, ...], patterns: tuple[Pa
     service = deviation.series.service
     own = [p for p in patterns if p.service == service and any(w in p.example.lower() for w in _SLOW_WORDS)]
     clues = [Clue("metrics", sentence(deviation), 4.5 * deviation.score, deviation.onset)]
-    clues += [Clue("logs", f"{service} logs {p}", 1.5, p.first_seen.timestamp()) for p in own[:1]]
+    clues += [Clue("logs", p.sentence, 1.5, p.first_seen.timestamp()) for p in own[:1]]
     grown = traffic_factor(service, found)
     if grown > _FLOODED:
-        clues.append(Clue("metrics", f"the load on {service} grew to {multiple(grown)} times the usual", 0.5))
+        clues.append(Clue("metrics", f"The load on {service} grew to {multiple(grown)} times the usual level.", 0.5))
     elif grown > 1.3:
-        clues.append(Clue("metrics", f"requests to {service} grew to {multiple(grown)} times the usual", -2.0))
+        clues.append(Clue("metrics", f"Requests to {service} grew to {multiple(grown)} times the usual rate.", -2.0))
     felt = max((d.score for d in found if d.series.service == service and is_symptom(d) and d.ongoing), default=0.0)
     return Lead(service, "overload" if grown > _FLOODED else "node_failure", deviation.onset, tuple(clues), 0.5 * felt)

@@ -8,6 +8,8 @@ from functools import cached_property
 from ...domain.base import ServiceName
 from ...domain.findings import Evidence, FaultKind
 from ...domain.telemetry import Change, Observations, from_epoch
+from ...domain.texts.fault_texts import cause_phrase
+from ...domain.texts.wording import listed
 from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph, mentioned
 from ..changes.review import Review
@@ -31,7 +33,6 @@ _PAGED = 0.8
 _STEP = 0.2
 """For each step of the causal chain from a guilty change to the symptoms."""
 _GUESSED_GRAPH = 0.4
-_UNSEEN = "no observed call connects it with"
 _HELD = 0.35
 _FAINT = 0.4
 """A service counts as earlier only if its anomaly is at least this clear, relative to the candidate's."""
@@ -178,29 +179,33 @@ def _of_its_own(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         yield Clue("metrics", sentence(candidate.own), _OWN * candidate.strength, candidate.own.onset)
         fills = candidate.fault in ("memory_leak", "disk_full")
         if fills and service not in scene.symptomatic and jumped(candidate.own):
-            what = f"it jumped between two samples, and {service} has neither latency nor errors"
+            what = f"The metric jumped suddenly, but the latency and errors of {service} are normal."
             yield Clue("metrics", what, -_MISCOUNTED)
         traffic = traffic_factor(service, scene.found)
         if candidate.fault == "overload" and traffic > 1.2:
-            yield Clue("metrics", f"requests to {service} grew to {multiple(traffic)} times the usual", 0.5)
+            yield Clue("metrics", f"Requests to {service} grew to {multiple(traffic)} times the usual rate.", 0.5)
     elif candidate.own is not None:
         yield Clue("metrics", sentence(candidate.own), _SYMPTOM * candidate.own.score, candidate.own.onset)
         if scene.leads.at(service, candidate.fault) is None:
-            yield Clue("metrics", f"no resource of {service} is near its limit", -0.6)
+            yield Clue("metrics", f"No resource of {service} is near its limit.", -0.6)
     elif scene.leads.at(service, candidate.fault) is None and service in scene.alerting:
         since = f"{from_epoch(candidate.onset):%H:%M:%S}"
-        yield Clue("alerts", f"an alert of {service} has fired since {since}; no metric of it shows why", _SYMPTOM)
+        yield Clue(
+            "alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.", _SYMPTOM
+        )
 
 
 def _of_its_alert(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     """In a recorded incident the paged service is evidence; live, the alert repeats a metric that is read anyway."""
     if scene.observations.provenance.kind == "recorded" and scene.alerting == {candidate.service}:
-        yield Clue("alerts", f"only {candidate.service} has an alert", _PAGED)
+        yield Clue("alerts", f"Only {candidate.service} has an alert.", _PAGED)
 
 
 def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     if _is_older(candidate, scene):
-        yield Clue("metrics", "it was already like this for minutes while the alerting service was well", -_OLDER)
+        yield Clue(
+            "metrics", "This anomaly began minutes earlier, while the alerting service was still healthy.", -_OLDER
+        )
         return
     if len(scene.began) < 2 or (candidate.own is None and not _is_missing_cache(candidate, scene)):
         return
@@ -210,10 +215,14 @@ def _of_its_time(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     began.setdefault(candidate.service, candidate.onset)
     lag = candidate.onset - min(began.values())
     if lag <= SIMULTANEOUS_SECONDS:
-        yield Clue("metrics", f"{candidate.service} was among the first to become abnormal", _LEADS)
+        yield Clue("metrics", f"{candidate.service} was among the first services to show an anomaly.", _LEADS)
     else:
         first = min(began, key=lambda name: (began[name], name))
-        yield Clue("metrics", f"it began {lag / 60:.1f} min after {first}", -min(2.0, _LATER_PER_MINUTE * lag / 60))
+        yield Clue(
+            "metrics",
+            f"The anomaly in {candidate.service} began {lag / 60:.1f} min after the one in {first}.",
+            -min(2.0, _LATER_PER_MINUTE * lag / 60),
+        )
 
 
 def _is_missing_cache(candidate: Candidate, scene: CauseContext) -> bool:
@@ -247,14 +256,16 @@ def _of_its_reach(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         return
     reached = [other for other in others if other in above]
     if reached:
-        verbs = ("depends", "is") if len(reached) == 1 else ("depend", "are")
-        what = f"{', '.join(reached[:4])} {verbs[0]} on {service} and {verbs[1]} affected too"
+        depend = "depends" if len(reached) == 1 else "depend"
+        what = f"The problem also affects {listed(reached[:4])}, which {depend} on {service}."
         yield Clue("topology", what, _COVERS * sum(scene.symptomatic[o] for o in reached) / total)
     missed = [other for other in others if other not in above]
     if missed:
         # A call graph read from traces and logs is never complete.
-        known, verb = (1.0, "it does not explain") if scene.observations.topology.calls else (_GUESSED_GRAPH, _UNSEEN)
-        what = f"{verb} {', '.join(missed[:4])}"
+        if scene.observations.topology.calls:
+            known, what = 1.0, f"A fault in {service} does not explain the problems in {listed(missed[:4])}."
+        else:
+            known, what = _GUESSED_GRAPH, f"No observed request connects {service} with {listed(missed[:4])}."
         yield Clue("topology", what, -_COVERS * known * sum(scene.symptomatic[o] for o in missed) / total)
 
 
@@ -263,10 +274,10 @@ def _of_load_and_waiting(candidate: Candidate, scene: CauseContext) -> Iterator[
     service = candidate.service
     source = scene.sources.get(service) if candidate.fault == "overload" else None
     if source is not None:
-        what = f"the requests that overload it come from {source}, which is overloaded itself"
+        what = f"The requests that overload {service} come from {source}, which is also overloaded."
         yield Clue("metrics", what, -_LOADED)
     elif candidate.fault == "overload" and service in scene.retried:
-        what = f"requests to {service} grew only after it had become slow: they are retries"
+        what = f"Requests to {service} grew only after it became slow, so they are retries."
         yield Clue("metrics", what, -_RETRIED)
     slowed = next((c for c in scene.candidates if c.service == service and c.fault == "node_failure"), None)
     if (
@@ -274,7 +285,7 @@ def _of_load_and_waiting(candidate: Candidate, scene: CauseContext) -> Iterator[
         and candidate.fault in ("connection_pool_exhaustion", "overload")
         and slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2
     ):
-        what = f"{service} became slower itself, and requests to it pile up"
+        what = f"{service} became slower, so requests to it are piling up."
         yield Clue("metrics", what, -_SLOWED * slowed.strength)
     share, by = explained_by(candidate, scene.candidates, scene.graph, scene.sources, scene.retried)
     if candidate.own is not None and candidate.own.meaning.resource == "pool" and by not in scene.symptomatic:
@@ -284,7 +295,7 @@ def _of_load_and_waiting(candidate: Candidate, scene: CauseContext) -> Iterator[
         # A service that logs failed calls to that dependency confirms the explanation.
         said = any(p.service == service and mentioned(p.example, (by,)) for p in scene.patterns)
         weight = -(_EXPLAINED + _LOG * said) * share
-        yield Clue("topology", f"{service} calls {by}, whose own problem explains it", weight)
+        yield Clue("topology", f"{service} depends on {by}, whose problem explains these symptoms.", weight)
 
 
 def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
@@ -299,18 +310,18 @@ def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         below = service in graph.dependencies(lead.service)
         missing = scene.observations.topology.kind_of(lead.service) == "cache"
         if lead.fault == "attack_traffic" and (below or service in graph.dependents(lead.service)):
-            what = f"the load on {service} comes from the hostile requests to {lead.service}"
+            what = f"The load on {service} comes from the attack on {lead.service}."
             yield Clue("topology", what, -_LOADED * (1.0 if below else 0.5) * lead.strength)
         elif lead.fault == "node_failure" and service in asked_instead(lead.service, graph) and missing:
-            what = f"the load on {service} comes from the cache misses of {lead.service}"
+            what = f"The load on {service} comes from cache misses in {lead.service}."
             yield Clue("topology", what, -_MISSED * lead.strength)
         elif lead.fault == "credential_compromise" and service in graph.dependencies(lead.service):
-            what = f"the load on {service} may be calls with stolen credentials of {lead.service}"
+            what = f"The load on {service} may come from calls made with the stolen credentials of {lead.service}."
             yield Clue("topology", what, -_LOADED * lead.strength)
         elif lead.service == service and lead.fault != candidate.fault and lead.strength > 0.5:
             if own is not None and own.weight >= lead.weight:
                 continue
-            what = f"{lead.fault.replace('_', ' ')} of {service} explains it"
+            what = f"These symptoms are better explained by {cause_phrase(lead.fault, service)}."
             yield Clue("metrics", what, -_FOREIGN_WORK * lead.strength)
     passing = leads.passing_at(service, graph)
     if passing is not None:
@@ -324,14 +335,14 @@ def _of_logs(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         yield scene.last_words[service]
     read = _fault_in(own)
     if read is not None and read[0] == candidate.fault:
-        yield Clue("logs", f"{service} logs {read[1]}", _LOG, _seen(read[1]))
+        yield Clue("logs", read[1].sentence, _LOG, _seen(read[1]))
     elsewhere = [p for p in own if any(name != service for name in mentioned(p.example, scene.names))]
     if elsewhere:
-        what = f"{service} itself logs a problem with another service: {elsewhere[0]}"
+        what = f"The logs point to another service: {elsewhere[0].sentence}"
         yield Clue("logs", what, -0.5 * _LOG, _seen(elsewhere[0]))
     blaming = [p for p in scene.patterns if p.service != service and service in mentioned(p.example, scene.names)]
     if blaming:
-        yield Clue("logs", f"{blaming[0].service} logs {blaming[0]}", _BLAMED, _seen(blaming[0]))
+        yield Clue("logs", blaming[0].sentence, _BLAMED, _seen(blaming[0]))
 
 
 def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
@@ -343,21 +354,23 @@ def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     # A failing cache answers quickly: the time is lost in the stores behind it.
     if requests.slower and (service in requests.suspects() or scene.observations.topology.kind_of(service) != "cache"):
         share = min(1.0, requests.added.get(service, 0.0))
-        what = f"{share:.0%} of the time added to requests is spent in {service}, or on the way to and from it"
+        what = f"{share:.0%} of the added latency arises in {service} or on the network path to it."
         weight = _ADDED * news * share
         if share < 0.3:
             weight = -_NOT_ADDED * (share < 0.1 and service in requests.traced)
         # A stall is far rarer by chance than a higher mean.
         yield Clue("traces", what, weight * (requests.slower + requests.stalled / 2))
     if cut := requests.cut.get(service):
-        step = f"{cut.step.name!r} of {cut.step.service}"
-        what = f"{cut.operation.name!r} of {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual"
+        step = f"{cut.step.name!r} in {cut.step.service}"
+        what = (
+            f"{cut.operation.name!r} in {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual."
+        )
         yield Clue("traces", what, _CUT * cut.clearness * news)
     if requests.failing and (service in requests.failing or not _is_missing_cache(candidate, scene)):
         origin = requests.failing.get(service, 0.0)
         yield Clue(
             "traces",
-            f"{origin * 100:.0f} % of failed calls fail first in {service}",
+            f"{origin:.0%} of the failed requests fail first in {service}.",
             _ERROR_ORIGIN if origin >= 0.5 else (-0.5 * _ERROR_ORIGIN if origin == 0 else 0.0),
         )
 
@@ -379,7 +392,7 @@ def _of_origin(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
 def _of_changes(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
     for review in scene.reviews:
         if review.service == candidate.service:
-            what = f"{_change_words(review.change)}: {review.reason}"
+            what = f"{_change_words(review.change)} {review.reason}"
             yield Clue("changes", what, review.weight, review.change.at.timestamp())
             told = {sentence(candidate.own)} if candidate.own is not None else set()
             for step in review.chain:
@@ -403,5 +416,5 @@ def _fault_in(patterns: list[Pattern]) -> tuple[FaultKind, Pattern] | None:
 
 
 def _change_words(change: Change) -> str:
-    by = f" ({change.author}, {change.at:%H:%M})" if change.author else f" at {change.at:%H:%M:%S}"
-    return f"{change.kind} {change.reference[:12]}{by}"
+    by = f" by {change.author}" if change.author else ""
+    return f"{change.kind.capitalize()} {change.reference[:12]}{by} at {change.at:%H:%M} UTC:"

@@ -1,5 +1,6 @@
 """What the MCP tools return about an incident, computed from its ledger."""
 
+from ...agents.plan_reason import plan_reason
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Diagnosis, Prediction
 from ...domain.incident import Incident
@@ -55,7 +56,7 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         against=[evidence.what for each in leading for evidence in each.against],
         gaps=diagnosis.gaps,
         look_next_at=diagnosis.next_question,
-        plans=[f"{text.plan_text(plan)}: {plan.rationale}" for plan in record.plans],
+        plans=[f"{text.plan_text(plan)}: {plan_reason(plan, record.diagnosis)}" for plan in record.plans],
         chosen_plan=text.plan_text(record.chosen) if record.chosen else "",
         actions_taken=[text.action_text(action) for action in record.actions_taken],
         notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],

@@ -119,7 +119,7 @@ def _progress_bar() -> Iterator[Progress]:
         def show(step: str, done: float) -> None:
             bar.label, bar.pos = f"{step:22}", round(100 * done)  # `update` cannot go back for the next step
             bar.render_progress()
-            if hidden and (line := f"{step}: {int(done * 10) * 10} %") not in said:
+            if hidden and (line := f"{step}: {int(done * 10) * 10}%") not in said:
                 said.add(line)
                 typer.echo(line, err=True)
 

@@ -12,6 +12,7 @@ from ..findings import FaultKind
 class FaultText(Value):
     """The texts about a kind of fault; the file explains them. An empty one has nothing to say."""
 
+    cause: str
     prevention: str = ""
     withheld: str = ""
     public: str = ""
@@ -25,4 +26,9 @@ _TEXTS = TypeAdapter(dict[FaultKind, FaultText]).validate_python(
 
 def fault_text(fault: FaultKind) -> FaultText:
     """The texts about a kind of fault."""
-    return _TEXTS.get(fault, FaultText())
+    return _TEXTS[fault]
+
+
+def cause_phrase(fault: FaultKind, service: str) -> str:
+    """A cause as part of a sentence, such as `a memory leak in orders`."""
+    return _TEXTS[fault].cause.replace("SERVICE", service)

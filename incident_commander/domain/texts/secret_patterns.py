@@ -1,4 +1,4 @@
-"""Recognises secrets in a text by their form."""
+"""Recognises secrets and personal data in a text by their form."""
 
 import re
 from typing import Final
@@ -23,6 +23,14 @@ SECRETS: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
     ),
 )
 """Each kind with its pattern. If that ends in a group `masked`, only the group is the secret."""
+PERSONAL_DATA: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
+    ("EMAIL", re.compile(r"\b[A-Za-z0-9._%+-]{1,64}@[A-Za-z0-9-]{1,63}(?:\.[A-Za-z0-9-]{1,63}){1,5}\b")),
+    ("CARD", re.compile(r"\b(?:\d[ -]?){12,18}\d\b")),
+    ("IBAN", re.compile(r"\b[A-Z]{2}\d{2}(?: ?[A-Z0-9]{4}){3,7}(?: ?[A-Z0-9]{1,3})?\b")),
+    ("SSN", re.compile(r"\b\d{3}-\d{2}-\d{4}\b")),
+    ("PHONE", re.compile(r"(?<![\w+])\+\d{1,3}[ -]?(?:\(\d{1,4}\)|\d{1,4})(?:[ -]?\d{2,4}){2,4}\b")),
+)
+"""Each kind with its pattern. A match of `CARD` also has to pass `is_card`."""
 
 
 def without_secrets(text: str) -> str:
@@ -30,3 +38,22 @@ def without_secrets(text: str) -> str:
     for _, pattern in SECRETS:
         text = pattern.sub(lambda match: match[0].removesuffix(match[match.lastgroup or 0]) + HIDDEN, text)
     return text
+
+
+def redacted(text: str) -> str:
+    """The text with `HIDDEN` for each secret and each piece of personal data."""
+    text = without_secrets(text)
+    for kind, pattern in PERSONAL_DATA:
+        text = pattern.sub(_hidden_card if kind == "CARD" else HIDDEN, text)
+    return text
+
+
+def is_card(text: str) -> bool:
+    """Luhn's check, which most other long numbers, such as timestamps, fail."""
+    digits = [int(each) for each in text if each.isdigit()]
+    doubled = [2 * each - 9 if each > 4 else 2 * each for each in digits[-2::-2]]
+    return (sum(digits[-1::-2]) + sum(doubled)) % 10 == 0
+
+
+def _hidden_card(match: re.Match[str]) -> str:
+    return HIDDEN if is_card(match[0]) else match[0]

@@ -1,6 +1,7 @@
 """Formats domain values as text with units, for pages and messages."""
 
 import math
+import re
 import tomllib
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
@@ -21,7 +22,7 @@ AGENT_WORK = {
     "detection": "Finds abnormal signals",
     "diagnosis": "Ranks root causes by evidence",
     "prediction": "Predicts what breaks next, and when",
-    "resolution": "Proposes plans from the catalogue",
+    "resolution": "Proposes fixes from the list of allowed actions",
     "communication": "Notifies people and writes the postmortem",
     "verification": "Defines checks before an action and evaluates them after it",
 }
@@ -171,13 +172,13 @@ def time_between(start: datetime, end: datetime) -> str:
 def action_text(action: Action | None) -> str:
     """An action with its arguments, as text; None is the plan to do nothing."""
     if action is None:
-        return "Do nothing, tell a person"
+        return "Take no action and notify a person"
     arguments = dict(action.arguments)
     verb = _ACTION_VERBS[action.name]
     if action.name == "rollback" and arguments.pop("direction", "back") == "forward":
         verb = "Roll forward"
-    listed = ", ".join(f"{words(key)} {value}" for key, value in sorted(arguments.items()))
-    return f"{verb} {action.target}" + (f" ({listed})" if listed else "")
+    given = ", ".join(f"{words(key)} {value}" for key, value in sorted(arguments.items()))
+    return f"{verb} {action.target}" + (f" ({given})" if given else "")
 
 
 def plan_text(plan: Plan | None) -> str:
@@ -216,7 +217,18 @@ def metric_text(metric: str) -> str:
     """`latency_p99_ms` as `latency p99`."""
     for ending in ("_ms", "_seconds", "_ratio", "_percent"):
         metric = metric.removesuffix(ending)
-    return words(metric)
+    return re.sub(r"\bcpu\b", "CPU", words(metric))
+
+
+def metric_of(metric: str, service: str) -> str:
+    """`Latency p99 of checkout`, to begin a sentence."""
+    return f"{sentence(metric_text(metric))} of {service}"
+
+
+def mentions_metric(observation: str, metric: str, service: str) -> bool:
+    """Whether the text of an observation is about a metric. Stored texts may have the unit in the metric's name."""
+    names = (metric_of(metric, service), f"{words(metric)} of {service}")
+    return any(f"{name.lower()} " in observation.lower() for name in names)
 
 
 def check_text(check: Check) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from urllib.parse import quote
 
+from ...agents.diagnosis import CHECK_THE_ALERT
 from ...agents.event_text import cause_words
 from ...agents.updates import impact_now, minutes, one_line
 from ...domain.alert import SEVERITIES, URGENT, Alert, Severity
@@ -262,9 +263,9 @@ def _next_look(diagnosis: Diagnosis | None) -> str:
     """What the reader can do next. Ignores the setup advice that earlier versions stored in this field."""
     question = diagnosis.next_question if diagnosis else ""
     gaps = diagnosis.gaps if diagnosis else ()
-    if not question or any(gap.remedy in question for gap in gaps):
-        return "Look next at: the alert's own query, and what was deployed or changed there last"
-    return f"{'Find out next' if '?' in question else 'Look next at'}: {one_line(question, 300)}"
+    if not question or question.startswith("the alert's own query") or any(gap.remedy in question for gap in gaps):
+        return CHECK_THE_ALERT
+    return one_line(question, 300)
 
 
 def _withheld_detail(record: IncidentRecord) -> str:

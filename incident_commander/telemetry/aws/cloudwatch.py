@@ -204,8 +204,10 @@ class CloudWatchMetrics:
         names = [f"{each.reading.stat} of {each.metric.metric_name} of {each.owner}" for each in self._invalid]
         yield Gap(
             signal="metrics",
-            reason=f"{self._place.name}: CloudWatch refuses {some_of(names, _NAMED)}: "
-            f"{next(iter(self._invalid.values()))}"[:600],
+            reason=(
+                f"{self._place.name}: CloudWatch rejected {some_of(names, _NAMED)}: "
+                f"{next(iter(self._invalid.values()))}"
+            )[:600],
             remedy="correct its statistic in IC_CLOUDWATCH_METRICS or in its alarm, and restart",
         )
 
@@ -231,7 +233,9 @@ class CloudWatchMetrics:
         for reason, names in by_reason.items():
             yield Gap(
                 signal="metrics",
-                reason=f"{self._place.name}: CloudWatch gave {some_of(names, _NAMED)} in part: {reason}",
+                reason=(
+                    f"{self._place.name}: CloudWatch returned incomplete data for {some_of(names, _NAMED)}: {reason}"
+                ),
                 remedy="allow cloudwatch:GetMetricData on it"
                 if reason.startswith("Forbidden")
                 else "it will be read again; if this persists, read fewer metrics",

@@ -72,16 +72,16 @@ class InventoryCache:
                 return ()
 
         async with asyncio.TaskGroup() as group:
-            services = group.create_task(part(self._services, "the services of ECS"))
-            functions = group.create_task(part(self._functions, "the functions of Lambda"))
-            sources = group.create_task(part(self._event_sources, "what feeds the functions of Lambda"))
+            services = group.create_task(part(self._services, "the ECS services"))
+            functions = group.create_task(part(self._functions, "the Lambda functions"))
+            sources = group.create_task(part(self._event_sources, "the Lambda event sources"))
             balancers = group.create_task(part(self._load_balancers, "the load balancers"))
             groups = group.create_task(part(self._target_groups, "the target groups"))
-            databases = group.create_task(part(self._databases, "the databases of RDS"))
-            caches = group.create_task(part(self._caches, "the caches of ElastiCache"))
+            databases = group.create_task(part(self._databases, "the RDS databases"))
+            caches = group.create_task(part(self._caches, "the ElastiCache clusters"))
             tagged = group.create_task(part(self._tags, "the tags"))
-            logical = group.create_task(part(self._stacked, "the stacks of CloudFormation"))
-        containers = await part(lambda: self._containers(services.result()), "the task definitions of ECS")
+            logical = group.create_task(part(self._stacked, "the CloudFormation stacks"))
+        containers = await part(lambda: self._containers(services.result()), "the ECS task definitions")
         tags = {each.resource_arn: {tag.key: tag.value for tag in each.tags} for each in tagged.result()}
         return Inventory(
             names=_names(self._given, services.result(), caches.result(), databases.result(), tags, logical.result()),

@@ -74,7 +74,9 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         gaps: list[Gap] = []
         if len(groups) > MOST_GROUPS:
             reason = f"{self._place.name} has {len(groups):,} log groups, and {MOST_GROUPS} are read"
-            gaps.append(Gap(signal="logs", reason=reason, remedy="tag those of services with service=NAME"))
+            gaps.append(
+                Gap(signal="logs", reason=reason, remedy=("tag the log groups of your services with service=NAME"))
+            )
         groups = groups[:MOST_GROUPS]
         if not groups or end <= start:
             return Incomplete((), gaps) if gaps else ()
@@ -117,7 +119,9 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             await asyncio.sleep(pause)
             pause = min(pause * _LOOK_LONGER, 2.0)
         if answer.status != "Complete":
-            reason = f"{self._place.name}: the query of {len(groups)} log groups is {answer.status!r}"
+            reason = (
+                f"{self._place.name}: the query of {len(groups)} log groups ended with the status {answer.status!r}"
+            )
             gaps.append(Gap(signal="logs", reason=reason, remedy="check Logs Insights, or tag the groups of services"))
             if answer.status in ("Scheduled", "Running", "Unknown"):
                 await self._stop(query)

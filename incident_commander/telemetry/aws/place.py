@@ -141,14 +141,14 @@ class Place:
         if isinstance(error, Denied):
             service, colon, operation = error.permission.partition(":")
             permission = f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
-            return f"allow {permission} to these credentials ({self.name}); docs/telemetry.md has the whole policy"
+            return f"grant {permission} to these credentials ({self.name})"
         if isinstance(error, NoCredentials):
-            return "set credentials in the environment, a profile or a role, as docs/telemetry.md shows"
+            return "provide AWS credentials through the environment, a profile or a role"
         if isinstance(error, Throttled):
             return "read fewer accounts and regions, or request a higher limit for the account"
         if isinstance(error, Unreachable | NoAnswer | ServerFault | BadAnswer):
             return "check the network, the service's status and AWS_ENDPOINT_URL"
-        return "check what the message names"
+        return "check the resource named in the error"
 
     async def _bounded(self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float) -> A:
         call = f"{service}:{operation}"
@@ -165,7 +165,7 @@ class Place:
                 breaker.failed(f"{service} gave no answer within {seconds:g} s")
                 raise NoAnswer(call, "", f"{call} gave no answer within {seconds:g} s") from error
             except (Unreachable, NoAnswer) as error:
-                breaker.failed(f"{service} could not be reached lately")
+                breaker.failed(f"{service} was unreachable a moment ago")
                 raise error
             except AwsError:
                 breaker.worked()

@@ -67,8 +67,8 @@ class Trail:
         found = await self._place.read_all(_Events, "cloudtrail", "LookupEvents", asked)
         gaps = []
         if found.next_token:
-            reason = f"{self._place.name}: CloudTrail has more than the newest {MOST_EVENTS} calls of that time"
-            remedy = "send changes by EventBridge, docs/alert-sources.md"
+            reason = f"{self._place.name}: only the newest {MOST_EVENTS} CloudTrail events of this period were read"
+            remedy = "send changes through EventBridge"
             gaps.append(Gap(signal="changes", reason=reason, remedy=remedy))
         changes = [change for event in found.events for change in _change(event, names, source)]
         return [change for change in changes if start <= change.at.timestamp() < end], gaps

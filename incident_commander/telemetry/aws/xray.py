@@ -92,7 +92,7 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
                     spans += found
                     unreadable += lost
         if unreadable:
-            reason = f"{self._place.name}: {unreadable} segments of X-Ray cannot be read"
+            reason = f"{self._place.name}: {unreadable} X-Ray segments cannot be read"
             gaps.append(Gap(signal="traces", reason=reason, remedy="check the application that sends them"))
         inside = sorted((s for s in spans if start <= s.start.timestamp() < end), key=lambda span: span.start)
         if not inside and failed:

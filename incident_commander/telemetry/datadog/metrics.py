@@ -121,7 +121,10 @@ class DatadogMetrics:
                 continue
             found = await asyncio.to_thread(by_service, readings, answer, span.step)
             if len(found) > MOST_SERVICES:
-                reason = f"{metric}: {self._client.name} has it for {len(found):,} services; {MOST_SERVICES:,} are read"
+                reason = (
+                    f"{metric}: {self._client.name} has this metric for {len(found):,} services, and only "
+                    f"{MOST_SERVICES:,} are read"
+                )
                 gaps.append(Gap(signal="metrics", reason=reason, remedy="restrict it with IC_DATADOG_ENV"))
             for service, (times, values, reach) in islice(found.items(), MOST_SERVICES):
                 inside = np.isfinite(values) & (times <= span.end)

@@ -47,7 +47,7 @@ async def container_logs(kube: Kube, inventory: Inventory, window: Window) -> tu
 
     found = await asyncio.gather(*map(read, wanted[:MOST_LOGS]))
     if left := sum(log.troubled for log in wanted[MOST_LOGS:]):
-        reason = f"Kubernetes {kube.name}: {left} more logs of containers in trouble were not read"
+        reason = f"Kubernetes {kube.name}: the logs of {left} more failing containers were not read"
         errors[""] = KubeError(reason, "read fewer namespaces, or connect a log store")
     return [record for records in found for record in records], list(errors.values())
 

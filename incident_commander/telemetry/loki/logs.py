@@ -213,7 +213,9 @@ class LokiLogs:
     def _left_out(self, complaints: Sequence[_Read]) -> Iterator[Gap]:
         names = sorted({name for read in complaints for name in read.cut})
         if names:
-            reason = f"{self._client.name} has more errors and warnings of {some_of(names, _NAMED)} than are read"
+            reason = (
+                f"{self._client.name} has too many errors and warnings from {some_of(names, _NAMED)} to read them all"
+            )
             yield _gap(reason, "look at the others in Grafana")
 
 

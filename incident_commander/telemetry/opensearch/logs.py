@@ -31,7 +31,7 @@ class OpenSearchLogs(LogPages[Before]):
     """See LogsPort."""
 
     def __init__(self, search: Search, now: Callable[[], float] = time.time) -> None:
-        super().__init__(search.name, "look at the others there, or name fewer indexes in IC_OPENSEARCH_INDEX", now)
+        super().__init__(search.name, "view the rest in OpenSearch, or list fewer indexes in IC_OPENSEARCH_INDEX", now)
         self._search = search
 
     async def _page(self, start: int, end: int, cursor: Before | None) -> Page[Before]:
@@ -59,7 +59,9 @@ class OpenSearchLogs(LogPages[Before]):
         """A gap if there are no lines at all, which does not mean that there were no errors."""
         if (await self._search.lines(start, end)).count[0]:
             return []
-        return [self._gap(f"{self.name} has no lines with {TIME} in this time in {self._search.index}", _PATTERN)]
+        return [
+            self._gap(f"{self.name} has no log lines with {TIME} for this period in {self._search.index}", _PATTERN)
+        ]
 
     def _records(self, hits: Sequence[Hit]) -> tuple[tuple[LogRecord, ...], int]:
         read = [record_of(hit.document, hit.sort[0] if hit.sort else None, self.name) for hit in hits]

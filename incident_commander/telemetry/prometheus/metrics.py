@@ -206,12 +206,18 @@ class PrometheusMetrics:
         except PrometheusError as error:
             return _Answer((), (_Trouble(query.metric, error.reason, error.remedy),), True)
         troubles = [
-            _Trouble(query.metric, f"{self._client.name} warns: {warning[:300]}", "check what it reads from")
+            _Trouble(
+                query.metric,
+                f"{self._client.name} warns: {warning[:300]}",
+                ("check the data sources of this Prometheus"),
+            )
             for warning in answer.warnings
         ]
         found = _preferred(answer, query)
         if len(found) > MOST_SERVICES:
-            reason = f"{self._client.name} has it for {len(found):,} services, and only {MOST_SERVICES:,} are read"
+            reason = (
+                f"{self._client.name} has this metric for {len(found):,} services, and only {MOST_SERVICES:,} are read"
+            )
             troubles.append(_Trouble(query.metric, reason, "restrict it by IC_PROMETHEUS_MATCH"))
         doubled = sorted({service for (_, service), several in found.items() if len(several) > 1})
         if doubled:

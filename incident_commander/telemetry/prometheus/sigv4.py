@@ -69,7 +69,9 @@ class SigV4(httpx.Auth):
                 await self._aws.signature(self._service, request.method, str(request.url), request.content)
             )
         except AwsError as error:
-            raise PrometheusError(str(error), "see docs/telemetry.md", down=True) from error
+            raise PrometheusError(
+                str(error), "provide AWS credentials through the environment, a profile or a role", down=True
+            ) from error
         response = yield request
         if response.status_code in (401, 403):
             # Only its first line: after a wrong signature AWS repeats the request, with the session token.

@@ -31,7 +31,7 @@ _MOST_CACHED = 100
 _MOST_CHECKED = 10
 
 _SEND = "send the diff with the deploy, or use a local clone in IC_REPOSITORIES"
-_REPORT = "report each deploy with its commit to /v2/change/enqueue; docs/telemetry.md shows how"
+_REPORT = "report each deployment with its commit to /v2/change/enqueue"
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,7 +172,7 @@ class DeployDiffs:
     async def _one(self, deploy: Change, changes: Sequence[Change], read: _Read) -> None:
         repository = self._repositories.get(deploy.service) if deploy.service is not None else None
         if repository is None:
-            what = "the service has no repository" if deploy.service is not None else "it names no service"
+            what = "the service has no repository" if deploy.service is not None else "the deployment has no service"
             read.lacks(deploy, _Missing(what, "add the service to IC_REPOSITORIES" if deploy.service else _REPORT))
             return
         new = revision_of(deploy)
@@ -180,13 +180,13 @@ class DeployDiffs:
             others = (each for each in changes if each.kind == "deploy" and each.service == deploy.service)
             # Several sources may report a deploy, and one of them with its revision is enough.
             if not any(revision_of(each) for each in others):
-                read.lacks(deploy, _Missing("it names no commit, version or image", _REPORT))
+                read.lacks(deploy, _Missing("the deployment has no commit, version or image", _REPORT))
             return
         old = await replaced_revisions(deploy, new, changes, self._earlier)
         if old is None:
             return
         if not old:
-            read.lacks(deploy, _Missing("the revision before it is not known", _REPORT))
+            read.lacks(deploy, _Missing("the previous revision is unknown", _REPORT))
             return
         answer = await self._cache.get((repository, new, old), lambda: self._compare(repository, new, old))
         if isinstance(answer, _Missing):
@@ -194,7 +194,7 @@ class DeployDiffs:
             return
         read.diffs[id(deploy)] = answer
         if answer.left_out:
-            what = f"it is too large and lacks {some_of(answer.left_out, 3)}"
+            what = f"the diff is too large and omits {some_of(answer.left_out, 3)}"
             read.lacks(deploy, _Missing(what, "name the service's folders under `paths` in IC_REPOSITORIES"))
 
     async def _compare(self, repository: Repository, new: Revision, old: Sequence[Revision]) -> Diff | _Missing:

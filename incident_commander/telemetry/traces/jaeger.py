@@ -87,8 +87,8 @@ class JaegerReader:
     async def _services(self, reading: Reading) -> Sequence[str]:
         found = [name for names in await reading.ask([self._api.services()]) for name in names if name not in _OWN]
         if len(found) > MOST_SERVICES:
-            reason = f"{self.name} has {len(found):,} services, and traces of {MOST_SERVICES} are searched for"
-            reading.notes.append((reason, "use a Tempo, which searches all services at once"))
+            reason = f"{self.name} has {len(found):,} services, and only {MOST_SERVICES} are searched for traces"
+            reading.notes.append((reason, "use Tempo, which searches all services at once"))
         return found[:MOST_SERVICES]
 
     async def _add(self, reading: Reading, searches: Sequence["_Search"]) -> None:

@@ -179,6 +179,6 @@ class TracesSource:
     def _nothing(self, signal: Signal) -> Gap:
         return Gap(
             signal=signal,
-            reason=f"{self._reader.name} has no traces of this time",
-            remedy="check that applications send them to it, and how long it stores them",
+            reason=f"{self._reader.name} has no traces for this period",
+            remedy="check that your applications send traces to it, and check its retention period",
         )

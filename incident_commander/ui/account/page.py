@@ -25,7 +25,7 @@ def account() -> rx.Component:
         rx.cond(
             AccountState.status != "",
             _own(),
-            empty("You are signed in with the shared operator token. Invite yourself to get an account of your own."),
+            empty("You are signed in with the shared operator token. Invite yourself to get a personal account."),
         ),
         rx.cond(AccountState.is_admin, _people()),
         class_name="column account",
@@ -63,24 +63,32 @@ def _own() -> rx.Component:
         ),
         panel(
             "API tokens",
-            rows(AccountState.tokens, _credential, empty("None yet. A token lets a program act in your name.")),
+            rows(
+                AccountState.tokens,
+                _credential,
+                empty("You have no API tokens. A token lets a program act on your behalf."),
+            ),
             name="tokens",
             aside=opener("New token", "token"),
         ),
-        panel("Sessions", rows(AccountState.sessions, _credential, empty("The proxy signs you in.")), name="sessions"),
+        panel(
+            "Sessions",
+            rows(AccountState.sessions, _credential, empty("Your sessions are managed by the sign-in proxy.")),
+            name="sessions",
+        ),
         _form(
             "password",
             "Change password",
             AccountState.change_password,
-            field("Present password", "old", type="password", required=True),
+            field("Current password", "old", type="password", required=True),
             field("New password", "new", type="password", required=True, min_length=passwords.SHORTEST),
         ),
         _form(
             "token",
             "Create token",
             AccountState.create_token,
-            field("What it is for", "label", required=True, max_length=64),
-            rx.el.fieldset(rx.el.legend("It may"), *scopes),
+            field("Token name", "label", required=True, max_length=64),
+            rx.el.fieldset(rx.el.legend("Permissions"), *scopes),
             field("Days until it expires", "days", type="number", default_value="90", min=1, max=LONGEST_TOKEN_DAYS),
         ),
     )
@@ -105,7 +113,7 @@ def _people() -> rx.Component:
             AccountState.invite,
             field("Name or email address", "name", required=True, max_length=64),
             _roles(),
-            rx.el.p("Inviting somebody again resets their password, sessions and tokens.", class_name="muted"),
+            rx.el.p("Inviting someone again resets their password, sessions and tokens.", class_name="muted"),
         ),
         _form("roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()),
         _form(
@@ -113,7 +121,10 @@ def _people() -> rx.Component:
             "Revoke access",
             AccountState.revoke,
             field("Name", "name", read_only=True),
-            rx.el.p("Their sessions and tokens end at once. What they did stays in the ledger.", class_name="muted"),
+            rx.el.p(
+                "Their sessions and tokens stop working immediately. Their past actions stay in the ledger.",
+                class_name="muted",
+            ),
         ),
         name="people",
         aside=opener("Invite", "invite", "primary", name="", roles="responder"),
@@ -145,8 +156,9 @@ def _roles() -> rx.Component:
     return rx.fragment(
         field("Roles", "roles", required=True),
         rx.el.p(
-            "A viewer reads, a responder works on incidents, an approver allows actions, an admin does everything. ",
-            "For one service or team: ",
+            "Viewers can read, responders can work on incidents, approvers can approve actions, and admins can do "
+            "everything. ",
+            "To limit a role to one service or team: ",
             rx.el.code("viewer, approver:checkout, responder:@payments"),
             rx.cond(AccountState.teams != "", f". Teams: {AccountState.teams}.", "."),
             class_name="muted",

@@ -58,7 +58,7 @@ class AccountState(OperatorState):
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             await access().identity.by_password(by, form["old"], self.router.session.client_ip)
             await accounts.set_password(CALLER.get(), form["new"])
-            return "The password is changed, and your other sessions are ended."
+            return "Your password was changed, and your other sessions were signed out."
 
         await _apply(self, form, change)
 
@@ -70,8 +70,11 @@ class AccountState(OperatorState):
             days = TypeAdapter(int).validate_python(form["days"])
             token = await accounts.create_token(by, form["label"], [each for each in RIGHTS if form[each]], days)
             async with self:
-                self.secret, self.secret_for = token, f"Your token for {form['label']}. It is shown only now."
-            return "The token is created."
+                self.secret, self.secret_for = (
+                    token,
+                    (f"This is your token for {form['label']}. It will not be shown again."),
+                )
+            return "The token was created."
 
         await _apply(self, form, change)
 
@@ -92,8 +95,11 @@ class AccountState(OperatorState):
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
             async with self:
-                self.secret, self.secret_for = link, f"Send this link to {form['name']}. It works once, for 7 days."
-            return f"{form['name']} is invited."
+                self.secret, self.secret_for = (
+                    link,
+                    (f"Send this link to {form['name']}. It can be used once and expires in 7 days."),
+                )
+            return f"{form['name']} was invited."
 
         await _apply(self, form, change)
 
@@ -103,7 +109,7 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.set_roles(form["name"], form["roles"], by)
-            return f"{account.name} is {', '.join(account.roles)}."
+            return f"{account.name} now has these roles: {', '.join(account.roles)}."
 
         await _apply(self, form, change)
 
@@ -112,7 +118,7 @@ class AccountState(OperatorState):
         """Revoke a person's access."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
-            return f"{(await accounts.revoke(form['name'], by)).name} has no access any more."
+            return f"Access was revoked for {(await accounts.revoke(form['name'], by)).name}."
 
         await _apply(self, form, change)
 

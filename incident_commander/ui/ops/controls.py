@@ -4,9 +4,9 @@ from typing import get_args
 
 import reflex as rx
 
-from ...domain.plan import TRUST_LEVELS, ActionName
+from ...domain.plan import ActionName
 from ...domain.texts.wording import sentence
-from ...views.operator import FaultRow, QuarantineRow, TrustCell, TrustChangeRow, TrustClassRow
+from ...views.operator import LEVELS, FaultRow, QuarantineRow, TrustCell, TrustChangeRow, TrustClassRow
 from ..components.badges import chip
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, problem, reason, submit
@@ -14,8 +14,6 @@ from ..components.panels import empty, panel, rows
 from ..live import by_row
 from .controls_state import KILL_SWITCH, ControlState
 from .state import LiveState
-
-_LEVELS = dict(zip(TRUST_LEVELS, ("watch", "advise", "ask me", "alone"), strict=True))
 
 
 def banner() -> rx.Component:
@@ -27,11 +25,11 @@ def banner() -> rx.Component:
             rx.el.p(
                 rx.el.strong("The kill switch is on: no action or rollback runs automatically. "),
                 rx.el.span(
-                    "Switched on by ", switch.by, rx.cond(switch.at != "", rx.el.span(" at ", switch.at, " UTC")), ": "
+                    "Turned on by ", switch.by, rx.cond(switch.at != "", rx.el.span(" at ", switch.at, " UTC")), ": "
                 ),
                 rx.el.span(switch.reason),
                 " ",
-                opener("Switch it off", "kill-switch", "link-button"),
+                opener("Turn it off", "kill-switch", "link-button"),
                 class_name="kill-banner",
                 id="kill-banner",
             ),
@@ -51,13 +49,13 @@ def kill_switch() -> rx.Component:
             rx.cond(
                 switch.on,
                 "No action or rollback runs automatically. Incidents are escalated to a person.",
-                "Actions run if the agents agree and policy and trust level allow them.",
+                "Actions run when the agents agree and both the policy and the trust level allow them.",
             )
         ),
         rx.cond(
             switch.at != "",
             rx.el.p(
-                rx.cond(switch.on, "Switched on by ", "Switched off by "),
+                rx.cond(switch.on, "Turned on by ", "Turned off by "),
                 switch.by,
                 " at ",
                 switch.at,
@@ -93,8 +91,8 @@ def trust() -> rx.Component:
     return panel(
         "Trust in actions",
         rx.el.p(
-            "An action must be allowed by both policy and trust level. Verified successes raise the level step by "
-            "step. One action that made things worse, or was rolled back, lowers it at once.",
+            "An action runs only if both the policy and its trust level allow it. Repeated successes raise the "
+            "level. An action that fails or is rolled back lowers it immediately.",
             class_name="muted",
         ),
         rows(by_row(LiveState.trust), _class, empty("Loading."), class_name="trust"),
@@ -102,9 +100,9 @@ def trust() -> rx.Component:
             rx.el.details(
                 rx.el.summary("Set a level"),
                 control_form(
-                    choice("Class", "action", [(name, sentence(name)) for name in get_args(ActionName)]),
-                    choice("Level", "level", [(level, f"{word} ({level})") for level, word in _LEVELS.items()]),
-                    choice("Where", "world", [("live", "real incidents"), ("practice", "practice runs")]),
+                    choice("Action", "action", [(name, sentence(name)) for name in get_args(ActionName)]),
+                    choice("Level", "level", list(LEVELS.items())),
+                    choice("Applies to", "world", [("live", "Real incidents"), ("practice", "Practice incidents")]),
                     reason(),
                     submit("Set the level", "trust", "secondary"),
                     on_submit=ControlState.set_trust,
@@ -127,16 +125,8 @@ def _class(row: TrustClassRow) -> rx.Component:
                 _level(row.live),
                 rx.el.span(row.live.agreements, class_name="muted"),
             ),
-            rx.el.p(rx.el.strong("Real incidents: "), row.live.level, " (", row.live.reason, ")"),
-            rx.el.p(
-                rx.el.strong("Practice: "),
-                row.practice.level,
-                " (",
-                row.practice.reason,
-                "), ",
-                row.practice.agreements,
-            ),
-            rx.el.p("At most ", rx.el.strong(row.live.highest), ".", class_name="muted"),
+            _standing("Real incidents", row.live),
+            _standing("Practice incidents", row.practice),
             rows(row.history, _change, rx.el.p("No changes yet.", class_name="muted"), ordered=True),
         ),
         data_action=row.action,
@@ -144,10 +134,15 @@ def _class(row: TrustClassRow) -> rx.Component:
     )
 
 
+def _standing(incidents: str, cell: TrustCell) -> rx.Component:
+    level = rx.match(cell.level, *LEVELS.items(), "")
+    return rx.el.p(rx.el.strong(f"{incidents}: "), level, ". ", cell.agreements, ". ", cell.reason)
+
+
 def _level(cell: TrustCell) -> rx.Component:
     steps = (
         rx.cond(cell.level == level, chip(word, level, "trust-level"), rx.el.span(word, aria_hidden="true"))
-        for level, word in _LEVELS.items()
+        for level, word in LEVELS.items()
     )
     return rx.el.span(*steps, class_name="trust-steps")
 
@@ -161,11 +156,11 @@ def _change(row: TrustChangeRow) -> rx.Component:
 def advice(incident: rx.Var[str] | str) -> rx.Component:
     """The form to say whether a plan that was only recorded or recommended was right, which affects the trust level."""
     return rx.el.div(
-        rx.el.h3("This plan was only recorded or recommended. Was it right?"),
+        rx.el.h3("This action was only recorded or recommended. Was it the right fix?"),
         for_operators(
             control_form(
                 hidden("incident", incident),
-                choice("The plan was", "right", [("yes", "right"), ("no", "wrong")]),
+                choice("The action was", "right", [("yes", "right"), ("no", "wrong")]),
                 reason(),
                 submit("Send", "advice", "secondary"),
                 on_submit=ControlState.report_advice,
@@ -183,7 +178,9 @@ def quarantined() -> rx.Component:
         LiveState.quarantined,
         panel(
             "Quarantined agents",
-            rx.el.p("Their votes do not count in real incidents. 4 of 5 votes are still needed.", class_name="muted"),
+            rx.el.p(
+                "Their votes do not count in real incidents. A decision still needs 4 of 5 votes.", class_name="muted"
+            ),
             rx.el.ul(rx.foreach(LiveState.quarantined, _quarantined), class_name="rows"),
             outcome("quarantined"),
             name="quarantined",
@@ -227,7 +224,10 @@ def faults() -> rx.Component:
 def _fault(row: FaultRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(
-            rx.el.strong(row.label), " ", chip(row.fault, "unmet", "status"), " on purpose, also in real incidents"
+            rx.el.strong(row.label),
+            " ",
+            chip(row.fault, "unmet", "status"),
+            (" (injected on purpose; it also affects real incidents)"),
         ),
         for_operators(
             control_form(

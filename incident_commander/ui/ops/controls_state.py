@@ -13,6 +13,7 @@ from ...domain.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from ...response.assignment import take
 from ...response.pending_approval import PendingApproval
 from ...views.operations import Operations
+from ...views.operator import change_text
 from ..operator import TOAST, OperatorState, act
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
@@ -79,7 +80,7 @@ class ControlState(OperatorState):
             action, level = _choice(CLASSES, form, "action"), _choice(LEVELS, form, "level")
             world = _choice(BY_NAME, form, "world")
             change = await operations.trust.put(action, world, level, by, reason_of(_field(form, "reason")))
-            return f"{change.action}, {change.world}: {change.before} before, {change.after} now."
+            return change_text(change)
 
         await act(self, "trust", work)
 
@@ -90,7 +91,7 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             voter = _choice(BY_VOTER, form, "voter")
             await operations.quarantine.release(voter, by, reason_of(_field(form, "reason")))
-            return f"The {voter} agent's votes count again."
+            return f"The {voter} agent is released, and its votes count again."
 
         await act(self, "quarantined", work)
 
@@ -101,7 +102,7 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             voter = _choice(BY_VOTER, form, "voter")
             await operations.faults.inject(voter, None, by, reason_of(_field(form, "reason")))
-            return f"The fault of the {voter} agent is removed."
+            return f"The injected fault was removed from the {voter} agent."
 
         await act(self, "faults", work)
 
@@ -112,8 +113,8 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             incident, right = IncidentId(_field(form, "incident")), _choice({"yes": True, "no": False}, form, "right")
             change = await operations.trust.report(incident, right, by, reason_of(_field(form, "reason")))
-            unchanged = "Nothing changed: this was answered before, or does not count at this level."
-            return unchanged if change is None else f"Counted: {change.cause}."
+            unchanged = "Nothing changed. This action was already rated, or ratings do not count at its trust level."
+            return unchanged if change is None else change_text(change)
 
         await act(self, "advice", work)
 

@@ -58,7 +58,7 @@ def draw_reliability(held: HeldView) -> ChartView:
     if not held.bands:
         return ChartView()
     points = [f"{band.stated * WIDTH:.1f} {(1.0 - band.true_share) * HEIGHT:.1f}" for band in held.bands]
-    ticks = tuple(Tick(at=at, text=f"{at} %") for at in range(0, 101, 25))
+    ticks = tuple(Tick(at=at, text=f"{at}%") for at in range(0, 101, 25))
     return ChartView(
         name="reliability",
         title=f"Stated probability (horizontal) and share that came true (vertical): {held.name}",

@@ -24,8 +24,6 @@ from .plots import plots
 from .topology import topology_view
 
 _LATEST = 5
-_PLAIN_WORDS = {"no quorum": "no agreement", "the quorum": "the agents", "ballot": "vote", "a certified": "an agreed"}
-"""The ledger keeps the words of the consensus; the engineer on call gets everyday ones."""
 
 
 def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
@@ -144,9 +142,7 @@ def _varied(evidence: tuple[EvidenceRow, ...]) -> tuple[EvidenceRow, ...]:
 def _timeline(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     """The newest events, and all notes however old they are; the newest first."""
     notes = [event for event in record.events[:-TIMELINE_ROWS] if event.kind == "incident.noted"]
-    return tuple(
-        _plain(timeline_row(event, record.all_plans)) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:]))
-    )
+    return tuple(timeline_row(event, record.all_plans) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:])))
 
 
 def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
@@ -156,10 +152,3 @@ def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
         if row.tone not in ("quiet", "plain") and row.kind not in ("round.opened", "quorum.failed"):
             found.setdefault(row.title + row.detail, row)
     return tuple(found.values())[:_LATEST]
-
-
-def _plain(row: TimelineRow) -> TimelineRow:
-    detail = row.detail
-    for term, word in _PLAIN_WORDS.items() if row.actor in ("response", "consensus") else ():
-        detail = detail.replace(term, word)
-    return row.updated({"detail": detail})

@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterable
 from datetime import timedelta
 
+from ...agents.plan_reason import plan_reason
 from ...domain.alert import Alert
 from ...domain.ballot import Judgement, SignedBallot
 from ...domain.base import Value
@@ -156,7 +157,7 @@ def _anomaly(recording: Recording, record: IncidentRecord, anomaly: Anomaly) -> 
 
 def _names(evidence: Evidence, anomaly: Anomaly) -> bool:
     """Whether an observation is about the anomaly's metric, which only its text names."""
-    return text.metric_text(anomaly.metric) in evidence.what
+    return text.mentions_metric(evidence.what, anomaly.metric, anomaly.service)
 
 
 def _hypothesis(recording: Recording, hypothesis: Hypothesis) -> EvidenceView:
@@ -197,7 +198,7 @@ def _plan(recording: Recording, plan: Plan) -> EvidenceView:
     checks = (FactRow(name=f"Check {place}", text=text.check_text(each)) for place, each in enumerate(plan.checks, 1))
     return EvidenceView(
         facts=(
-            FactRow(name="Rationale", text=plan.rationale),
+            FactRow(name="Reason", text=plan_reason(plan, recording.record.diagnosis if recording.record else None)),
             FactRow(name="Undo", text=text.action_text(plan.undo) if plan.undo else "cannot be undone"),
             *checks,
             FactRow(name="Digest", text=plan.digest),

@@ -144,7 +144,7 @@ class RefreshInstances(Operation[AutoScalingGroup, Refresh, RefreshedAfter]):
     def judge(self, start: Refresh, goal: RefreshedAfter, now: Refresh) -> Progress:
         if now.id == goal.id:
             return Progress(state="untouched", detail="no new refresh has started")
-        seen = f"refresh {now.id} is {now.status}, {now.percent} % done"
+        seen = f"refresh {now.id} is {now.status}, {now.percent}% done"
         if now.status == "Successful":
             return Progress(state="done", detail=seen)
         ended = now.status in ("Failed", "Cancelled", "RollbackFailed", "RollbackSuccessful")

@@ -31,8 +31,8 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
         instances = sorted(every, key=lambda each: each.id not in names.given)[:MOST_INSTANCES]
         gaps: dict[str, Gap] = {}
         if len(every) > MOST_INSTANCES:
-            reason = f"{place.name}: load and storage are read of {MOST_INSTANCES} of {len(every)} RDS instances"
-            gaps[reason] = Gap(signal="logs", reason=reason, remedy="list those that matter under [names]")
+            reason = f"{place.name}: load and storage are read for only {MOST_INSTANCES} of {len(every)} RDS instances"
+            gaps[reason] = Gap(signal="logs", reason=reason, remedy="list the important instances under [names]")
 
         async def part(reading: Awaitable[tuple[LogRecord, ...]], what: str) -> tuple[LogRecord, ...]:
             try:

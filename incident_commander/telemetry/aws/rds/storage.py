@@ -85,6 +85,6 @@ def _forecast(db: DbInstance, pages: Sequence[_Result], trend: _Trend) -> str:
         return ""
     scaling = f"can grow it to {db.most_gib} GiB" if db.most_gib > db.gib else "is off or at its maximum"
     return (
-        f"{db.id} has {free[-1]:.1f} of {db.gib} GiB free and uses {forecast.slope * 3600:.3g} GiB an hour, "
-        f"so it lasts about {text.duration(forecast.seconds)}; storage autoscaling {scaling}"
+        f"{db.id} has {free[-1]:.1f} of {db.gib} GiB free and uses {forecast.slope * 3600:.3g} GiB per hour, so it "
+        f"will be full in about {text.duration(forecast.seconds)}. Storage autoscaling {scaling}"
     )

@@ -1,0 +1,26 @@
+"""Explains a plan to people. A plan's own `rationale` is part of its signed digest, so its wording is fixed."""
+
+from ..actions.catalogue import load_catalogue
+from ..domain.findings import Diagnosis
+from ..domain.plan import Plan
+from ..domain.texts import wording as text
+from ..domain.texts.fault_texts import cause_phrase
+
+
+def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
+    """What a plan does and which cause it is meant to fix; for a person's order, the reason that they gave."""
+    if plan.action is None:
+        return "This is the right choice if nothing is wrong, or if no available action would help."
+    if plan.addresses is None:
+        return text.as_sentence(plan.rationale)
+    does, target = load_catalogue()[plan.action.name].description, plan.action.target
+    if plan.addresses == "unknown":
+        return f"{does} {target} shows symptoms, but the cause is unknown."
+    causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
+    # An attack is blocked at the edge, so there the target is not the attacked service.
+    elsewhere = causes[0] if causes and plan.action.name == "block_sources" else None
+    cause = next((each for each in causes if each.service == target), elsewhere)
+    if cause is None:
+        return f"{does} The suspected cause is {cause_phrase(plan.addresses, target)}."
+    likely = text.share(cause.probability)
+    return f"{does} The suspected cause is {cause_phrase(cause.fault, cause.service)} ({likely} likely)."
