@@ -249,7 +249,7 @@ class _Weighing:
         if kind == "service" and value in self._ways and (tie.open or len(self._ways[value]) <= 2):
             way = self._ways[value]
             calls = len(way) - 1
-            apart = f"The services are {calls} hop{'s' if calls > 1 else ''} apart ({' – '.join(way)})."
+            apart = f"The services are {calls} hop{'s' if calls > 1 else ''} apart ({', '.join(way)})."
             return self._near(7.0 - calls / 2, apart, tie, gap)
         if kind == "machine":
             if asked:

@@ -231,7 +231,7 @@ class Intake:
             if read is None:
                 read = self._topologies[run] = await _topology(environment)
             topology, missing = read
-            note = "; ".join(part for part in (note, missing) if part)
+            note = " ".join(part for part in (note, missing) if part)
         return Context(run, environment.clock, await environment.clock.now(), topology, note)
 
 

@@ -21,7 +21,7 @@ from ..domain.ports import (
 )
 from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Signal, Span, Topology, Window
 
-_REMEDY = "connect one as docs/telemetry.md shows; without it, a person may have to decide"
+_REMEDY = "connect one on the set-up page"
 
 
 class WallClock:
@@ -122,7 +122,7 @@ def live_environment(
 
 def blindfolded(environment: Environment, signals: frozenset[Signal]) -> Environment:
     """The same environment without some signals, to measure how they affect the conclusions."""
-    nothing = NoTelemetry("{signal} were kept back for this measurement", "measure without `--without`")
+    nothing = NoTelemetry("{signal} were withheld for this measurement", "measure without `--without`")
     return replace(
         environment,
         metrics=nothing if "metrics" in signals else environment.metrics,
