@@ -89,28 +89,28 @@ def test_an_installation_verifies_by_its_own_keys(installation: Installation) ->
     assert done.returncode == 0
     told = json.loads(done.stdout)
     assert told["holds"] is True
-    assert {finding["name"] for finding in told["findings"]} >= {"Plan digest computed again", "Votes counted again"}
+    assert {finding["name"] for finding in told["findings"]} >= {"Plan digest matches", "Votes recounted"}
 
 
 @pytest.mark.parametrize(
     ("where", "to", "says"),
     [
-        (("plan", "rationale"), "restart orders, and more", "FAILS Plan digest computed again"),
-        (("certificate", "plan_digest"), "0" * 64, "FAILS Plan digest computed again"),
+        (("plan", "rationale"), "restart orders, and more", "FAILS Plan digest matches"),
+        (("certificate", "plan_digest"), "0" * 64, "FAILS Plan digest matches"),
         (
             ("certificate", "ballots", 2, "ballot", "judgement", "confidence"),
             0.9,
-            "FAILS Signature of prediction: the signature is not the key's over this ballot",
+            "FAILS Signature of prediction: The signature does not match the ballot.",
         ),
         (("certificate", "incident_id"), "inc-2", "does not count: replayed"),
         (("certificate", "round"), 2, "does not count: replayed"),
-        (("certificate", "rule", "required"), 3, "3 required; here n = 5, f = 1, 4 required"),
-        (("certificate", "rule", "weights", "detection"), 0.3, "other weights of detection"),
+        (("certificate", "rule", "required"), 3, "3 votes. This installation has n = 5, f = 1 and requires 4."),
+        (("certificate", "rule", "weights", "detection"), 0.3, "The weights of detection differ."),
         (("certificate", "ballots"), [], "its ballots are no quorum"),
         (
             ("certificate", "ballots", 0, "public_key"),
             "A" * 43 + "=",
-            "FAILS Signature of detection: the key AAAAAAAAAAAA… is not the one known of detection",
+            "FAILS Signature of detection: The key AAAAAAAAAAAA… does not belong to the detection agent.",
         ),
     ],
 )
@@ -127,7 +127,7 @@ def test_it_does_not_hold_by_the_keys_of_another_installation(installation: Inst
     Keyring.load(FileKeys(tmp_path / "keys"), tmp_path / "keys")
     done = installation.run("verify", installation.file, "--keys", tmp_path / "keys")
     assert done.returncode == 1
-    assert done.stdout.count("is not the one known of") == 5
+    assert done.stdout.count("does not belong to the") == 5
 
 
 def test_a_voter_whose_key_is_not_known_is_told(installation: Installation, tmp_path: Path) -> None:
@@ -136,7 +136,7 @@ def test_a_voter_whose_key_is_not_known_is_told(installation: Installation, tmp_
     (tmp_path / "keys.json").write_text(json.dumps(known))
     done = installation.run("verify", installation.file, "--keys", tmp_path / "keys.json")
     assert done.returncode == 1
-    assert "FAILS Signature of resolution: no key of resolution is known here" in done.stdout
+    assert "FAILS Signature of resolution: This installation has no key for the resolution agent." in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     page = viewer.open("/ops/practice")
     incident, plan = waiting(server, start_for_a_person(page, SCENARIO, SEED))
     question = question_of(page, incident)
-    for said in ("Cannot be undone", "practice-irreversible", "voters", "Checks after the action", plan):
+    for said in ("Cannot be undone", "practice-irreversible", "agents agree", "Checks after the action", plan):
         expect(question).to_contain_text(said)
     expect(press(page, "Approve").get_by_text("Sign in to answer")).to_be_visible()
     expect(press(page).get_by_role("button", name="Approve")).to_have_count(0)

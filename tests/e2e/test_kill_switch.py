@@ -61,7 +61,7 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
     sign_in(acting)
     throw(acting, "Stop all actions", "a migration runs")
     for page in (acting, watching):
-        expect(page.locator("#kill-banner")).to_contain_text("Switched on by Ada Lovelace")
+        expect(page.locator("#kill-banner")).to_contain_text("Turned on by Ada Lovelace")
         expect(page.locator("#kill-banner")).to_contain_text("a migration runs")
         assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
     expect(acting.locator("#notice")).to_contain_text("The kill switch is on.")
@@ -75,7 +75,7 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
     throw(acting, "Allow actions again", "the migration is done")
     for page in (acting, watching):
         expect(page.locator("#kill-banner")).to_have_count(0)
-        expect(page.locator("#kill-switch")).to_contain_text("Switched off by Ada Lovelace")
+        expect(page.locator("#kill-switch")).to_contain_text("Turned off by Ada Lovelace")
     acting.get_by_role("link", name="Practice").click()
     went_on = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert went_on["status"] == "resolved", reasons(released, went_on["id"])
@@ -105,7 +105,7 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
         row = watching.locator("#trust li[data-action=block_sources]")
         expect(row.locator(".trust-level")).to_have_attribute("data-state", level)
     row.locator("summary").click()
-    expect(row).to_contain_text("observe to approve, set by hand by Ada Lovelace")
+    expect(row).to_contain_text("Ada Lovelace set the level to Approve.")
     expect(row).to_contain_text("we learn what it would do")
     trust.get_by_label("Class").select_option("restart")
     trust.get_by_label("Level").select_option("auto")

@@ -60,7 +60,7 @@ def test_from_an_invitation_to_a_revocation(issuer, server, viewer, axe):
 
     tab = page.context.new_page()
     tab.goto(f"{server.url}/ops/account")
-    press(tab, "New token").get_by_label("What it is for").fill("a script")
+    press(tab, "New token").get_by_label("Token name").fill("a script")
     press(tab).get_by_label("read").check()
     press(tab, "Create token")
     token = {"Authorization": f"Bearer {tab.locator('#secret code').inner_text()}"}

@@ -42,7 +42,9 @@ async def test_what_fails_together_in_a_namespace_is_one_incident(bench: IntakeB
     await bench.fire(named("ManyErrors", namespace="billing", service="billing-api"), minute=9)
     assert await services(bench) == [{"tickets-db", "tickets-api", "tickets-web"}, {"billing-api"}]
     *_, event = await bench.events((await bench.incidents())[0])
-    assert event.payload["reason"].startswith("shares namespace 'tickets' and 'tickets' in its name, began 7 min from")  # type: ignore[union-attr]
+    assert event.payload["reason"].startswith(  # type: ignore[union-attr]
+        "The alerts share the namespace 'tickets' and 'tickets' in their names. It started within 7 min of"
+    )
 
 
 async def test_services_of_one_name_in_two_namespaces_are_two(bench: IntakeBench) -> None:
@@ -127,7 +129,10 @@ async def test_a_worse_alert_that_joins_changes_severity_services_and_title(benc
     assert (incident.severity, incident.services) == ("critical", ("seats", "tickets-seats-db"))
     assert incident.title == "DatabaseDown on tickets-seats-db"
     *_, event = await bench.events(incident)
-    assert event.payload["changes"] == ["severity medium became critical", "tickets-seats-db is affected too"]
+    assert event.payload["changes"] == [
+        "The severity rose from medium to critical.",
+        "tickets-seats-db is also affected.",
+    ]
 
 
 async def test_a_machine_and_what_runs_on_it_are_one_incident(bench: IntakeBench) -> None:
@@ -154,7 +159,7 @@ async def test_an_alert_that_fires_again_soon_reopens_its_incident(bench: Intake
     assert (incident.status, incident.ended_at, outcome.incident_id) == ("open", None, incident.id)
     assert bench.called == [incident.id, incident.id]
     reasons = [str(event.payload.get("reason")) for event in await bench.events(incident)]
-    assert "'ProbeFailed' fires 15 min after the end: this trouble comes and goes" in reasons
+    assert "ProbeFailed fired 15 min after the incident ended. The problem is intermittent." in reasons
 
 
 async def test_an_alert_that_fires_again_joins_what_goes_on_rather_than_what_was_over(bench: IntakeBench) -> None:
@@ -187,7 +192,7 @@ async def test_other_trouble_moments_after_the_end_shows_that_it_was_not_over(
     assert len(found) == incidents
     if incidents == 1:
         reasons = [str(event.payload.get("reason")) for event in await bench.events(found[0])]
-        assert "'ManyErrors' fires 2 min after the end: it was not over" in reasons
+        assert "ManyErrors fired 2 min after the incident ended. The problem had not ended." in reasons
 
 
 async def test_an_alert_joins_what_ended_last_rather_than_its_own_older_incident(bench: IntakeBench) -> None:

@@ -37,7 +37,7 @@ async def test_a_heartbeat_that_stops_is_one_incident_until_it_comes_again(bench
     await sweep(bench, 34)
     await sweep(bench, 35)
     (incident,) = await bench.incidents()
-    assert incident.title == "Watchdog stopped: Watchdog proves that alerts arrive, and was last received at 12:15 UTC"
+    assert incident.title == "Watchdog stopped: The heartbeat alert Watchdog was last received at 12:15 UTC"
     assert bench.called == [incident.id]
     await beat(bench, 50)
     async with bench.database.read() as unit:
@@ -82,7 +82,7 @@ async def test_an_alert_whose_sender_is_silent_goes_on_and_says_since_when(bench
     assert incident.no_news_since == at(0)
     events = await bench.events(incident)
     assert [event.kind for event in events].count("sender.silent") == 1
-    assert "no news since 01 Mar 2026, 12:00 UTC" in str(events[-1].payload["reason"])
+    assert "has sent nothing since 01 Mar 2026, 12:00 UTC" in str(events[-1].payload["reason"])
     await send(bench, 22, "DiskFull")
     (incident,) = await bench.incidents()
     assert incident.no_news_since is None

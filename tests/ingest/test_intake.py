@@ -115,7 +115,7 @@ async def test_a_firing_alert_opens_an_incident_and_calls_for_a_response(bench: 
         "open", "critical", ("checkout",), ("alertmanager",),
     )  # fmt: skip
     assert (incident.began_at, incident.opened_at, incident.clock) == (NOON, NOON + MINUTE, "wall")
-    assert await bench.groupings(incident) == ("opens this incident",)
+    assert await bench.groupings(incident) == ("This alert opened the incident.",)
     assert await bench.kinds() == ["incident.opened", "alert.grouped"]
 
 
@@ -132,7 +132,7 @@ async def test_a_mere_re_sending_leaves_no_event(bench: Bench) -> None:
 async def test_a_changed_text_is_told(bench: Bench) -> None:
     await bench.accept(alert(summary="some fail"))
     await bench.accept(alert(summary="all fail"))
-    assert (await bench.events())[-1].payload["reason"] == "its text changed"
+    assert (await bench.events())[-1].payload["reason"] == "The alert's text changed."
 
 
 async def test_one_alert_through_two_doors_is_one_incident_with_two_sources(bench: Bench) -> None:
@@ -208,7 +208,7 @@ async def test_an_alert_that_fires_again_goes_on_in_its_unfinished_incident(benc
     await bench.accept(alert())
     await bench.accept(alert(status="resolved", ends_at=NOON))
     assert await bench.accept(alert(starts_at=NOON + MINUTE)) == ["resent"]
-    assert (await bench.events())[-1].payload["reason"] == "fires again after it was resolved"
+    assert (await bench.events())[-1].payload["reason"] == "The alert is firing again after it was resolved."
     assert await bench.firing() == 1
 
 
@@ -253,7 +253,7 @@ async def test_an_alert_that_begins_anew_while_a_person_has_its_incident_goes_on
         (alert("Slow", "checkout", starts_at=NOON + 2 * MINUTE), "same service 'checkout', began 2 min from"),
         (alert("Slow", "db", starts_at=NOON + timedelta(seconds=90)), "2 calls apart (db - payments - checkout)"),
         (alert("Slow", "edge", starts_at=NOON), "1 call apart (edge - checkout), began 0 s from 'HighErrorRate'"),
-        (alert("Slow", None, node="n1", zone="z"), "'n1' is where it runs"),
+        (alert("Slow", None, node="n1", zone="z"), "An affected service runs on n1."),
     ],
 )
 async def test_related_alerts_join_and_the_reason_says_why(bench: Bench, second: Alert, reason: str) -> None:
@@ -331,7 +331,7 @@ async def test_without_a_topology_alerts_are_grouped_by_service_and_the_fault_is
 async def test_that_no_topology_is_configured_is_no_fault_to_tell_with_each_alert(bench: Bench) -> None:
     bench.worlds.topology = NoTelemetry()
     await bench.accept(alert())
-    assert await bench.groupings(await bench.only_incident()) == ("opens this incident",)
+    assert await bench.groupings(await bench.only_incident()) == ("This alert opened the incident.",)
 
 
 async def test_a_response_that_cannot_start_does_not_lose_the_alert(bench: Bench) -> None:

@@ -53,7 +53,7 @@ async def test_merged_incidents_are_one_and_later_alerts_of_their_rules_too(benc
     await again(bench, ERRORS, TAPE, minute=3000)
     assert (await alerts(bench))[2:] == [{"ManyErrors", "TapeFull"}]
     *_, event = await bench.events((await bench.incidents())[-1])
-    assert "Ada joined it with 'ManyErrors' before (errors fill the tape)" in str(event.payload["reason"])
+    assert "Ada grouped this alert with ManyErrors before (errors fill the tape)" in str(event.payload["reason"])
 
 
 async def test_a_split_alert_has_its_own_incident_and_so_have_later_ones(bench: IntakeBench) -> None:

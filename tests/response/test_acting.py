@@ -38,9 +38,13 @@ async def test_an_action_that_is_done_and_proven_is_done_once(tmp_path: Path) ->
     ("ended", "said", "title"),
     [
         ("refused", "the action was not applied", "Action not applied"),
-        ("dry_run", "the action was only rehearsed, nothing was done", "Action only rehearsed"),
-        ("half_done", "the action is half done, and is not taken back by itself", "Action half done"),
-        ("unknown", "it is not known whether the action was done", "Action outcome unknown"),
+        ("dry_run", "The action was a dry run, so nothing was changed.", "Action only rehearsed"),
+        (
+            "half_done",
+            "The action was only partly applied and will not be rolled back automatically.",
+            "Action half done",
+        ),
+        ("unknown", "It is unknown whether the action was applied.", "Action outcome unknown"),
     ],
 )
 async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_person(
@@ -85,7 +89,7 @@ async def test_an_outcome_that_stays_unknown_is_told_to_a_person(tmp_path: Path)
         world.hands.actions = [NEVER]
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert await reason(world) == f"it is not known whether the action was done: {NEVER}"
+        assert await reason(world) == f"It is unknown whether the action was applied. Details: {NEVER}."
         assert len(world.hands.asked) == 1 + len(ASK_AGAIN_AFTER)
         assert "Action outcome unknown" in await titles(world)
         assert (record.receipt, record.actions_taken) == (None, ())
@@ -119,25 +123,33 @@ async def test_what_did_not_help_is_taken_back_and_then_told_to_a_person(tmp_pat
         record = await world.run()
         assert record.incident.status == "escalated"
         said = await reason(world)
-        assert said.startswith("the fix did not prove itself: not latency_p99_ms of orders below 100 ms for 60 s by ")
-        assert "; it was 400 ms at last; it was taken back; " in said
+        assert said.startswith("The fix did not work. Latency p99 of orders did not stay below 100 ms for 1 min by ")
+        assert "Its last value was 400 ms. The action was rolled back. " in said
         undone = record.latest("rollback.received")
         assert undone is not None
         assert undone.payload["action"] == {"name": "scale_out", "target": "orders", "arguments": {"factor": 0.5}}
         (requested,) = [row for row in await world.timeline() if row.title.startswith("Rollback requested")]
         assert requested.title == "Rollback requested: Scale out orders (factor 0.5)"
-        assert requested.detail.startswith("the fix did not prove itself: ")
+        assert requested.detail.startswith("The fix did not work. ")
 
 
 @pytest.mark.parametrize(
     ("answer", "said", "title"),
     [
-        (ActionFailed("changed by somebody else"), "taking it back was refused: changed by", "Rollback refused"),
-        (Refused("the kill switch is on"), "taking it back was refused: the kill switch is on", "Rollback refused"),
-        (NEVER, "it is not known whether it was taken back: the answer was lost", "Rollback outcome unknown"),
-        ("half_done", "taking it back is half done: the world says half_done", "Rollback half done"),
-        ("refused", "taking it back was not applied: the world says refused", "Rollback not applied"),
-        ("unknown", "it is not known whether it was taken back: the world says unknown", "Rollback outcome unknown"),
+        (ActionFailed("changed by somebody else"), "The rollback was refused: changed by", "Rollback refused"),
+        (Refused("the kill switch is on"), "The rollback was refused: the kill switch is on", "Rollback refused"),
+        (
+            NEVER,
+            "It is unknown whether the action was rolled back. Details: the answer was lost",
+            "Rollback outcome unknown",
+        ),
+        ("half_done", "The rollback was only partly applied. Details: the world says half_done", "Rollback half done"),
+        ("refused", "The rollback was not applied. Details: the world says refused", "Rollback not applied"),
+        (
+            "unknown",
+            "It is unknown whether the action was rolled back. Details: the world says unknown",
+            "Rollback outcome unknown",
+        ),
     ],
 )
 async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_wanted(
@@ -149,7 +161,7 @@ async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_
         record = await world.run()
         assert record.incident.status == "escalated"
         told = await reason(world)
-        assert told.startswith("the fix did not prove itself: ")
+        assert told.startswith("The fix did not work. ")
         assert said in told
         assert any(each.startswith(title) for each in await titles(world))
         update = communication.draft_update("escalated", record.incident, record.events)
@@ -166,7 +178,7 @@ async def test_a_rollback_that_was_cut_off_is_not_asked_for_twice(tmp_path: Path
         assert await world.trusted("scale_out") == "advise", "before it is taken back, which may last"
         record = await world.run("verify")
         assert record.incident.status == "escalated"
-        assert "scale_out is trusted less from now on: approve before, advise now" in await reason(world)
+        assert "The trust level for scale out was lowered from approve to advise." in await reason(world)
         kinds = [event.kind for event in record.events]
         assert (kinds.count("rollback.requested"), kinds.count("rollback.received")) == (1, 1)
         assert len([event for event in record.of_kind("check.judged") if not event.payload["met"]]) == 1
@@ -179,7 +191,9 @@ async def test_without_hands_any_more_unmet_checks_are_never_called_met(tmp_path
         world.handless = True
         record = await world.run("verify")
         assert record.incident.status == "escalated"
-        assert "; there is nothing here any more that could take it back" in await reason(world)
+        assert "The action cannot be rolled back, because no cluster or AWS account is connected." in await reason(
+            world
+        )
 
 
 async def test_what_nothing_takes_back_is_left_and_said_to_be(tmp_path: Path) -> None:
@@ -187,5 +201,5 @@ async def test_what_nothing_takes_back_is_left_and_said_to_be(tmp_path: Path) ->
         unhelpful(world)
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert "; nothing takes this action back" in await reason(world)
+        assert "This action cannot be rolled back." in await reason(world)
         assert len(world.hands.asked) == 1

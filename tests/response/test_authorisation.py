@@ -23,9 +23,9 @@ def test_a_plan_for_a_known_cause_may_run_once_policy_agrees() -> None:
 @pytest.mark.parametrize(
     ("plan", "found", "reason"),
     [
-        (DO_NOTHING, DIAGNOSIS, "do nothing and to tell a person"),
-        (RAISE_POOL, Diagnosis(verdict="inconclusive"), "the cause is inconclusive"),
-        (RAISE_POOL, None, "the cause is inconclusive"),
+        (DO_NOTHING, DIAGNOSIS, "take no action and to notify a person"),
+        (RAISE_POOL, Diagnosis(verdict="inconclusive"), "the root cause is uncertain"),
+        (RAISE_POOL, None, "the root cause is uncertain"),
     ],
 )
 def test_doing_nothing_and_an_unknown_cause_are_left_to_a_person(
@@ -37,7 +37,7 @@ def test_doing_nothing_and_an_unknown_cause_are_left_to_a_person(
 def test_what_a_person_denied_is_not_done_with_other_arguments_either() -> None:
     denied = approval(RAISE_POOL, answer="denied", reason="it restarts the database")
     told = events(PROPOSED, ("approval.answered", "ana", denied.model_dump(mode="json"), 20.0))
-    reason = "ana denied this for this incident: it restarts the database"
+    reason = "ana already denied this action for this incident: it restarts the database."
     assert refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told)) == reason
 
 
@@ -49,16 +49,20 @@ def test_what_did_not_help_is_not_tried_again() -> None:
         ("check.judged", "verification", unmet.model_dump(mode="json"), 30.0),
     )
     reason = refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told))
-    assert reason.endswith("was tried before and did not help: the pool is still full")
+    assert reason.startswith("This action was already tried and did not help: ")
+    assert reason.endswith("The pool is still full.")
 
 
 @pytest.mark.parametrize(
     ("decided", "reason"),
     [
         (Authorisation(decision="needs_approval", rule="hours", reason="it is night"), ""),
-        (Authorisation(decision="deny", rule="freeze", reason="sale"), "it is not allowed by 'freeze': sale"),
-        (Authorisation(decision="deny", rule="trust", reason="new", trust="advise"), "for a person to carry out: "),
-        (Authorisation(decision="deny", rule="trust", reason="new", trust="observe"), "only observed, nothing is"),
+        (Authorisation(decision="deny", rule="freeze", reason="sale"), "The action is not allowed. Sale."),
+        (Authorisation(decision="deny", rule="trust", reason="new", trust="advise"), "Recommended action: "),
+        (
+            Authorisation(decision="deny", rule="trust", reason="new", trust="observe"),
+            "The agents would have run this action: ",
+        ),
     ],
 )
 def test_a_refusal_by_policy_says_what_is_left_for_a_person(decided: Authorisation, reason: str) -> None:

@@ -40,7 +40,7 @@ async def test_an_incident_whose_alert_fires_on_is_not_over_and_is_investigated_
     assert record.incident.status == "escalated"
     assert record.incident.ended_at is None
     assert len(record.of_kind("diagnosis.made")) == 2
-    assert "alerts still fire" in reasons(record)[-1]
+    assert "Alerts are still firing" in reasons(record)[-1]
     assert record.latest("postmortem.written") is None
 
 
@@ -52,8 +52,8 @@ async def test_an_incident_is_over_once_its_alert_is_resolved_after_a_person_was
         record = await ended(serving, incident_id)
     assert record.incident.status == "closed"
     assert record.incident.ended_at is not None
-    assert reasons(record) == ["no alert fires any more"]
-    assert record.status_reason == "every alert went away before anything was done"
+    assert reasons(record) == ["All alerts have cleared."]
+    assert record.status_reason == "All alerts cleared before any action was taken."
     assert record.latest("postmortem.written") is not None
 
 
@@ -65,7 +65,7 @@ async def test_an_alert_that_joins_reopens_the_question(home: Home, monkeypatch:
         await handed_over(serving, incident_id)
         assert await post(serving, {**LABELS, "alertname": "HighLatency"}) == [incident_id]
         record = await handed_over(serving, incident_id, investigations=2)
-    assert reasons(record) == ["an alert joined: HighLatency of checkout"]
+    assert reasons(record) == ["A new alert joined the incident: HighLatency on checkout."]
 
 
 async def test_an_incident_that_is_opened_again_is_followed_as_closely_as_a_new_one(
@@ -83,8 +83,8 @@ async def test_an_incident_that_is_opened_again_is_followed_as_closely_as_a_new_
             await unit.incidents.update(before.incident.model_copy(update={"opened_at": long_ago}))
         assert await post(serving, LABELS) == [incident_id]
         record = await handed_over(serving, incident_id, investigations=len(before.investigations) + 2)
-    assert "comes and goes" in reasons(record)[-2]
-    assert "alerts still fire after" in reasons(record)[-1]
+    assert "intermittent" in reasons(record)[-2]
+    assert "Alerts are still firing after" in reasons(record)[-1]
 
 
 async def test_a_person_closes_an_incident_whose_alert_fires_on(home: Home) -> None:
@@ -104,7 +104,7 @@ async def test_a_person_asks_for_another_investigation(home: Home) -> None:
         await handed_over(serving, incident_id)
         await serving.manual.investigate(incident_id, "Ada", "the logs are back")
         record = await handed_over(serving, incident_id, investigations=2)
-    assert reasons(record) == ["Ada asked for it: the logs are back"]
+    assert reasons(record) == ["Ada requested a new investigation: the logs are back"]
 
 
 async def test_a_source_that_answers_again_is_a_reason_to_look_again(

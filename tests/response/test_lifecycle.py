@@ -79,10 +79,10 @@ async def test_a_practice_run_taken_up_before_its_first_alert_has_its_incident_a
     [
         (
             OutcomeUnknown("the answer was lost; look at it"),
-            "it is not known whether the action was done: the",
+            "It is unknown whether the action was applied. Details: the",
         ),
-        (ActionFailed("it is being deployed already"), "the action was refused: it is being deployed already"),
-        (RuntimeError("a bug"), "the response failed and goes no further: .*RuntimeError: a bug"),
+        (ActionFailed("it is being deployed already"), "The action was refused: it is being deployed already"),
+        (RuntimeError("a bug"), "The automatic response stopped because of an internal error: .*RuntimeError: a bug"),
     ],
 )
 async def test_whatever_hands_do_the_incident_ends_with_a_person_and_the_reason(

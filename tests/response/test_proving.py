@@ -48,8 +48,8 @@ async def test_a_guard_that_gets_worse_takes_the_action_back_at_once_and_is_told
         record = await world.run()
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "guard violated: it got worse: not error_ratio of gateway below 15 % for 60 s, and was 10 % before the "
-            "action; it was taken back; "
+            "A safety check failed. Error ratio of gateway got worse and did not stay below 15%. Before the action "
+            "it was 10%. The action was rolled back. "
         )
         requested = record.latest("rollback.requested")
         assert requested is not None
@@ -77,8 +77,8 @@ async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: 
         record = await world.run()
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "whether the fix worked could not be seen: no sample of latency_p99_ms of orders came after the action: "
-            "access was denied; allow it; it was taken back; "
+            "The fix could not be verified. Latency p99 of orders has no data since the action: access was denied; "
+            "allow it. The action was rolled back. "
         )
         assert any(each.startswith("Check not seen: ") for each in await titles(world))
 
@@ -88,7 +88,7 @@ async def test_a_guard_that_cannot_be_seen_to_the_end_does_not_count_as_held(tmp
         world.gauges.gone_after = 90.0  # the promise is kept by then
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert "whether the fix worked could not be seen: " in await reason(world)
+        assert "The fix could not be verified. " in await reason(world)
 
 
 async def test_what_a_source_leaves_out_is_said_to_be_missing_and_why(tmp_path: Path) -> None:
@@ -98,8 +98,8 @@ async def test_what_a_source_leaves_out_is_said_to_be_missing_and_why(tmp_path: 
         record = await world.run("verify")
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "whether the fix worked could not be seen: no sample of error_ratio of gateway came after the action: "
-            "access was denied; allow it; it was taken back; "
+            "The fix could not be verified. Error ratio of gateway has no data since the action: access was denied; allow "
+            "it. The action was rolled back. "
         )
 
 
@@ -109,8 +109,8 @@ async def test_nothing_is_done_that_could_not_be_judged(tmp_path: Path) -> None:
         record = await world.run()
         assert record.incident.status == "escalated"
         assert await reason(world) == (
-            "nothing was done: latency_p99_ms of orders, error_ratio of gateway, by which it would be judged, cannot "
-            "be seen now: access was denied; allow it"
+            "No action was taken. Latency p99 of orders has no recent data, so the result could not be checked. "
+            "Access was denied; allow it."
         )
         assert world.hands.asked == []
 
@@ -119,7 +119,7 @@ async def test_nothing_is_done_that_could_not_be_judged(tmp_path: Path) -> None:
 async def test_a_plan_that_promises_nothing_is_not_carried_out(tmp_path: Path, checks: tuple[Check, ...]) -> None:
     async with scene(tmp_path, plan(checks=checks)) as world:
         await world.run()
-        assert await reason(world) == "nothing was done: it has no check that would prove it"
+        assert await reason(world) == "No action was taken. No check could show whether the action works."
         assert world.hands.asked == []
 
 
@@ -149,9 +149,7 @@ async def test_what_came_back_by_itself_before_the_action_is_left_alone(tmp_path
         world.gauges.latency = (PROMISE.threshold / 2, lambda _: PROMISE.threshold / 2)
         record = await world.run()
         assert (record.incident.status, world.hands.asked) == ("escalated", [])
-        assert await reason(world) == (
-            "nothing was done: latency_p99_ms of orders is back already, which the action was to bring about"
-        )
+        assert await reason(world) == ("No action was taken. Latency p99 of orders has already recovered.")
 
 
 async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) -> None:
@@ -159,4 +157,4 @@ async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) 
         await world.run("execute")
         world.clock.at -= timedelta(hours=4)
         await world.run("verify")
-        assert "the clock was set back; it was taken back" in await reason(world)
+        assert "the clock was set back. The action was rolled back." in await reason(world)

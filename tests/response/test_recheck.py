@@ -157,21 +157,21 @@ async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(
         silence = await set_silence(database, "Ada", asked)
         await watched.open()
         watched.gaps = ()
-        assert await watched.half_an_hour_later() == "the telemetry that can be read has changed"
+        assert await watched.half_an_hour_later() == "The available telemetry has changed."
         watched.shop = OVERLOADED
-        assert await watched.half_an_hour_later() == "the diagnosis has changed"
+        assert await watched.half_an_hour_later() == "The diagnosis has changed."
         assert await watched.half_an_hour_later() == ""
         await end_silence(database, "Ada", silence.id)
-        assert await watched.half_an_hour_later() == "its silence has ended"
+        assert await watched.half_an_hour_later() == "The silence has ended."
         await trust.throw_kill_switch(True, "Ada", "a drill")
         await trust.throw_kill_switch(False, "Ada", "the drill is over")
         assert await watched.half_an_hour_later() == "the kill switch was turned on or off"
         await trust.put("scale_out", "practice", "advise", "Ada", "for a demo")
         assert await watched.half_an_hour_later() == ""
         await trust.put("scale_out", "live", "advise", "Ada", "not yet")
-        assert await watched.half_an_hour_later() == "a trust level has changed"
+        assert await watched.half_an_hour_later() == "A trust level has changed."
         watched.shop = LEAKING
-        assert await watched.half_an_hour_later() == "the diagnosis has changed"
+        assert await watched.half_an_hour_later() == "The diagnosis has changed."
 
 
 async def test_an_agent_that_changes_its_mind_about_the_same_cause_leads_to_a_new_vote(
@@ -183,7 +183,7 @@ async def test_an_agent_that_changes_its_mind_about_the_same_cause_leads_to_a_ne
         async with watched.served(sqlite_home(tmp_path)):
             assert (await watched.open()).chosen is None
             absent.undo()
-            assert "agent has changed its opinion" in await watched.half_an_hour_later()
+            assert "agent has changed its vote" in await watched.half_an_hour_later()
             assert (await watched.record()).chosen.action.name == "scale_out"
 
 
@@ -213,14 +213,14 @@ def test_a_new_policy_leads_to_an_approval_request_that_stores_nothing_while_it_
         async with watched.served(sqlite_home(tmp_path), **settings):
             watched.ahead = timedelta(minutes=2)
             record = await first(watched.serving, asked)
-            assert record.rounds[-1].reason.endswith("the policy or the configuration has changed")
+            assert record.rounds[-1].reason.endswith("The policy or configuration has changed.")
             watched.shop = CALM
             (other,) = await post(watched.serving, {**LABELS, "alertname": "Slow", "service": "mail", "cluster": "b"})
             await handed_over(watched.serving, other)  # the pending approval holds no place in the queue
             steps = await DBOS.list_workflow_steps_async(f"respond/{watched.id}/{record.investigations[-1]}")
             assert "approval due" not in [step["function_name"] for step in steps]
             await post(watched.serving, LABELS, status="resolved")
-            assert (await ended(watched.serving, watched.id)).approval.reason == "no alert fires any more"
+            assert (await ended(watched.serving, watched.id)).approval.reason == "All alerts have cleared."
 
     policy.write_text(POLICY.format("deny"))
     asyncio.run(denied())

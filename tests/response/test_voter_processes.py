@@ -131,7 +131,7 @@ async def test_two_compromised_voters_keep_the_others_from_deciding_and_decide_n
     voters = VoterProcesses(compromised(keys, "forge", "equivocate"), keys)
     outcome = counted(question(), await voters.cast(question()), voters.public_keys())
     assert outcome.certificate is None
-    assert outcome.reason == "the most votes for one plan were 3 of 5; 4 are required"
+    assert outcome.reason == "No plan got more than 3 of 5 votes, and 4 are required."
     put = quarantines(outcome, load_rules(), question().poll.opened_at)
     assert {each.voter for each in put} == {"detection", "diagnosis"}
 

@@ -31,7 +31,7 @@ def test_what_is_kept_back_is_a_gap_with_its_remedy() -> None:
     with pytest.raises(SourceUnavailable) as caught:
         asyncio.run(blindfolded(READABLE, frozenset({"logs"})).logs.logs(WINDOW))
     gap = caught.value.gap
-    assert (gap.signal, gap.reason) == ("logs", "logs were kept back for this measurement")
+    assert (gap.signal, gap.reason) == ("logs", "logs were withheld for this measurement")
     assert "--without" in gap.remedy
 
 

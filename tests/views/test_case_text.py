@@ -131,7 +131,7 @@ def test_a_streaming_detector_that_agrees_is_told_of_and_weighs_nothing(folder: 
     with (folder / "metrics.csv").open("a") as file:
         file.write("\n".join(rows))
     lead = diagnose_folder(folder).findings.diagnosis.hypotheses[0]
-    (seen,) = [each for each in lead.evidence if each.what.startswith("the streaming detector alarms as well")]
+    (seen,) = [each for each in lead.evidence if each.what.startswith("A second detector confirms")]
     assert (lead.service, seen.weight) == ("orders", 0.0)
     assert "first, at 09:5" in seen.what
 
@@ -152,9 +152,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
     text = case_text(DiagnosedCase(guilty.case, findings, 0.25))
     assert "  + changes: commit feed: it keeps sessions\n  + metrics: reason 0\n" in text
     assert "  + metrics: reason 5\n  + and 4 weaker ones (see --json)\n" in text
-    assert (
-        "Other causes considered\n  - under 1 %: data that orders cannot read, data that orders cannot read\n" in text
-    )
+    assert "Other causes considered\n  - under 1%: data that orders cannot read, data that orders cannot read\n" in text
 
 
 def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:

@@ -215,7 +215,7 @@ def metric_unit(metric: str) -> str:
 
 def metric_text(metric: str) -> str:
     """`latency_p99_ms` as `latency p99`."""
-    for ending in ("_ms", "_seconds", "_ratio", "_percent"):
+    for ending in ("_ms", "_seconds", "_percent"):
         metric = metric.removesuffix(ending)
     return re.sub(r"\bcpu\b", "CPU", words(metric))
 

@@ -52,7 +52,7 @@ async def test_an_alert_on_a_caller_leads_to_the_locked_database_with_all_its_fi
         "top SQL of billing by active sessions: UPDATE invoices SET paid = $1 (40.0)",
         "blocking sessions 4711 (40.0); blocking SQL UPDATE invoices SET payer = ? WHERE id = ? (40.0)",
         "RDS event of billing: Backing up DB instance",
-        "uses 0.25 GiB an hour, so it lasts about 4 d",
+        "uses 0.25 GiB per hour, so it will be full in about 4 d",
     ):
         assert said.count(finding) == 1, said
     assert f"loopback pi {WHERE}" in {each.provenance.source for each in lead.evidence}
@@ -88,7 +88,7 @@ async def test_the_standard_mode_shows_lock_waits_and_a_forecast_starts_after_a_
     cloud.samples = lambda of, stat, at: GIB * (1 if at < resized else 30 + (NOON - at) / timedelta(minutes=6))
     _, said = suspect(await observed(cloud))
     assert "40.0 sessions that wait for locks (0.0 before): AWS names blocking sessions only" in said
-    assert re.search("uses 10 GiB an hour, so it lasts about 3 h.*can grow it to 500 GiB", said), said
+    assert re.search("uses 10 GiB per hour, so it will be full in about 3 h.*can grow it to 500 GiB", said), said
 
 
 async def test_each_denied_call_is_a_gap_with_its_permission_and_the_rest_is_read(front):

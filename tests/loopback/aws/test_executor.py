@@ -45,7 +45,7 @@ async def test_what_somebody_changed_since_is_not_taken_back(world: World, execu
     executor, raised = executor_for(prepared.resources), action("raise_pool", factor=2.0)
     await executor.execute(raised, KEY)
     world.client("ssm").put_parameter(Name=f"/{world.name}/pool", Value="45", Type="String", Overwrite=True)
-    with pytest.raises(ActionFailed, match=r"changed by somebody else since: version 4 is '45'"):
+    with pytest.raises(ActionFailed, match=r"someone else has changed .* since the action \(version 4 is '45'"):
         await executor.execute(back(raised), KEY + UNDO)
     assert prepared.look() == "45"
 
@@ -57,7 +57,7 @@ async def test_what_is_as_before_already_is_taken_back_without_a_call(world: Wor
     world.client("events").enable_rule(Name=world.name)
     receipt = await executor.execute(back(paused), KEY + UNDO)
     assert receipt.applied
-    assert "already as before" in receipt.detail
+    assert "already in its previous state" in receipt.detail
     assert "events:EnableRule" not in world.front.calls
 
 
@@ -229,7 +229,7 @@ async def test_a_web_acl_that_changed_in_between_is_not_overwritten(world: World
     )
     receipt = await executor.execute(limited, KEY)
     assert not receipt.applied
-    assert "somebody else changed it: its limit is 500" in receipt.detail
+    assert "someone else changed it: its limit is 500" in receipt.detail
     assert prepared.look() == 500
 
 
@@ -350,7 +350,7 @@ async def test_what_left_no_trace_when_the_kill_switch_was_thrown_is_not_called_
         await executor.execute(raised, KEY)
     async with database.write() as unit:
         await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
-    with pytest.raises(OutcomeUnknown, match="not called again: the kill switch is on"):
+    with pytest.raises(OutcomeUnknown, match="will not be retried, because .* turned on the kill switch"):
         await executor.execute(raised, KEY)
     assert world.front.calls.count(prepared.writes) == 1
     async with database.write() as unit:

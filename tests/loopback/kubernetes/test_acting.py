@@ -87,7 +87,7 @@ async def test_a_rollback_passes_restarts_and_knows_a_pipelines_commit_but_spare
         team.patch(spec={"template": {"spec": {"containers": [container("1.2")]}}})
         with pytest.raises(ActionFailed, match="no longer the release"):
             await executor.execute(ROLLBACK, "other")
-        with pytest.raises(ActionFailed, match="changed by somebody else"):
+        with pytest.raises(ActionFailed, match="someone else has changed"):
             await executor.execute(CATALOGUE.undo((await executor.received("k")).action), "k/undo")
 
 

@@ -79,7 +79,7 @@ def test_a_crash_loop_after_a_rollout_ends_as_one_resolved_incident(team: Team) 
     assert over.services == ("checkout",)
     assert over.ended_at is not None
     assert [each.payload["action"]["name"] for each in happened if each.kind == "action.received"] == ["rollback"]
-    for part in (f"{IMAGE}:1.0 to {IMAGE}:panic", "last words of container app", "assignment to entry in nil map"):
+    for part in (f"{IMAGE}:1.0 to {IMAGE}:panic", "last output of container app", "assignment to entry in nil map"):
         assert part in repr(happened)
     assert SECRET not in repr(happened)
     assert team.ready().counts == (4, 4, 4)

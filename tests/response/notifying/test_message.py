@@ -95,14 +95,14 @@ def test_of_this_installation_it_says_nothing() -> None:
     outage.is_diagnosed(2, diagnosis(None, gaps=(gap,), next_question=f"{gap.reason}: {gap.remedy}"))
     outage.becomes(3, "escalated")
     assert "configured" not in outage.says(4)
-    assert "Look next at: the alert's own query" in outage.says(4)
+    assert "Check the alert's query and recent deployments." in outage.says(4)
 
 
 def test_what_is_open_is_something_to_find_out() -> None:
     outage = Outage()
     outage.is_diagnosed(2, diagnosis(None, next_question="What does checkout wait for?"))
     outage.becomes(3, "escalated")
-    assert "Find out next: What does checkout wait for?" in outage.says(4)
+    assert "What does checkout wait for?" in outage.says(4)
 
 
 def test_text_from_alerts_is_one_line_and_its_links_are_web_addresses() -> None:

@@ -58,7 +58,7 @@ async def test_an_order_runs_without_a_vote_and_is_checked(at):
     record = await to_the_end(at)
     assert (record.ballots, record.actions_taken, record.incident.status) == ((), (SCALED,), "resolved")
     assert [outcome.met for outcome in record.check_outcomes] == [True, True]
-    assert record.status_reason.startswith("an ordered action ran")
+    assert record.status_reason.startswith("The fix worked.")
 
 
 async def test_an_order_that_does_not_help_is_rolled_back_and_costs_the_agents_no_trust(at):
@@ -132,4 +132,7 @@ async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
     async with at.database.write() as unit:
         await unit.values.put("silences", {"s": silence.model_dump(mode="json")})
     record = await at.run("authorise", "execute")
-    assert (record.actions_taken, record.status_reason) == ((), "its alerts are silenced, so the agents do not act")
+    assert (record.actions_taken, record.status_reason) == (
+        (),
+        "The alerts are silenced, so the agents take no action.",
+    )

@@ -97,7 +97,7 @@ async def test_a_loud_service_hides_no_other(loki: FakeLoki, source: LokiSource)
     assert sizes["quiet"] == 29
     assert 5000 < sizes["loud"] < 6500
     assert isinstance(found, Incomplete)
-    assert "more errors and warnings of loud than" in found.gaps[0].reason
+    assert "too many errors and warnings from loud to" in found.gaps[0].reason
     assert source.seen().state == "degraded"
 
 

@@ -120,7 +120,7 @@ async def test_no_errors_are_no_gap_if_there_are_other_lines(cluster: Cluster, s
 async def test_no_lines_at_all_are_a_gap(cluster: Cluster, source: OpenSearchSource) -> None:
     read = await source.logs(window())
     assert isinstance(read, Incomplete)
-    assert "no lines with @timestamp" in read.gaps[0].reason
+    assert "no log lines with @timestamp" in read.gaps[0].reason
     assert "IC_OPENSEARCH_INDEX" in read.gaps[0].remedy
 
 

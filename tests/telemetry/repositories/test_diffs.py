@@ -64,7 +64,7 @@ def repository(request: pytest.FixtureRequest, shop: Repository) -> str:
 
 async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost, repository: str) -> None:
     (_, new), gaps = await added(diffs(host, repository), deploy("v1.0.0"), deploy("1.1.0", 30, detail="source=ci"))
-    assert [gap.reason for gap in gaps] == ["no full diff of checkout v1.0.0: the revision before it is not known"]
+    assert [gap.reason for gap in gaps] == ["no full diff of checkout v1.0.0: the previous revision is unknown"]
     assert new.detail.startswith("source=ci\ndiff ")
     assert "-    size = 50\n+    size = 5\n" in new.detail
     assert new.files == ("app/db.py", "README.md")
@@ -137,10 +137,14 @@ async def test_a_comparison_is_read_once(host: CodeHost) -> None:
 @pytest.mark.parametrize(
     ("changes", "reason", "remedy"),
     [
-        ([deploy("ecs-svc/1")], "it names no commit, version or image", "/v2/change/enqueue"),
+        ([deploy("ecs-svc/1")], "the deployment has no commit, version or image", "/v2/change/enqueue"),
         ([deploy("v9.9.9", detail="previous_version=v1.0.0")], "shows no commit or tag v9.9.9", "push it"),
         ([deploy("v1.1.0").model_copy(update={"service": "cart"})], "the service has no repository", "IC_REPOSITORIES"),
-        ([deploy("v1.1.0").model_copy(update={"service": None})], "it names no service", "/v2/change/enqueue"),
+        (
+            [deploy("v1.1.0").model_copy(update={"service": None})],
+            "the deployment has no service",
+            "/v2/change/enqueue",
+        ),
     ],
 )
 async def test_a_missing_diff_is_a_gap_that_says_how_to_get_it(

@@ -39,8 +39,8 @@ def test_it_says_what_it_does_not_prove() -> None:
 @pytest.mark.parametrize(
     ("tampering", "found"),
     [
-        ("ballot", ["Signature of detection", "Votes counted again", "Ballots match the ledger"]),
-        ("plan", ["Plan digest computed again", "Votes counted again"]),
+        ("ballot", ["Signature of detection", "Votes recounted", "Ballots match the ledger"]),
+        ("plan", ["Plan digest matches", "Votes recounted"]),
         ("event", ["Every event matches its hash"]),
     ],
 )
@@ -59,14 +59,14 @@ def test_every_tampering_is_tried() -> None:
 
 def test_a_forged_ballot_is_told_with_the_reason_of_the_count() -> None:
     told = {step.name: step.detail for step in prove(RECORDING, "ballot").steps}
-    assert "'detection' does not count: bad_signature" in told["Votes counted again"]
+    assert "'detection' does not count: bad_signature" in told["Votes recounted"]
 
 
 def test_keys_that_are_not_the_voters_make_no_valid_signature() -> None:
     foreign = RECORDING.model_copy(update={"public_keys": dict(keyring(seed=2).public_keys)})
     names = failing(prove(foreign))
     assert "Signature of detection" in names
-    assert "Votes counted again" in names
+    assert "Votes recounted" in names
     assert "File unchanged since recording" in names
 
 
@@ -96,7 +96,7 @@ def test_where_there_was_no_quorum_there_is_no_certificate_to_verify_or_forge() 
     assert proof.holds
     (certificate,) = [step for step in proof.steps if step.group == "certificate"]
     assert certificate.state == "open"
-    assert "the most votes for one plan were 3 of 5" in certificate.detail
+    assert "No plan got more than 3 of 5 votes" in certificate.detail
     assert not prove(NO_QUORUM, "event").holds
     with pytest.raises(NothingToTamper, match="no certificate"):
         prove(NO_QUORUM, "ballot")

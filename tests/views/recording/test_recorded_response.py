@@ -98,7 +98,7 @@ def test_without_a_quorum_nothing_is_chosen_and_the_reason_stands() -> None:
     view = decisions_view(NO_QUORUM)
     assert not any(row.chosen for row in view.alternatives)
     assert not view.certificate.there
-    assert view.certificate.reason == "the most votes for one plan were 3 of 5; 4 are required"
+    assert view.certificate.reason == "No plan got more than 3 of 5 votes, and 4 are required."
     assert view.alternatives[0].why[0] == "3 of 5 ballots name it, 4 are needed"
 
 

@@ -302,7 +302,7 @@ async def test_a_service_that_says_nothing_costs_its_time_once(cloud: Cloud, has
     assert cloud.requests("cloudwatch:ListMetrics") <= 3
     with pytest.raises(SourceUnavailable) as caught:
         await source.metrics(HOUR)
-    assert "was not called: cloudwatch could not be reached lately; it is asked again in" in caught.value.gap.reason
+    assert "was not called: cloudwatch was unreachable a moment ago; it is asked again in" in caught.value.gap.reason
 
 
 async def test_credentials_of_another_account_read_nothing(cloud: Cloud, aws: Aws) -> None:

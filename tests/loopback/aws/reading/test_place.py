@@ -104,7 +104,7 @@ async def test_a_service_that_is_silent_is_left_alone_and_the_others_are_asked(f
         await place.read(Anything, "sqs", "ListQueues", {})
     asked = front.calls.count("sqs:ListQueues")
     for _ in range(5):
-        with pytest.raises(Unreachable, match="was not called: sqs could not be reached lately"):
+        with pytest.raises(Unreachable, match="was not called: sqs was unreachable a moment ago"):
             await place.read(Anything, "sqs", "ListQueues", {})
     assert front.calls.count("sqs:ListQueues") == asked
     await place.read(Anything, "sns", "ListTopics", {})

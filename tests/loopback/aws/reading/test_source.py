@@ -77,7 +77,7 @@ async def test_expired_credentials_are_down_with_their_remedy(cloud: Cloud, sour
     states = await sources.check()
     await sources.close()
     assert {each.state for each in states} == {"down"}
-    assert all("ExpiredToken" in each.detail and "set credentials" in each.detail for each in states)
+    assert all("ExpiredToken" in each.detail and "provide AWS credentials" in each.detail for each in states)
 
 
 async def test_they_are_closed_where_the_loop_has_no_threads_any_more(sources: Sources) -> None:

@@ -112,7 +112,7 @@ async def test_what_is_no_segment_is_counted_and_the_rest_is_read(cloud: Cloud, 
     found = await read(aws)
     assert [each.span_id for each in found] == ["t"]
     assert isinstance(found, Incomplete)
-    assert "2 segments of X-Ray cannot be read" in found.gaps[0].reason
+    assert "2 X-Ray segments cannot be read" in found.gaps[0].reason
 
 
 @pytest.mark.parametrize("call", ["xray:GetTraceSummaries", "xray:BatchGetTraces"])
