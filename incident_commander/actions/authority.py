@@ -96,7 +96,7 @@ def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, pl
     if approval is None:
         return "Nobody has approved it."
     if approval.answer != "approved":
-        return f"The request was not approved: it was {approval.answer} ({approval.by})."
+        return f"{approval.by} denied it." if approval.answer == "denied" else "The approval request expired."
     if not covers(approval, plan):
         about = approval.plan or "an unknown plan"
         return f"The approval by {approval.by} is for {about}, but this plan is {plan.digest}."

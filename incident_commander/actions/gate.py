@@ -22,7 +22,6 @@ from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from ..domain.policy import Circumstances, PastAction
 from ..domain.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from ..domain.telemetry import ServiceKind, Topology
-from ..domain.texts.wording import as_sentence
 from .authority import RATES_RULE, authorised, missing_approval, remembered_since, within_rates
 from .catalogue import Catalogue, OutOfBounds
 from .kill_switch import stopped_by
@@ -131,11 +130,11 @@ class Gate:
             ordered = isinstance(proof, Order)
             decided = await self._decided(entry, incident, plan, site, topology, idempotency_key, ordered)
             if decided.decision == "deny":
-                raise Unauthorised(f"the rule {decided.rule!r} does not allow it. {as_sentence(decided.reason)}")
+                raise Unauthorised(decided.reason)
             now = await site.clock.now()
             missing = missing_approval(decided, proof.approval if isinstance(proof, Order) else approval, plan, now)
             if missing:
-                raise Unauthorised(f"the rule {decided.rule!r} requires approval. {missing} {decided.reason}")
+                raise Unauthorised(f"{decided.reason} {missing}")
             await entry.let_through(idempotency_key, incident, _past(plan.action, incident, now))
         return await self._run(executor, plan.action, idempotency_key)
 

@@ -20,7 +20,7 @@ async def kill_switch(unit: Unit) -> KillSwitch:
         stored = await unit.values.get(_NAME)
         return KillSwitch(on=False, by="", reason="", at=None) if stored is None else KillSwitch.model_validate(stored)
     except ValidationError:
-        reason = "Its stored state cannot be read. Turn it on or off again."
+        reason = "its stored state cannot be read; switch it on or off again"
         return KillSwitch(on=True, by="the store", reason=reason, at=None)
 
 
@@ -53,4 +53,4 @@ async def throw_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: dat
 
 def stopped_by(switch: KillSwitch) -> str:
     """Why no action may run; empty while the switch is off."""
-    return f"{switch.by} turned on the kill switch ({switch.reason})" if switch.on else ""
+    return f"the kill switch is on ({switch.by}: {switch.reason})" if switch.on else ""

@@ -140,7 +140,7 @@ async def test_a_round_is_over_when_a_later_one_was_opened() -> None:
 
 async def test_a_refused_plan_uses_up_neither_its_round_nor_a_slot() -> None:
     place, register = Place(policy=says("deny")), MemoryRegister()
-    await refused(Unauthorised, "says deny", place, register=register)
+    await refused(Unauthorised, "forbids this action", place, register=register)
     place.policy = says("allow", limits=Limits(max_per_hour=1))
     await act(place, POOL, register=register)
     assert place.executor.done == [POOL.action]
@@ -165,27 +165,27 @@ async def test_policy_is_asked_again_when_the_plan_passes() -> None:
     assert (await gate().decide(incident(), SCALE, place)).decision == "allow"
     freeze = Freeze(id="sale", start=NOW, end=NOW + timedelta(days=1), reason="the busiest day")
     place.policy = FilePolicy(name="test", rules=place.policy.rules, freezes=(freeze,))
-    await refused(Unauthorised, "refused by 'sale': scale_out is frozen until .*: the busiest day", place)
+    await refused(Unauthorised, r"Changes are frozen until .* UTC \(the busiest day\)", place)
 
 
 async def test_without_a_policy_nothing_passes() -> None:
     place = Place()
     place.policy = DenyAll()  # type: ignore[assignment]
-    await refused(Unauthorised, "no policy is configured", place)
+    await refused(Unauthorised, "No policy is configured", place)
 
 
 @pytest.mark.parametrize(
     ("given", "says"),
     [
-        (None, "nobody answered"),
-        (approval(answer="denied"), "the answer was 'denied' by ana"),
-        (approval(answer="expired"), "the answer was 'expired'"),
-        (approval(POOL), "the approval by ana is for"),
+        (None, "Nobody has approved it"),
+        (approval(answer="denied"), "ana denied it"),
+        (approval(answer="expired"), "The approval request expired"),
+        (approval(POOL), "The approval by ana is for"),
         (approval(plan=None), "is for an unknown plan"),
-        (approval(POOL, scope="class"), "the approval by ana is for"),
+        (approval(POOL, scope="class"), "The approval by ana is for"),
         (approval(plan=None, action=None, scope="class"), "is for an unknown plan"),
-        (approval(expires_at=NOW), "expired at 2026-11-23T09:30:00"),
-        (approval(by="cem"), "'cem' may not approve it; ana, ben may"),
+        (approval(expires_at=NOW), "expired at 2026-11-23 09:30:00 UTC"),
+        (approval(by="cem"), "cem is not allowed to approve this action. It can be approved by ana, ben"),
     ],
 )
 async def test_an_approval_counts_for_the_plan_it_was_given_for_from_who_may_give_it_while_it_lasts(
@@ -211,11 +211,11 @@ async def test_a_class_approved_for_an_incident_covers_its_other_plans() -> None
 @pytest.mark.parametrize(
     ("level", "words"),
     [
-        ("observe", "refused by 'trust': .*allow; in live incidents scale_out is only observed"),
-        ("advise", "scale_out is only advised, for a person to carry out"),
+        ("observe", "is Observe, so it is only recorded"),
+        ("advise", "is Advise, so a person must carry it out"),
         (
             "approve",
-            "'trust' requires a person's approval, but nobody answered .*scale_out is done once a person agrees",
+            "^This action is not trusted to run automatically, so a person must approve.* Nobody has approved it",
         ),
     ],
 )
@@ -228,7 +228,7 @@ async def test_trust_makes_stricter_what_policy_allows_and_both_reasons_are_told
 async def test_trust_does_not_loosen_what_policy_asks() -> None:
     await refused(
         Unauthorised,
-        "'everything' requires a person's approval, but nobody answered",
+        "'everything' in the policy 'test' requires approval.* Nobody has approved it",
         Place(policy=says("needs_approval")),
     )
 
@@ -237,14 +237,14 @@ async def test_what_nothing_takes_back_always_needs_a_person() -> None:
     place = Place()
     await refused(
         Unauthorised,
-        "'trust' requires a person's approval, but nobody answered .*nothing takes it back",
+        "^This cannot be undone, so a person must approve. Nobody has approved it",
         place,
         RESTART,
     )
     one_way = SCALE.model_copy(update={"undo": None, "reversible": False})
-    await refused(Unauthorised, "nobody answered", place, one_way)
+    await refused(Unauthorised, "Nobody has approved it", place, one_way)
     claimed = RESTART.model_copy(update={"undo": SCALE.undo, "reversible": True})
-    await refused(Unauthorised, "nobody answered", place, claimed)
+    await refused(Unauthorised, "Nobody has approved it", place, claimed)
     await act(place, RESTART, given=approval(RESTART))
     assert place.executor.done == [RESTART.action]
 
@@ -262,8 +262,8 @@ async def test_while_an_action_cools_down_a_person_must_agree_to_repeat_it_in_an
     await act(place, register=register)
     elsewhere = plan_to("scale_out", ServiceName("search"))
     await act(place, elsewhere, register=register, key="k2", incident_id="inc-2")
-    await refused(Unauthorised, "nobody answered .*done less than 300 s ago; a person must agree to repeat it before "
-                  "2026-11-23T09:35", place, register=register, key="k3", incident_id="inc-3")  # fmt: skip
+    await refused(Unauthorised, "ran on orders less than 5 min ago, so repeating it before "
+                  "2026-11-23 09:35", place, register=register, key="k3", incident_id="inc-3")  # fmt: skip
     await act(place, register=register, key="k3", incident_id="inc-3", given=approval())
     place.clock.at += timedelta(seconds=300)
     await act(place, register=register, key="k4", incident_id="inc-4")
@@ -275,8 +275,8 @@ async def test_an_action_hits_the_same_target_so_often_an_hour_and_no_more() -> 
     for number in range(4):
         await act(place, register=register, key=f"k{number}", incident_id=f"inc-{number}")
         place.clock.at += timedelta(minutes=10)
-    await refused(Unauthorised, "ran 4 times within an hour, but the catalogue allows 4; it may run again at "
-                  "2026-11-23T10:30", place, register=register, key="k4", incident_id="inc-4")  # fmt: skip
+    await refused(Unauthorised, "4 times in the last hour, and the limit is 4. It can run again at "
+                  "2026-11-23 10:30", place, register=register, key="k4", incident_id="inc-4")  # fmt: skip
 
 
 async def test_a_slot_is_given_back_where_the_world_is_certain_that_nothing_was_done() -> None:

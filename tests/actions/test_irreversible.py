@@ -104,7 +104,7 @@ def test_it_is_said_why_a_person_is_asked(policy: PersonForIrreversible) -> None
     decided = decide(policy, plan("restart"))
     assert (decided.rule, decided.reason) == (
         "irreversible",
-        "the rule 'any' allows it, but nothing takes restart of 'checkout' back, so a person must agree",
+        "This cannot be undone, so a person must approve.",
     )
 
 

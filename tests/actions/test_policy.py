@@ -129,7 +129,7 @@ def test_the_strictest_of_the_rules_that_speak_decides(policy: FilePolicy) -> No
 def test_a_condition_on_a_kind_does_not_hold_where_the_kind_is_unknown(policy: FilePolicy) -> None:
     answer = decide(policy, plan("failover"))
     assert answer.decision == "deny"
-    assert "'databases' might match, but the kind or tier of 'core-db' is unknown" in answer.reason
+    assert "'databases' might apply, but the kind or tier of core-db is unknown" in answer.reason
     assert decide(policy, plan("failover"), topology=SHOP).decision == "needs_approval"
 
 
@@ -142,7 +142,7 @@ def test_a_condition_on_a_kind_still_makes_stricter_where_the_kind_is_unknown(po
 def test_what_no_rule_speaks_of_is_denied(policy: FilePolicy) -> None:
     answer = decide(policy, plan("rate_limit", "search"))
     assert (answer.decision, answer.rule) == ("deny", "default")
-    assert "rate_limit on 'search'" in answer.reason
+    assert "rate_limit on search" in answer.reason
 
 
 def test_rules_for_real_incidents_do_not_cover_practice(policy: FilePolicy) -> None:
@@ -159,7 +159,7 @@ def test_the_third_use_in_one_incident_is_denied(policy: FilePolicy) -> None:
     )
     third = decide(policy, plan(target="search"), topology=SHOP, history=(one, one))
     assert third.decision == "deny"
-    assert "2 such actions ran for this incident, and the rule allows 2" in third.reason
+    assert "allows 2 such actions per incident, and 2 already ran" in third.reason
 
 
 def test_a_freeze_denies_all_but_what_it_excepts_and_ends(policy: FilePolicy) -> None:
@@ -267,10 +267,10 @@ def test_rules_that_name_no_approver_in_common_let_nobody_agree() -> None:
 def test_an_action_that_reaches_too_far_is_denied_with_the_numbers(shop: FilePolicy) -> None:
     far = decide(shop, plan(), topology=SHOP)
     assert (far.decision, far.rule) == ("deny", "by day")
-    assert "2 of 4 other services depend on 'core-db', and the rule allows 1" in far.reason
+    assert "2 of 4 other services depend on core-db, but the rule 'by day' allows at most 1" in far.reason
     share = Rule(id="share", decision="allow", actions=("restart",), max_reach=0.4)
     answer = decide(FilePolicy(name="p", rules=(share,)), plan(), topology=SHOP)
-    assert "a share of 0.50, and the rule allows 0.4" in answer.reason
+    assert "(50%), but the rule 'by day' allows at most 40%" in answer.reason
 
 
 @pytest.mark.parametrize("topology", [None, Topology(), Topology(services=(Service(name=EDGE, kind="edge"),))])
@@ -279,7 +279,7 @@ def test_how_far_it_reaches_is_not_known_without_the_topology_and_then_it_is_den
 ) -> None:
     answer = decide(shop, plan(target="search"), topology=topology)
     assert answer.decision == "deny"
-    assert "it is not known how many services depend on 'search'" in answer.reason
+    assert "It is unknown how many services depend on search" in answer.reason
 
 
 def test_calls_in_a_circle_are_counted_once() -> None:
@@ -296,14 +296,14 @@ def test_calls_in_a_circle_are_counted_once() -> None:
     [
         (
             [past("scale_out", "wiki"), past("restart", "edge")],
-            "such actions within an hour: 2 ran, and the rule",
+            "allows 2 such actions per hour, and 2 already ran",
         ),
         (
             [past("failover", "a"), past("failover", "b"), past("pause", "c")],
-            "within an hour: 3 ran, and 3 may",
+            "limits actions to 3 per hour, and 3 already ran",
         ),
-        ([past("failover"), past("pause")], "actions on 'search' within an hour: 2 ran, and 2 may"),
-        ([past("failover", "a", minutes=90, here=True)] * 4, "actions for this incident: 4 ran, and 4 may"),
+        ([past("failover"), past("pause")], "actions on search to 2 per hour, and 2 already ran"),
+        ([past("failover", "a", minutes=90, here=True)] * 4, "4 actions per incident, and 4 already ran"),
     ],
 )
 def test_a_rate_that_is_used_up_denies_until_the_hour_has_passed(
@@ -317,7 +317,7 @@ def test_a_rate_that_is_used_up_denies_until_the_hour_has_passed(
 
 def test_it_is_said_when_the_next_action_may_run(shop: FilePolicy) -> None:
     answer = decide(shop, plan(target="search"), topology=SHOP, history=[past(minutes=40), past(minutes=10)])
-    assert "the next may run at 2026-11-23T09:50:00+00:00" in answer.reason
+    assert "The next can run at 2026-11-23 09:50:00 UTC" in answer.reason
 
 
 def test_what_was_done_an_hour_ago_or_taken_back_is_not_counted(shop: FilePolicy) -> None:

@@ -54,7 +54,7 @@ async def test_of_many_workers_at_once_one_takes_the_last_slot(home: Home) -> No
     assert outcomes.count("done") == 1
     assert len(site.executor.done) == 1
     refusals = [outcome for outcome in outcomes if outcome != "done"]
-    assert all("actions on 'orders' within an hour: 1 ran, and 1 may" in refusal for refusal in refusals)
+    assert all("actions on orders to 1 per hour, and 1 already ran" in refusal for refusal in refusals)
 
 
 async def test_the_slot_stays_taken_after_a_restart_until_its_hour_has_passed(home: Home) -> None:
@@ -63,7 +63,7 @@ async def test_the_slot_stays_taken_after_a_restart_until_its_hour_has_passed(ho
         assert await attempt(database, site, "inc-1", "scale_out") == "done"
     site.clock.at = NOW + timedelta(minutes=59)
     async with opened(home) as database:
-        assert "within an hour" in await attempt(database, site, "inc-2", "raise_pool")
+        assert "per hour" in await attempt(database, site, "inc-2", "raise_pool")
         site.clock.at = NOW + timedelta(minutes=60)
         assert await attempt(database, site, "inc-2", "raise_pool") == "done"
 

@@ -203,7 +203,7 @@ async def test_an_operators_hand_is_in_the_history_with_the_reason(home: Home) -
             rows = await ladder().rows(unit)
             assert (await unit.ledger.verify()).valid
     row = next(row for row in rows if (row.action, row.world) == ("scale_out", "live"))
-    assert (row.level, row.reason) == ("approve", "set by ben: looked at it for a week")
+    assert (row.level, row.reason) == ("approve", "The level was set by ben: looked at it for a week")
     assert [(change.by, change.before, change.after) for change in row.history] == [
         ("ben", "observe", "approve"),
         ("ana", "auto", "observe"),

@@ -84,7 +84,7 @@ def judged(*notices: Notice) -> tuple[Plan, str]:
 def test_inside_a_freeze_it_votes_against_acting_however_customers_suffer() -> None:
     choice, reason = judged(notice("freeze", tell=("ana", "ben")))
     assert choice == NOTHING
-    assert reason == "changes are frozen until 2026-11-23 12:00 UTC (the sale); ana, ben must know"
+    assert reason == "Changes are frozen until 2026-11-23 12:00 UTC (the sale). Notify ana and ben."
 
 
 def test_what_a_freeze_excepts_it_judges_as_on_any_other_day() -> None:
@@ -94,7 +94,7 @@ def test_what_a_freeze_excepts_it_judges_as_on_any_other_day() -> None:
 def test_while_what_alerts_is_worked_on_it_prefers_to_wait() -> None:
     choice, reason = judged(notice("maintenance", services=("sea*",)))
     assert choice == NOTHING
-    assert reason == "what alerts is being worked on until 2026-11-23 12:00 UTC (the sale)"
+    assert reason == "Alerts are expected during maintenance until 2026-11-23 12:00 UTC (the sale)."
 
 
 def test_a_window_of_another_service_changes_nothing() -> None:
@@ -104,7 +104,6 @@ def test_a_window_of_another_service_changes_nothing() -> None:
 
 def test_the_evidence_carries_the_numbers_and_where_they_come_from() -> None:
     told = {each.signal: each for each in communication.examine(OVERLOADED.case()).evidence}
-    assert "10.0% of 100 customer requests a second" in told["impact"].what
-    assert "12.50 USD a minute" in told["impact"].what
+    assert told["impact"].what == "10.0% of customer requests fail or are too slow, out of 100 per second."
     assert told["impact"].provenance.kind == "assumed"
     assert "100% of" in told["traces"].what

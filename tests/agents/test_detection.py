@@ -16,7 +16,8 @@ def test_anomalies_and_evidence_carry_the_measured_values() -> None:
     assert 44 < pool.baseline < 46
     assert pool.observed > 95
     assert pool.ongoing
-    assert any("connection pool utilization of orders-db rose from 45 % to" in e.what for e in findings.evidence)
+    rise = r"Connection pool utilization of orders-db began to rise at \d\d:\d\d:\d\d UTC, from 45% to a peak of 9\d"
+    assert any(re.match(rise, e.what) for e in findings.evidence)
 
 
 def test_it_votes_for_the_plan_where_the_trouble_itself_is() -> None:

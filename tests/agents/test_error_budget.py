@@ -17,8 +17,8 @@ def test_a_lasting_error_ratio_says_when_the_assumed_budget_is_used_up_and_stays
     found = prediction.examine(case).predictions
     assert [(p.service, p.metric, p.direction) for p in found] == [("orders", "error_ratio", "above")]
     assert 0.0005 < found[0].threshold < 0.2
-    assert "as fast as 99.9% over 30 days allows (assumed: no objective is configured)" in found[0].basis
-    assert "it will be used up by" in found[0].basis
+    assert "assuming an SLO of 99.9% over 30 days" in found[0].basis
+    assert "The budget will run out by" in found[0].basis
     assert "80% interval" in found[0].basis
 
 
@@ -31,7 +31,7 @@ def test_percent_and_ratio_say_the_same() -> None:
 def test_after_an_outage_is_mended_the_budget_is_not_going_to_be_used_up() -> None:
     case = case_of(observe([FAILING]))
     mended = np.concatenate((step(0.0005, 0.2, 200, N - 60, 3), np.zeros(60)))
-    assert budget_told(series("orders", "error_ratio", "ratio", mended), case.now).endswith("not going to be used up")
+    assert budget_told(series("orders", "error_ratio", "ratio", mended), case.now).endswith("not expected to run out.")
 
 
 @pytest.mark.parametrize(

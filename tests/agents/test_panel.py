@@ -85,7 +85,7 @@ def test_in_a_second_round_each_voter_names_what_the_others_cited_and_it_found_t
     for cast in votes(case, plans, shared):
         assert cast.judgement is not None
         assert set(cast.judgement.evidence) == {each.reference() for each in cast.cited}
-        assert cast.judgement.reason.endswith("in its own case")
+        assert cast.judgement.reason.endswith("that other agents cited.")
         assert {what(each) for each in cast.cited} == {what(each) for each in shared}
         assert cast.judgement == judged(cast.voter, case, plans, shared)
 
@@ -140,7 +140,7 @@ def test_three_others_whose_evidence_it_finds_too_outweigh_its_own() -> None:
     shared = [each for read in readings.values() for each in read.cited]
     changed, cited = reconsider("detection", TWO, readings, shared)
     assert changed.choice == TWO[1].digest
-    assert "outweigh its own" in changed.reason
+    assert "changed this vote" in changed.reason
     assert cited == tuple(shared)
     assert reconsider("detection", TWO, readings, [])[0].choice == TWO[0].digest
 

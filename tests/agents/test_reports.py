@@ -82,10 +82,10 @@ def resolved() -> Ledger:
 
 def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> None:
     update = draft_update("acting", incident(), resolved().events)
-    assert update.subject == "Acting (practice): HighLatency search"
+    assert update.subject == "Fix in progress (practice): HighLatency search"
     assert "4 of 5 agents agree, 4 needed. Now running: Scale out search (factor 2" in update.body
-    assert "It can be undone: Scale out search (factor 0.5)." in update.body
-    assert "It has worked if: search latency p99 below" in update.body
+    assert "To roll back: Scale out search (factor 0.5)." in update.body
+    assert "Checks: search latency p99 below" in update.body
     assert "10.0% of customer requests failed" in update.body
     assert (update.delivered_to, update.failures) == ((), ())
 
@@ -97,10 +97,10 @@ def test_the_update_about_a_diagnosis_names_the_cause_and_how_sure_it_is() -> No
 
 def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
     body = draft_update("fixed", incident(status="resolved"), resolved().events).body
-    assert body.startswith("Resolved; its checks are met and no alert fires.")
+    assert body.startswith("Resolved. Its checks are met and no alert fires.")
     assert "Action applied: Scale out search (factor 2" in body
-    assert "3 of 3 checks were met." in body
-    assert "It lasted 17 min." in body
+    assert "3 of 3 checks passed." in body
+    assert "The incident lasted 17 min." in body
 
 
 def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:
@@ -108,7 +108,7 @@ def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:
     ledger.write("incident.status_changed", {"from": "open", "to": "escalated", "reason": "no quorum"})
     update = draft_update("escalated", incident(status="escalated"), ledger.events)
     assert update.audience == "on_call"
-    assert "Nothing was done to any service." in update.body
+    assert "No service was changed." in update.body
 
 
 def test_the_postmortem_tells_the_whole_story_from_the_ledger() -> None:
@@ -212,8 +212,8 @@ def stolen() -> Ledger:
 def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address() -> None:
     body = draft_update("diagnosed", incident(), stolen().events).body
     assert body.startswith("Root cause likely: stolen credentials of checkout (95%).")
-    assert "Logs (1) support it." in body
-    assert "Not for the public status page" in body
+    assert "The diagnosis is based on logs." in body
+    assert "Do not publish" in body
     assert "203.0.113.9" not in body
     assert "203.0.113.9" not in draft_update("fixed", incident(status="resolved"), stolen().events).body
 
@@ -221,7 +221,7 @@ def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address(
 def test_the_postmortem_of_a_break_in_is_marked_confidential_and_asks_what_was_read() -> None:
     told = postmortem(incident(status="resolved"), stolen().events)
     assert told.splitlines()[2].startswith("> Confidential.")
-    assert "List what was read or changed under them" in told
+    assert "List what was read or changed with them" in told
     assert "Confidential" not in postmortem(incident(status="resolved"), resolved().events)
 
 

@@ -67,7 +67,9 @@ def test_a_suspected_deploy_is_rolled_back_by_its_reference_before_anything_else
 def test_a_plan_whose_precondition_does_not_hold_is_ruled_out_with_the_reason() -> None:
     proposal = propose(replace(LEAKING, changes=()).case(), causes((CHECKOUT, "memory_leak", 0.9)), CATALOGUE)
     assert acts(proposal) == [("restart", CHECKOUT), None]
-    assert proposal.ruled_out == ("rollback of checkout: checkout was not deployed before its trouble began",)
+    assert proposal.ruled_out == (
+        ("A rollback was ruled out. There was no deployment of checkout before the problem began."),
+    )
 
 
 def test_a_deploy_after_the_trouble_began_is_no_reason_to_roll_back() -> None:

@@ -77,7 +77,7 @@ def test_a_metric_that_is_not_seen_any_more_is_unmet_at_the_deadline_and_not_bef
     outcome = judged(CHECK, [], 420)
     assert outcome is not None
     assert (outcome.met, outcome.observed) == (False, None)
-    assert "no sample" in outcome.reason
+    assert "no data since the action" in outcome.reason
 
 
 def test_a_gap_in_the_samples_is_not_a_hold() -> None:
@@ -133,7 +133,7 @@ def test_a_guard_is_watched_until_the_fix_is_proven() -> None:
     assert (guard.met, guard.before) == (False, 0.01)
     assert (
         guard.reason
-        == "it got worse: not error_ratio of gateway below 0.05 ms for 60 s, and was 0.01 ms before the action"
+        == "Error ratio of gateway got worse and did not stay below 0.05 ms. Before the action it was 0.01 ms."
     )
     promise, guard = both(slow + [90.0] * 5, [0.01] * 25, 375)
     assert promise is not None
@@ -145,7 +145,7 @@ def test_a_guard_that_was_not_seen_to_the_end_is_no_guard() -> None:
     outcome = judged(GUARD, [samples([0.01] * 3, "gateway", "error_ratio")], 180)
     assert outcome is not None
     assert (outcome.met, outcome.seen, outcome.observed) == (False, False, 0.01)
-    assert outcome.reason == "the last sample of error_ratio of gateway came at 10:00:45"
+    assert outcome.reason == "Error ratio of gateway has no data since 10:00:45 UTC."
 
 
 def test_it_is_said_why_a_metric_could_not_be_seen() -> None:
@@ -154,7 +154,7 @@ def test_it_is_said_why_a_metric_could_not_be_seen() -> None:
     (outcome,) = judge_checks(registered, [samples([400.0] * 4)], DONE, now, blind="access was denied; allow it")
     assert outcome is not None
     assert (outcome.met, outcome.seen) == (False, False)
-    assert outcome.reason == "the last sample of latency_p99_ms of search came at 10:01:00: access was denied; allow it"
+    assert outcome.reason == "Latency p99 of search has no data since 10:01:00 UTC: access was denied; allow it."
 
 
 def before(values: list[float], service: str, metric: str, age: float = 0.0) -> MetricSeries:

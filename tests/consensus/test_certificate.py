@@ -52,7 +52,7 @@ def weakened() -> QuorumRule:
     [
         Tampering({"plan_digest": WRONG.digest}, "it is for plan"),
         Tampering({"incident_id": IncidentId("inc-2")}, "it is for incident"),
-        Tampering({"round": 2}, "replayed: it was cast for incident 'inc-1', round 1"),
+        Tampering({"round": 2}, "replayed: The ballot was cast for incident 'inc-1', round 1"),
         Tampering({"rule": weakened()}, "another quorum rule"),
         Tampering({"ballots": certified().ballots[:3]}, "no quorum"),
         Tampering({"ballots": (certified().ballots[0],) * 5}, "duplicate"),
@@ -71,7 +71,7 @@ def test_ballots_that_judged_other_candidates_are_no_quorum_together() -> None:
     one, *others = certified().ballots
     shown = signed(ballot(one.ballot.voter, RIGHT.digest, plans=(RIGHT, plan("elsewhere"))))
     mixed = certified().model_copy(update={"ballots": (*others, shown)})
-    with pytest.raises(InvalidCertificate, match="the 2 plans it judged are not the 2 candidates"):
+    with pytest.raises(InvalidCertificate, match="The 2 plans on the ballot are not the 2 proposed plans"):
         verify_certificate(mixed, RIGHT.digest, INCIDENT, KEYS.public_keys)
 
 

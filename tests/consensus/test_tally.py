@@ -38,14 +38,14 @@ def test_four_of_five_for_one_plan_make_a_certificate_that_holds_the_dissent_too
     assert len(outcome.certificate.ballots) == 5
     assert outcome.votes[RIGHT.digest] == ("detection", "diagnosis", "resolution", "communication")
     assert outcome.votes[WRONG.digest] == ("prediction",)
-    assert outcome.reason == "4 of 5 voters chose the same plan; 4 are required"
+    assert outcome.reason == "4 of 5 agents agree, and 4 are required."
 
 
 def test_three_of_five_are_no_quorum_and_the_reason_says_so() -> None:
     outcome = counted(votes(dict.fromkeys(VOTERS[:3], RIGHT.digest)) + votes(dict.fromkeys(VOTERS[3:])))
     assert outcome.certificate is None
     assert outcome.abstained == ("resolution", "communication")
-    assert outcome.reason == "the most votes for one plan were 3 of 5; 4 are required"
+    assert outcome.reason == "No plan got more than 3 of 5 votes, and 4 are required."
 
 
 def test_a_silent_voter_is_missing_and_four_are_enough_without_it() -> None:
@@ -153,7 +153,7 @@ def test_a_quarantined_voter_does_not_count_but_stays_one_of_five() -> None:
     assert reasons(with_four) == [("detection", "detection", "quarantined")]
     with_three = counted(cast, quarantined={"detection", "diagnosis"})
     assert with_three.certificate is None
-    assert with_three.reason == "the most votes for one plan were 3 of 5; 4 are required"
+    assert with_three.reason == "No plan got more than 3 of 5 votes, and 4 are required."
 
 
 def test_who_forges_in_the_name_of_a_quarantined_voter_is_not_covered_by_it() -> None:

@@ -14,8 +14,8 @@ from ..agents.test_memory import CAUSES, remembering, word
 
 async def test_metrics_that_left_their_course_come_first_and_the_others_keep_theirs() -> None:
     lines = await CaseTelemetry(LEAKING.case()).metrics(CHECKOUT)
-    assert lines[0].startswith("latency p99 ms of checkout rose from")
-    assert lines[1].startswith("memory utilization of checkout rose from")
+    assert lines[0].startswith("Latency p99 of checkout began to rise")
+    assert lines[1].startswith("Memory utilization of checkout began to rise")
     assert len(lines) == 6
     assert all("keeps its course: " in line for line in lines[2:])
 

@@ -199,7 +199,7 @@ def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
 
 def test_a_prediction_says_how_likely_by_when_and_how_it_came_out() -> None:
     (line,) = predictions(recording())
-    assert (line.text, line.probability, line.by) == ("checkout-api error above 5%", "78%", "4:00")
+    assert (line.text, line.probability, line.by) == ("checkout-api error ratio above 5%", "78%", "4:00")
     assert line.state == "hit"
     assert line.outcome == "came true with nobody acting, and was prevented here"
 

@@ -118,7 +118,7 @@ def test_a_check_with_nothing_to_see_does_not_invent_a_value() -> None:
 
 def test_predictions_carry_their_outcome() -> None:
     (prediction,) = story.view().predictions
-    assert (prediction.text, prediction.state_text) == ("checkout-api error above 5%", "Correct")
+    assert (prediction.text, prediction.state_text) == ("checkout-api error ratio above 5%", "Correct")
     assert prediction.cost == "would cost $412.50 per minute"
     (open_one,) = story.view(until=9).predictions
     assert open_one.state == "pending"

@@ -41,9 +41,7 @@ def test_the_foremost_deviations_are_looked_at_again_and_what_is_seen_weighs_not
     )
     clue = agreement(deviations_in(metrics))
     assert clue is not None
-    assert clue.what.startswith(
-        "the streaming detector alarms as well, on 2 of 2 metrics: latency p99 ms of orders first"
-    )
+    assert clue.what.startswith("A second detector confirms 2 of 2 anomalies. Latency p99 of orders triggered it first")
     assert clue.weight == 0.0
     assert clue.at == pytest.approx(clock(400)[300], abs=4 * STEP)
     assert agreement(()) is None

@@ -109,6 +109,6 @@ def test_it_never_weighs_more_than_its_cap_and_is_the_same_twice(
 
 def test_each_piece_of_evidence_names_the_incidents_it_rests_on() -> None:
     (testimony,) = recall(similar(LOOKS, (told(remembered("inc-7"), LEAK),)), "simulated").testimony
-    assert "inc-7 (100% alike)" in testimony.evidence.what
+    assert "inc-7 (100% similar)" in testimony.evidence.what
     assert testimony.evidence.provenance.kind == "simulated"
     assert testimony.evidence.provenance.source == "memory of incidents"

@@ -60,7 +60,7 @@ def test_blames_a_service_for_what_its_callees_do_not_explain() -> None:
 def test_blames_the_alerting_service_itself_where_all_below_is_well() -> None:
     found = localise(CALLS, "edge", metrics({"edge": 0.2}))
     assert named(found)[0] == "edge"
-    assert "explain 0 % of that" in " ".join(found.suspects[0].evidence)
+    assert "explain 0% of the rise" in " ".join(found.suspects[0].evidence)
 
 
 def test_follows_failures_as_it_follows_seconds() -> None:
@@ -84,7 +84,7 @@ def test_a_window_that_is_bad_from_end_to_end_is_explained_too() -> None:
 def test_nobody_is_named_in_normal_times() -> None:
     found = localise(CALLS, "edge", metrics({}))
     assert found.suspects == ()
-    assert "edge is as usual" in found.reason
+    assert "edge behaves as usual" in found.reason
 
 
 def test_nobody_is_named_for_an_alert_that_got_better() -> None:

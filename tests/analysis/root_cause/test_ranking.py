@@ -88,7 +88,7 @@ def test_the_victims_are_louder_than_the_cause_and_the_cause_is_found() -> None:
     assert ranking.hypotheses[0].probability > 0.85
     assert ranking.first_failing == "orders-db"
     assert ranking.blast_radius == ("orders", "edge")
-    assert any("98 %" in evidence.what for evidence in ranking.hypotheses[0].evidence)
+    assert any("98%" in evidence.what for evidence in ranking.hypotheses[0].evidence)
 
 
 def test_probabilities_with_that_of_nothing_sum_to_one() -> None:

@@ -350,7 +350,7 @@ async def test_what_left_no_trace_when_the_kill_switch_was_thrown_is_not_called_
         await executor.execute(raised, KEY)
     async with database.write() as unit:
         await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
-    with pytest.raises(OutcomeUnknown, match="will not be retried, because .* turned on the kill switch"):
+    with pytest.raises(OutcomeUnknown, match="will not be retried, because the kill switch is on"):
         await executor.execute(raised, KEY)
     assert world.front.calls.count(prepared.writes) == 1
     async with database.write() as unit:
