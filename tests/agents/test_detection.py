@@ -1,4 +1,5 @@
 import pickle
+import re
 
 from incident_commander.agents import detection
 

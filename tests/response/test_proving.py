@@ -98,8 +98,8 @@ async def test_what_a_source_leaves_out_is_said_to_be_missing_and_why(tmp_path: 
         record = await world.run("verify")
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "The fix could not be verified. Error ratio of gateway has no data since the action: access was denied; allow "
-            "it. The action was rolled back. "
+            "The fix could not be verified. Error ratio of gateway has no data since the action: "
+            "access was denied; allow it. The action was rolled back. "
         )
 
 
