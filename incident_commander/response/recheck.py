@@ -99,7 +99,7 @@ class Recheck:
         return (
             ""
             if before and (before.decision, before.rule) == ("deny", decided.rule)
-            else ("A different policy rule now applies.")
+            else "A different policy rule now applies."
         )
 
     async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case) -> str:

@@ -83,7 +83,7 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     yield from _section("Could not be seen", [_gap(gap.reason, gap.remedy) for gap in diagnosis.gaps], "-")
     if diagnosis.next_question:
         yield ""
-        yield from _labelled("Ask next", diagnosis.next_question)
+        yield from _labelled("Next step", diagnosis.next_question)
     observed = case.observations
     points = sum(series.values.size for series in observed.metrics)
     yield ""

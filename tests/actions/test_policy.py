@@ -270,7 +270,7 @@ def test_an_action_that_reaches_too_far_is_denied_with_the_numbers(shop: FilePol
     assert "2 of 4 other services depend on core-db, but the rule 'by day' allows at most 1" in far.reason
     share = Rule(id="share", decision="allow", actions=("restart",), max_reach=0.4)
     answer = decide(FilePolicy(name="p", rules=(share,)), plan(), topology=SHOP)
-    assert "(50%), but the rule 'by day' allows at most 40%" in answer.reason
+    assert "(50%), but the rule 'share' allows at most 40%" in answer.reason
 
 
 @pytest.mark.parametrize("topology", [None, Topology(), Topology(services=(Service(name=EDGE, kind="edge"),))])

@@ -220,7 +220,7 @@ def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address(
 
 def test_the_postmortem_of_a_break_in_is_marked_confidential_and_asks_what_was_read() -> None:
     told = postmortem(incident(status="resolved"), stolen().events)
-    assert told.splitlines()[2].startswith("> Confidential.")
+    assert told.splitlines()[2].startswith("> This incident is confidential.")
     assert "List what was read or changed with them" in told
     assert "Confidential" not in postmortem(incident(status="resolved"), resolved().events)
 

@@ -141,7 +141,7 @@ async def test_one_alert_through_two_doors_is_one_incident_with_two_sources(benc
     incident = await bench.only_incident()
     assert incident.sources == ("alertmanager", "prometheus")
     assert (await bench.kinds())[-1] == "alert.resent"
-    assert (await bench.events())[-1].payload["reason"] == "also reported by prometheus"
+    assert (await bench.events())[-1].payload["reason"] == "The alert was also reported by prometheus."
     assert len(bench.called) == 1
 
 
@@ -220,7 +220,7 @@ async def test_an_alert_that_fires_again_long_after_its_incident_ended_opens_ano
     assert await bench.accept(alert(starts_at=NOON + 49 * MINUTE)) == ["opened"]
     _, second = await bench.incidents()
     assert first.id in (await bench.groupings(second))[0]
-    assert "new episode" in (await bench.groupings(second))[0]
+    assert "new occurrence" in (await bench.groupings(second))[0]
 
 
 async def test_an_alert_that_kept_firing_when_its_incident_ended_does_not_open_another(bench: Bench) -> None:
@@ -250,9 +250,12 @@ async def test_an_alert_that_begins_anew_while_a_person_has_its_incident_goes_on
 @pytest.mark.parametrize(
     ("second", "reason"),
     [
-        (alert("Slow", "checkout", starts_at=NOON + 2 * MINUTE), "same service 'checkout', began 2 min from"),
-        (alert("Slow", "db", starts_at=NOON + timedelta(seconds=90)), "2 calls apart (db - payments - checkout)"),
-        (alert("Slow", "edge", starts_at=NOON), "1 call apart (edge - checkout), began 0 s from 'HighErrorRate'"),
+        (alert("Slow", "checkout", starts_at=NOON + 2 * MINUTE), "same service, checkout. It started within 2 min of"),
+        (alert("Slow", "db", starts_at=NOON + timedelta(seconds=90)), "2 hops apart (db, payments, checkout)"),
+        (
+            alert("Slow", "edge", starts_at=NOON),
+            "1 hop apart (edge, checkout). It started at the same time as HighErrorRate.",
+        ),
         (alert("Slow", None, node="n1", zone="z"), "An affected service runs on n1."),
     ],
 )
@@ -302,7 +305,7 @@ async def test_an_unknown_practice_run_is_treated_as_live_and_says_so(bench: Ben
     incident = await bench.only_incident()
     assert incident.practice_run is None
     assert "nobody's" in (await bench.groupings(incident))[0]
-    assert "live" in (await bench.groupings(incident))[0]
+    assert "treated as a real alert" in (await bench.groupings(incident))[0]
 
 
 async def test_times_are_kept_on_the_clock_of_the_world(bench: Bench) -> None:

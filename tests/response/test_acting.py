@@ -37,7 +37,7 @@ async def test_an_action_that_is_done_and_proven_is_done_once(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("ended", "said", "title"),
     [
-        ("refused", "the action was not applied", "Action not applied"),
+        ("refused", "The action was not applied.", "Action not applied"),
         ("dry_run", "The action was a dry run, so nothing was changed.", "Action only rehearsed"),
         (
             "half_done",
@@ -54,7 +54,7 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         world.hands.actions = [ended]
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert await reason(world) == f"{said}: the world says {ended}"
+        assert await reason(world) == f"{said} Details: the world says {ended}."
         assert f"{title}: Scale out orders (factor 2)" in await titles(world)
         assert record.check_outcomes == ()
         assert len(world.hands.asked) == 1
@@ -69,7 +69,7 @@ async def test_what_is_refused_is_told_with_the_reason(tmp_path: Path, error: Ex
         world.hands.actions = [error]
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert await reason(world) == f"the action was refused: {error}"
+        assert await reason(world) == f"The action was refused: {error}."
         assert (await titles(world))[-3] == "Action refused"
         assert record.receipt is None
 

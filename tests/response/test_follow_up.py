@@ -118,7 +118,7 @@ async def test_a_source_that_answers_again_is_a_reason_to_look_again(
         watching = asyncio.create_task(serving.follow_up.watch(Sources(every=(source,))))
         record = await handed_over(serving, incident_id, investigations=2)
         watching.cancel()
-    assert reasons(record) == ["Prometheus answers again"]
+    assert reasons(record) == ["Prometheus is reachable again."]
 
 
 class Flaky:

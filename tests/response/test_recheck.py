@@ -79,7 +79,7 @@ class Watched:
         await first(self.serving, checked)
         record = await handed_over(self.serving, self.id)
         renewed = [each.reason for each in record.rounds if each.why == "renewed"]
-        return renewed[-1].partition(", and ")[2] if len(record.investigations) > before else ""
+        return renewed[-1].partition(". ")[2] if len(record.investigations) > before else ""
 
 
 def page(watched: Watched, record: IncidentRecord, tab: str, checked_at: datetime | None = None):
@@ -165,7 +165,7 @@ async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(
         assert await watched.half_an_hour_later() == "The silence has ended."
         await trust.throw_kill_switch(True, "Ada", "a drill")
         await trust.throw_kill_switch(False, "Ada", "the drill is over")
-        assert await watched.half_an_hour_later() == "the kill switch was turned on or off"
+        assert await watched.half_an_hour_later() == "The kill switch was turned on or off."
         await trust.put("scale_out", "practice", "advise", "Ada", "for a demo")
         assert await watched.half_an_hour_later() == ""
         await trust.put("scale_out", "live", "advise", "Ada", "not yet")

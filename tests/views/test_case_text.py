@@ -70,7 +70,7 @@ def found_guilty(folder: Path) -> DiagnosedCase:
 
 def test_the_first_line_names_verdict_service_fault_and_change_with_its_author_and_what_it_did(folder: Path) -> None:
     assert " ".join(case_text(found_guilty(folder)).split("\n\n")[0].split()) == (
-        "LIKELY, 82 %: connection pool exhaustion in orders, since 09:55:00 UTC, "
+        "LIKELY, 82%: connection pool exhaustion in orders, since 09:55:00 UTC, "
         'from commit feed by ada ("Keep sessions open": it keeps sessions).'
     )
 
@@ -83,8 +83,8 @@ def test_it_says_what_to_do_who_suffers_and_which_changes_are_not_guilty(folder:
     assert "\nAlert:         orders db_pool_in_use at 50 (limit 45), fired 2026-03-02 10:00:00 UTC, critical\n" in text
     assert "Why\n  + metrics: db pool in use of orders rose from 11 to 50\n\nEvidence against it\n" in text
     assert "  - flag new_layout on frontend, 09:20:00: it paints\n" in text
-    assert "  - 10 %: overload of orders\n" in text
-    assert "Ask next:      Why then?\n" in text
+    assert "  - 10%: overload of orders\n" in text
+    assert "Next step:     Why then?\n" in text
 
 
 def test_no_line_is_wider_than_the_terminal_and_none_holds_a_control_character(folder: Path) -> None:
@@ -140,7 +140,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
     guilty = found_guilty(folder)
     lead = guilty.findings.diagnosis.hypotheses[0]
     first = lead.evidence[0]
-    change = first.model_copy(update={"signal": "changes", "what": f"commit feed: it keeps sessions; {first.what}"})
+    change = first.model_copy(update={"signal": "changes", "what": f"commit feed: it keeps sessions {first.what}"})
     others = tuple(first.model_copy(update={"what": f"reason {n}"}) for n in range(10))
     evidence = (first, change, first.model_copy(update={"what": "it keeps sessions"}), *others)
     leading = lead.model_copy(update={"evidence": evidence})
@@ -169,7 +169,7 @@ def test_an_alert_alone_is_inconclusive_and_asks_a_question(tmp_path: Path) -> N
     (tmp_path / "alert.json").write_text('{"service": "orders", "fired_at": "2026-03-02T10:00:00Z"}')
     text = case_text(diagnose_folder(tmp_path))
     assert text.startswith("INCONCLUSIVE")
-    assert "Ask next:" in text
+    assert "Next step:" in text
 
 
 def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Path) -> None:

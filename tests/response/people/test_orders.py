@@ -86,7 +86,7 @@ async def test_policy_and_its_approvers_apply(at):
     with pytest.raises(NotPossible, match="not allowed"):
         await give(at)
     only_grace = Authorisation(decision="needs_approval", rule="r", reason="", approvers=("Grace",))
-    assert "Grace may" in order_refusal(only_grace, await give(at))
+    assert "can be approved by Grace" in order_refusal(only_grace, await give(at))
 
 
 async def test_the_kill_switch_stops_an_order_that_was_accepted(at):
