@@ -327,7 +327,7 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
             "would have caught the problem."
         )
     prevention = fault_text(lead.fault).prevention.replace("SERVICE", lead.service)
-    return prevention or f"Find out what triggered {_named(lead)}."
+    return prevention or f"Find out what led to {_named(lead)}."
 
 
 def _named(hypothesis: Hypothesis) -> str:

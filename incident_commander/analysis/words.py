@@ -41,7 +41,7 @@ def multiple(factor: float) -> str:
 def quoted(line: str, most: int | None = None) -> str:
     """A log line in quotes, on one line, without secrets and personal data, and cut to `most` characters."""
     printable = "".join(letter if letter.isprintable() else " " for letter in redacted(line))
-    shown = " ".join(printable.split())
+    shown = " ".join(printable.split()).removesuffix(".")
     return f'"{shown}"' if most is None or len(shown) <= most else f'"{shown[:most]}…"'
 
 

@@ -109,7 +109,9 @@ def untouched(
             "nobody": round(cost_usd(by_nobody, interval, figures), 2),
         },
         assumptions=figures.as_json("human_", "usd_", "alert_"),
-        provenance=assumed("the modelled person's times and the cost of failures are assumed; the rest is simulated"),
+        provenance=assumed(
+            "The engineer's response times and the cost of failures are assumptions. The rest is simulated."
+        ),
     )
     return SeedWithoutUs(
         baseline=baseline,

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from ..analysis.changes.diffs import is_quiet
-from ..domain.findings import Evidence, FaultKind, Hypothesis, Remediation, ReviewedChange
+from ..domain.findings import Evidence, Hypothesis, Remediation, ReviewedChange
 from ..domain.telemetry import Change
+from ..domain.texts.fault_texts import cause_phrase
 from ..telemetry.case_folder import CaseAlert
 from .case_report import DiagnosedCase, commits_by_reference
 
@@ -17,34 +18,15 @@ _INDENT = 14
 _MOST_INNOCENT, _MOST_REASONS, _MOST_SERVICES, _MOST_OF_EVIDENCE = 5, 8, 12, 280
 _UNLIKELY = 0.01
 """Less likely causes are listed together in one line."""
-_FAULTS: dict[FaultKind, str] = {
-    "bad_deploy": "a bad deploy of SERVICE",
-    "memory_leak": "a memory leak in SERVICE",
-    "connection_pool_exhaustion": "connection pool exhaustion in SERVICE",
-    "overload": "overload of SERVICE",
-    "disk_full": "a full disk at SERVICE",
-    "node_failure": "a failed node of SERVICE",
-    "dependency_failure": "an outside dependency failing at SERVICE",
-    "attack_traffic": "an attack on SERVICE",
-    "noisy_neighbour": "a noisy neighbour of SERVICE",
-    "certificate_expiry": "a certificate or credential of SERVICE that is no longer valid",
-    "credential_compromise": "stolen credentials of SERVICE",
-    "quota_exhaustion": "a used-up quota of SERVICE",
-    "service_down": "SERVICE being down",
-    "network_fault": "a slow or broken network at SERVICE",
-    "bad_config": "a wrong configuration of SERVICE",
-    "bad_data": "data that SERVICE cannot read",
-    "unknown": "trouble of an unknown kind in SERVICE",
-}
 _REMEDIES: dict[Remediation, str] = {
     "rollback": "roll back CHANGE",
     "roll-forward": "fix forward CHANGE; a rollback does not restore lost data",
-    "config-revert": "put the settings back as they were before CHANGE",
-    "scale": "give SERVICE more room",
+    "config-revert": "restore the settings from before CHANGE",
+    "scale": "add capacity to SERVICE",
     "failover": "fail SERVICE over to the standby, or to another provider",
     "reschedule": "restart SERVICE, or move it elsewhere",
     "rotate-cert": "renew the certificate or credential of SERVICE",
-    "purge-bad-data": "take out the data that SERVICE cannot read",
+    "purge-bad-data": "remove the data that SERVICE cannot read",
     "escalate-upstream": "escalate to the provider of SERVICE; it cannot be fixed from here",
     "feature-flag-disable": "switch off CHANGE",
 }
@@ -210,7 +192,7 @@ def _evidence_lines(pieces: tuple[Evidence, ...]) -> list[str]:
 
 
 def _fault(hypothesis: Hypothesis) -> str:
-    return _FAULTS[hypothesis.fault].replace("SERVICE", hypothesis.service)
+    return cause_phrase(hypothesis.fault, hypothesis.service)
 
 
 def _named(change: Change) -> str:

@@ -76,7 +76,7 @@ def _hypothesis(hypothesis: Hypothesis, leading: bool) -> HypothesisRow:
         fault="cause unknown" if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
         change=hypothesis.change or "",
         probability=hypothesis.probability,
-        probability_text=text.share(hypothesis.probability),
+        probability_text="" if hypothesis.fault == "unknown" else text.share(hypothesis.probability),
         leading=leading,
         evidence=tuple(_evidence(item) for item in hypothesis.evidence),
         against=tuple(_evidence(item) for item in hypothesis.against),

@@ -226,3 +226,8 @@ async def test_a_standing_that_cannot_be_read_is_trusted_least(home: Home) -> No
         async with database.write() as unit:
             await unit.values.put("trust/live/scale_out", {"level": "full"})
         assert await level(database, ladder()) == "observe"
+
+
+def test_a_default_level_that_a_released_version_stored_is_read_as_the_default() -> None:
+    stored = TrustState.model_validate({"level": "approve", "agreements": 2, "reason": "where this class begins"})
+    assert (stored.agreements, stored.reason) == (2, "This is the default level.")

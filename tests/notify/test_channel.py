@@ -17,7 +17,7 @@ from ..loopback.receiver import Receiver, receiving
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
 DOWN = Message("CRITICAL: checkout", "It fails.", "critical", key="inc-1")
-OVER = Message("CRITICAL, over: checkout", "It is well.", "critical", ending=True, key="inc-1")
+OVER = Message("CRITICAL, closed: checkout", "It is well.", "critical", ending=True, key="inc-1")
 PAGERDUTY = "pagerduty://A1BRTD4JD1TIiajkdnlazkcOXrIdevi7@TIiajkdnlazkcOXrIdevi7FQ"
 OPSGENIE = "opsgenie://a1b2c3d4-a1b2-c3d4-e5f6-a1b2c3d4e5f6"
 

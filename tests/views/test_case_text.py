@@ -70,7 +70,7 @@ def found_guilty(folder: Path) -> DiagnosedCase:
 
 def test_the_first_line_names_verdict_service_fault_and_change_with_its_author_and_what_it_did(folder: Path) -> None:
     assert " ".join(case_text(found_guilty(folder)).split("\n\n")[0].split()) == (
-        "LIKELY, 82%: connection pool exhaustion in orders, since 09:55:00 UTC, "
+        "LIKELY, 82%: an exhausted connection pool in orders, since 09:55:00 UTC, "
         'from commit feed by ada ("Keep sessions open": it keeps sessions).'
     )
 
@@ -83,7 +83,7 @@ def test_it_says_what_to_do_who_suffers_and_which_changes_are_not_guilty(folder:
     assert "\nAlert:         orders db_pool_in_use at 50 (limit 45), fired 2026-03-02 10:00:00 UTC, critical\n" in text
     assert "Why\n  + metrics: db pool in use of orders rose from 11 to 50\n\nEvidence against it\n" in text
     assert "  - flag new_layout on frontend, 09:20:00: it paints\n" in text
-    assert "  - 10%: overload of orders\n" in text
+    assert "  - 10%: an overload of orders\n" in text
     assert "Next step:     Why then?\n" in text
 
 
@@ -152,7 +152,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
     text = case_text(DiagnosedCase(guilty.case, findings, 0.25))
     assert "  + changes: commit feed: it keeps sessions\n  + metrics: reason 0\n" in text
     assert "  + metrics: reason 5\n  + and 4 weaker ones (see --json)\n" in text
-    assert "Other causes considered\n  - under 1%: data that orders cannot read, data that orders cannot read\n" in text
+    assert "Other causes considered\n  - under 1%: bad data in orders, bad data in orders\n" in text
 
 
 def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:

@@ -86,9 +86,9 @@ class AwsExecutor(JournalExecutor):
             goal = task.aimed(start, action) if undone is None else task.aimed_back(undone.start)
             call = task.called(start, goal, token)
         except AwsError as error:
-            raise ActionFailed(f"nothing was done, because the present state could not be read: {error}") from error
+            raise ActionFailed(f"nothing was changed, because the current state could not be read: {error}") from error
         except NoSecret as error:
-            raise ActionFailed(f"nothing was done: {error}") from error
+            raise ActionFailed(f"nothing was changed: {error}") from error
         except WrongAccount as error:
             raise ActionFailed(str(error)) from error
         said = (

@@ -71,7 +71,7 @@ class KubernetesExecutor(JournalExecutor):
                 start, goal = await task.planned(action)
             await task.rehearse(goal, token)
         except KubeError as error:
-            raise ActionFailed(f"nothing was done: {error}") from error
+            raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
             f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
             f"To run it for real, add {action.name!r} to 'live' in IC_KUBERNETES_FILE"
@@ -106,8 +106,8 @@ class KubernetesExecutor(JournalExecutor):
             await task.rehearse(execution.start, token_of(execution.key))
             await task.sent(now, execution.start, token_of(execution.key))
         except KubeError as error:
-            return "half_done", f"taking it back failed: {error}"
-        return "refused", "the restart was taken back: the workload has its previous template again"
+            return "half_done", f"the rollback failed: {error}"
+        return "refused", "the restart was rolled back: the workload has its previous template again"
 
 
 def _operation(action: Action, target: Target) -> _Operation:

@@ -152,7 +152,7 @@ class Operation(ABC, Generic[T]):
             found = await self.target.get(self.kind)
             value, said = self.read(found)
             if (found.metadata.uid, value) != (now["uid"], now["value"]):
-                raise KubeError(f"somebody else just changed {self.target.id} to {said}", "decide again", 409)
+                raise KubeError(f"someone else just changed {self.target.id} to {said}", "decide again", 409)
             try:
                 await self._patch(found, goal, token, dry=False)
             except KubeError as error:

@@ -163,7 +163,7 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
         return verdict(_PRIOR - 6.0, _came_later(applied, onset, matched or trouble.symptoms))
     linked, link = _link(effect, applied.change, trouble)
     if not ways and effect.kind == "setting" and not linked:
-        return verdict(_PRIOR - 0.5, f"It {effect.what}, which cannot cause these symptoms.")
+        return verdict(_PRIOR - 0.5, f"It {effect.what}. That cannot cause these symptoms.")
     force = effect.force
     if effect.kind == "unseen" and applied.change.kind == "deploy" and not linked and related < _HERE:
         # A release without a readable diff is suspected only of problems that begin at its own service.
@@ -188,9 +188,9 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if related <= _ELSEWHERE:
         return verdict(score, f"It {effect.what}, but {applied.service} is not involved in the incident.")
     if fit < _FAINT and not linked:
-        return verdict(score, f"It {effect.what}, which cannot cause these symptoms.")
+        return verdict(score, f"It {effect.what}. That cannot cause these symptoms.")
     if effect.force < 0.25 and not linked:
-        return verdict(score, f"It {effect.what}, which is too small a change to cause this.")
+        return verdict(score, f"It {effect.what}. That is too small a change to cause this problem.")
     chain = _chain(matched, applied.service)
     first_symptom, doubt = chain[0].text if chain else "", TOO_LITTLE if score < GUILTY else ""
     return verdict(

@@ -417,4 +417,5 @@ def _fault_in(patterns: list[Pattern]) -> tuple[FaultKind, Pattern] | None:
 
 def _change_words(change: Change) -> str:
     by = f" by {change.author}" if change.author else ""
-    return f"{change.kind.capitalize()} {change.reference[:12]}{by} at {change.at:%H:%M} UTC:"
+    name = change.reference if change.kind == "flag" else change.reference[:12]
+    return f"{change.kind.capitalize()} {name}{by} at {change.at:%H:%M} UTC:"

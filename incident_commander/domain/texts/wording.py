@@ -18,6 +18,7 @@ ACTIONS_FILE = Path(__file__).parents[1] / "actions.toml"
 _ACTION_VERBS: dict[str, str] = {
     name: action["verb"] for name, action in tomllib.loads(ACTIONS_FILE.read_text("utf-8")).items()
 }
+_ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
 AGENT_WORK = {
     "detection": "Finds abnormal signals",
     "diagnosis": "Ranks root causes by evidence",
@@ -217,7 +218,7 @@ def metric_text(metric: str) -> str:
     """`latency_p99_ms` as `latency p99`."""
     for ending in ("_ms", "_seconds", "_percent"):
         metric = metric.removesuffix(ending)
-    return re.sub(r"\bcpu\b", "CPU", words(metric))
+    return _ACRONYM.sub(lambda found: found[0].upper(), words(metric))
 
 
 def metric_of(metric: str, service: str) -> str:

@@ -232,7 +232,7 @@ class History:
 
 def place_words(place: Location) -> str:
     """Describe where the cause is when its kind is unknown."""
-    return f"something in {place.service}"
+    return f"an unknown fault in {place.service}"
 
 
 def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:

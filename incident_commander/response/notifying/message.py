@@ -34,8 +34,8 @@ _STATES: dict[Phase, str] = {
     "needs_person": "needs you",
     "needs_approval": "needs your approval",
     "acting": "being fixed",
-    "fixed": "fixed",
-    "over": "over",
+    "fixed": "resolved",
+    "over": "closed",
 }
 _CLOSEST = 0.2
 """From this probability on, a cause that is too uncertain to be named is mentioned as the closest."""
@@ -173,7 +173,7 @@ def _silence(record: IncidentRecord) -> str:
     silent = record.incident.no_news_since
     if silent is None or phase_of(record) in ENDED:
         return ""
-    return f"No news since {silent:%H:%M} UTC: the sender of its alerts is silent."
+    return f"The alert source has sent nothing since {silent:%H:%M} UTC, so this may be out of date."
 
 
 def _affected(record: IncidentRecord) -> str:
@@ -192,16 +192,16 @@ def cause_line(record: IncidentRecord) -> str:
     if diagnosis is None:
         return ""
     if diagnosis.cause is not None:
-        return f"Cause: {cause_words(diagnosis.cause)} ({text.share(diagnosis.cause.probability)} sure)"
+        return f"Root cause: {cause_words(diagnosis.cause)} ({text.share(diagnosis.cause.probability)} confidence)"
     if phase_of(record) in ENDED:
         return ""
     place, closest = diagnosis.location, diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    told = "No cause found yet."
+    told = "The root cause is not known yet."
     if place is not None and place.verdict != "inconclusive":
-        told = f"Cause: {place_words(place)} ({text.share(place.probability)} sure)."
+        told = f"Root cause: {place_words(place)} ({text.share(place.probability)} confidence)."
     if closest is None or closest.fault == "unknown" or closest.probability < _CLOSEST:
         return told
-    return f"{told} Closest: {cause_words(closest)} ({text.share(closest.probability)})"
+    return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"
 
 
 def done_line(record: IncidentRecord) -> str:
@@ -213,10 +213,10 @@ def done_line(record: IncidentRecord) -> str:
         unknown = record.latest("action.unknown") is not None
         return "It is not known whether an action was carried out." if unknown else ""
     outcome = {
-        "applied": "", "refused": ", not carried out", "dry_run": ", rehearsed only",
-        "half_done": ", half done", "unknown": ", outcome unknown",
+        "applied": "", "refused": ", not carried out", "dry_run": ", dry run only",
+        "half_done": ", partly applied", "unknown": ", outcome unknown",
     }[receipt.ended]  # fmt: skip
-    undone = "; it did not work and was undone" if record.latest("rollback.received") else ""
+    undone = "; it did not work and was rolled back" if record.latest("rollback.received") else ""
     acted, reopened = record.latest("action.received"), record.reopened
     before = " before it came back" if acted and reopened and acted.sequence < reopened.sequence else ""
     return f"Done{before}: {text.action_text(receipt.action)}{outcome}{undone}"
@@ -224,7 +224,7 @@ def done_line(record: IncidentRecord) -> str:
 
 def _ending(record: IncidentRecord) -> str:
     """Why an incident ended that the agents did not fix."""
-    return f"Over: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
+    return f"Closed: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
 
 
 def needed_line(record: IncidentRecord) -> str:
@@ -244,10 +244,10 @@ def next_step(record: IncidentRecord) -> str:
     if phase != "needs_person":
         if incident.severity in URGENT and not incident.taken_by and incident.practice_run is None:
             return "The agents are working on it. Acknowledge the incident so that it is not escalated further."
-        return "The agents are at work; nothing is needed from you yet."
+        return "The agents are working on it. Nothing is needed from you yet."
     suggested = _suggested(record)
     if suggested is not None:
-        return f"Suggested, for a person to do: {text.plan_text(suggested)}"
+        return f"Recommended action: {text.plan_text(suggested)}"
     return _next_look(record.diagnosis)
 
 

@@ -55,24 +55,24 @@ def question(asked: PendingApproval, page: str) -> JsonObject:
     facts = (
         ("What", asked.text),
         ("Why", asked.rationale),
-        ("Asked because", asked.reason),
+        ("Why approval is needed", asked.reason),
         ("Votes", asked.votes),
         ("Who may approve", ", ".join(asked.approvers)),
         ("Blast radius", asked.blast_radius),
         ("Undo", asked.undo or "Cannot be undone"),
         ("Checks", "\n".join(asked.checks)),
-        ("Refused before", "\n".join(asked.denied_before)),
-        ("Waits until", f"{text.date_time(asked.expires_at)} UTC"),
+        ("Denied before", "\n".join(asked.denied_before)),
+        ("Expires", f"{text.date_time(asked.expires_at)} UTC"),
     )
     kind = "Practice, simulated: approval" if asked.simulated else "Approval"
     blocks: list[JsonValue] = [
-        {"type": "header", "text": _plain(f"{kind} asked: {asked.text}"[:HEADER_CHARACTERS])},
+        {"type": "header", "text": _plain(f"{kind} requested: {asked.text}"[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
         *(_section(f"*{name}*\n{_escaped(told)}") for name, told in facts if told),
         _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
-    return {"text": f"{kind} asked: {_escaped(asked.text)}", "blocks": blocks}
+    return {"text": f"{kind} requested: {_escaped(asked.text)}", "blocks": blocks}
 
 
 def escalation(incident: Incident, why: str, page: str) -> JsonObject:

@@ -74,7 +74,7 @@ def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
     if data.is_blind and not (found and found.cause):
         return "Unknown"
-    said = cause_line(data.record).removeprefix("Cause: ").removeprefix("Root cause: ")
+    said = cause_line(data.record).removeprefix("Root cause: ")
     return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")
 
 

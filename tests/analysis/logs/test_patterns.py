@@ -78,3 +78,12 @@ def test_every_line_after_the_moment_is_counted_once(said: list[tuple[str, int, 
     found = compared_patterns(tuple(records), EPOCH, SPLIT, END)
     assert sum(p.after for p in found) == sum(minute >= 100 for _, minute, _ in said)
     assert all(p.evidence >= 0.0 for p in found)
+
+
+def test_evidence_quotes_one_real_line_without_secrets_or_personal_data() -> None:
+    line = "login of ana@example.com failed after {} ms,\npassword=hunter22 card 4111 1111 1111 1111"
+    (pattern,) = rising_patterns(tuple(lines("orders", line, range(100, 120))), EPOCH, SPLIT, END)
+    assert pattern.sentence == (
+        'orders logged 20 lines like "login of [hidden] failed after 100 ms, password=[hidden] card [hidden]" '
+        "(0 before the problem)."
+    )

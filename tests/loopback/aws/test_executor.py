@@ -172,7 +172,7 @@ async def test_what_does_not_end_in_time_is_half_done_and_can_still_be_taken_bac
     receipt = await executor.execute(rolled, KEY)
     assert not receipt.applied
     assert "not finished after 600 s" in receipt.detail
-    assert "3 of 4 tasks run" in receipt.detail
+    assert "3 of 4 tasks are running" in receipt.detail
     state.looks = 1
     undone = await executor.execute(back(rolled), KEY + UNDO)
     assert undone.applied, undone.detail
@@ -334,7 +334,7 @@ async def test_a_kill_switch_thrown_behind_the_gate_stops_the_call(
     async with database.write() as unit:
         await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
     executor = executor_for(prepared.resources)
-    with pytest.raises(ActionFailed, match=r"nothing was done: the kill switch is on \(ana: the region is failing"):
+    with pytest.raises(ActionFailed, match=r"nothing was changed: the kill switch is on \(ana: the region is failing"):
         await executor.execute(action("raise_pool", factor=2.0), KEY)
     assert prepared.writes not in world.front.calls
     assert await executor.received(KEY) is None

@@ -93,7 +93,7 @@ async def test_what_aws_refuses_to_take_back_stays_as_it_is_and_may_be_tried_aga
     executor, action = executor_for(prepared.resources), action_of(case)
     await executor.execute(action, KEY)
     world.front.trouble(undoes, "deny")
-    with pytest.raises(ActionFailed, match=f"nothing was done: .* allow {undoes} to the role"):
+    with pytest.raises(ActionFailed, match=f"nothing was changed: .* allow {undoes} to the role"):
         await executor.execute(undo_of(action), KEY + UNDO)
     assert prepared.look() == prepared.after
     world.front.trouble(undoes, "throttle")
@@ -169,7 +169,7 @@ async def test_what_left_no_trace_is_tried_again_only_where_that_is_harmless(
     if not case.repeatable:
         unknown = await executor.execute(action, KEY)
         assert unknown.ended == "unknown"
-        assert "not known whether it was done" in unknown.detail
+        assert "unknown whether the action was applied" in unknown.detail
         assert (await executor.execute(action, KEY)).repeated
         assert world.front.calls.count(prepared.writes) == 1
         return

@@ -154,7 +154,7 @@ async def test_what_the_receiver_refuses_was_not_done(
 ) -> None:
     receiver.status = status
     executor = executor_for(resources(receiver))
-    with pytest.raises(ActionFailed, match=f"nothing was done: POST {receiver.url} answered {status}: not now"):
+    with pytest.raises(ActionFailed, match=f"nothing was changed: POST {receiver.url} answered {status}: not now"):
         await executor.execute(ACTION, KEY)
     assert await executor.received(KEY) is None
     assert (await executor.execute(ACTION, KEY)).applied

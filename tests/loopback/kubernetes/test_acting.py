@@ -112,7 +112,7 @@ async def test_a_restart_replaces_the_pods_and_is_taken_back_if_new_ones_do_not_
     async with acting(team, wait_seconds=0.5) as executor:
         receipt = await executor.execute(RESTART, "again")
     assert not receipt.applied
-    assert "was taken back" in receipt.detail
+    assert "was rolled back" in receipt.detail
     assert team.get()["spec"] == before
     team.ready()
 
@@ -219,7 +219,7 @@ async def test_a_disturbed_patch_is_applied_once_and_overwrites_nobody(team: Tea
     with team.disturbed(disturb):
         async with acting(team) as executor:
             if fault == "other value":
-                with pytest.raises(ActionFailed, match="somebody else just changed"):
+                with pytest.raises(ActionFailed, match="someone else just changed"):
                     await executor.execute(SCALE, "k")
             else:
                 assert (await executor.execute(SCALE, "k")).applied

@@ -98,7 +98,7 @@ def test_an_approval_is_asked_for_and_whoever_gave_it_hears_how_it_went() -> Non
     outage.write(61, "action.requested")
     assert outage.hear(62) == []
     outage.becomes(200, "resolved")
-    assert outage.hear(200) == [f"CRITICAL, fixed: {TITLE}"]
+    assert outage.hear(200) == [f"CRITICAL, resolved: {TITLE}"]
 
 
 def test_a_fix_that_fails_calls_for_a_person_again() -> None:
@@ -114,7 +114,7 @@ def test_whoever_was_needed_hears_that_it_is_over_and_that_it_came_back() -> Non
     outage = escalated()
     outage.hear(4)
     outage.becomes(600, "closed")
-    assert outage.hear(600) == [f"CRITICAL, over: {TITLE}"]
+    assert outage.hear(600) == [f"CRITICAL, closed: {TITLE}"]
     outage.becomes(700, "open")
     outage.is_diagnosed(702, diagnosis())
     outage.becomes(703, "escalated")
@@ -131,9 +131,9 @@ def test_an_incident_that_comes_and_goes_is_over_only_when_it_stays_away() -> No
     outage.becomes(1900, "closed")
     outage.hear(1900)
     assert [subject.split(":")[0] for subject in outage.heard] == [
-        "CRITICAL, needs you", "CRITICAL, over", "CRITICAL, back, needs you",
+        "CRITICAL, needs you", "CRITICAL, closed", "CRITICAL, back, needs you",
     ]  # fmt: skip
-    assert outage.hear(2500) == [f"CRITICAL, over: {TITLE}"]
+    assert outage.hear(2500) == [f"CRITICAL, closed: {TITLE}"]
 
 
 def test_what_an_earlier_version_told_is_not_told_again() -> None:
@@ -141,7 +141,7 @@ def test_what_an_earlier_version_told_is_not_told_again() -> None:
     outage.write(5, "update.published")
     assert outage.hear(60) == []
     outage.becomes(600, "closed")
-    assert outage.hear(600) == [f"CRITICAL, over: {TITLE}"]
+    assert outage.hear(600) == [f"CRITICAL, closed: {TITLE}"]
 
 
 def test_services_are_told_by_name() -> None:

@@ -28,7 +28,7 @@ def test_it_says_everything_that_a_person_decides_by() -> None:
         "One request in ten fails.",
         "For 4 min, since 03:11 UTC",
         "Affected: checkout, orders",
-        "Cause: overload of checkout (82% sure)",
+        "Root cause: overload of checkout (82% confidence)",
         "Approve or deny: Scale out checkout (factor 2.0) (until 18 Dec 04:11 UTC)",
         f"Incident: {PAGE}",
         "Runbook: https://wiki.example/errors",
@@ -45,7 +45,7 @@ def test_where_the_cause_is_comes_before_what_it_is() -> None:
     outage.alerts(0)
     outage.is_diagnosed(2, diagnosis(None, location=place))
     outage.becomes(3, "escalated")
-    assert "Cause: something in orders (88% sure)." in outage.says(4)
+    assert "Root cause: an unknown fault in orders (88% confidence)." in outage.says(4)
     outage.hear(4)
     outage.is_diagnosed(60, diagnosis("memory_leak", ORDERS))
     assert len(outage.hear(60)) == 1
@@ -59,8 +59,8 @@ def test_how_it_ended_is_said() -> None:
     assert outage.says(700, alert()).splitlines() == [
         "It lasted 10 min, since 03:11 UTC",
         "Affected: checkout, orders",
-        "Cause: overload of checkout (82% sure)",
-        "Over: so",
+        "Root cause: overload of checkout (82% confidence)",
+        "Closed: so",
         "Nothing is needed from you.",
         f"Incident: {PAGE}",
     ]

@@ -28,7 +28,7 @@ async def test_the_chain_is_repeated_until_somebody_acknowledges(tmp_path, home)
         assert await shop.wait(59) == []
         assert [await shop.wait(60) for _ in range(4)] == [BEN, CY, ["ana: CRITICAL, not acknowledged"], BEN]
         assert await shop.acknowledge("Errors", "ben") == await shop.wait(3600) == []
-        assert await shop.resolve("Errors") == [f"{name}: CRITICAL, over" for name in ("ana", "ben", "cy")]
+        assert await shop.resolve("Errors") == [f"{name}: CRITICAL, closed" for name in ("ana", "ben", "cy")]
 
 
 @pytest.mark.parametrize(

@@ -67,7 +67,7 @@ async def test_a_silence_holds_back_both_kinds_of_message(database: Database, th
     assert theirs.messages == []
     await end_silence(database, "Ana", silence.id)
     await ours.look()
-    assert [str(each["text"]).split(":")[0] for each in theirs.messages] == ["Approval asked", "Needs you"]
+    assert [str(each["text"]).split(":")[0] for each in theirs.messages] == ["Approval requested", "Needs you"]
 
 
 async def test_a_storm_is_posted_as_a_few_messages_and_a_list(database: Database, theirs: LoopbackSlack) -> None:

@@ -131,7 +131,7 @@ class ScaleTasks(_OfService[Count]):
         return self._update(desiredCount=goal.desired)
 
     def judge(self, start: EcsState, goal: Count, now: EcsState) -> Progress:
-        seen = f"{now.running} of {now.desired} tasks run; before it were {start.desired}"
+        seen = f"{now.running} of {now.desired} tasks are running; there were {start.desired} before"
         if now.desired == goal.desired:
             return Progress(state="done" if now.running == now.desired else "working", detail=seen)
         return Progress(state="untouched" if now.desired == start.desired else "drifted", detail=seen)
@@ -223,7 +223,7 @@ def _failure(start: EcsState, now: EcsState) -> Progress | None:
 
 def _rolled_out(now: EcsState) -> Progress:
     seen = f"deployment {now.deployment} of {now.task_definition}: {now.rollout or 'no state'}, "
-    seen += f"{now.running} of {now.desired} tasks run"
+    seen += f"{now.running} of {now.desired} tasks are running"
     if now.rollout == "FAILED":
         return Progress(state="failed", detail=seen)
     finished = now.rollout == "COMPLETED" and now.running == now.desired

@@ -1,0 +1,72 @@
+"""Agents explain themselves in whole sentences, and the wording changes neither a plan nor a vote."""
+
+from typing import get_args
+
+import pytest
+
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.agents.panel import votes
+from incident_commander.agents.plan_reason import plan_reason
+from incident_commander.agents.resolution import propose
+from incident_commander.agents.sharing import Reading, reconsider
+from incident_commander.domain.findings import FaultKind
+from incident_commander.domain.texts.fault_texts import cause_phrase
+from incident_commander.domain.texts.wording import mentions_metric
+
+from .shop import CALM, OVERLOADED, SEARCH, Shop, causes
+
+OVERLOAD = causes((SEARCH, "overload", 0.9))
+PLANS = propose(OVERLOADED.case(), OVERLOAD, load_catalogue()).plans
+
+
+def test_plans_have_the_digests_that_released_versions_gave_them() -> None:
+    assert [plan.digest[:12] for plan in PLANS] == ["9c3efea2db76", "94455a780986", "0206fa51e240"]
+
+
+def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
+    assert (
+        plan_reason(PLANS[0], OVERLOAD) == "Adds instances. The suspected cause is an overload of search (90% likely)."
+    )
+    assert plan_reason(PLANS[0], None) == "Adds instances. The suspected cause is an overload of search."
+    assert plan_reason(PLANS[0].updated({"addresses": "unknown"}), OVERLOAD).endswith("but the cause is unknown.")
+    assert plan_reason(PLANS[-1], OVERLOAD).endswith("no available action would help.")
+
+
+@pytest.mark.parametrize("shop", [OVERLOADED, CALM], ids=["overloaded", "calm"])
+def test_every_vote_begins_with_a_sentence_that_fits_on_a_card(shop: Shop) -> None:
+    for vote in votes(shop.case(), PLANS):
+        assert vote.judgement is not None
+        reason = vote.judgement.reason
+        assert reason[0].isupper(), reason
+        assert reason.endswith("."), reason
+        assert len(reason.partition(". ")[0]) <= 90, reason
+        assert "_" not in reason
+        assert all(each.what.endswith(".") and "<*>" not in each.what for each in vote.cited)
+
+
+def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
+    detection, diagnosis, *_ = votes(OVERLOADED.case(), PLANS)
+    assert detection.judgement is not None
+    assert diagnosis.judgement is not None
+    seen, cited, other = (
+        diagnosis.cited[0].updated({"what": f'search logged 9 lines like "{line}".'})
+        for line in ("queue full request=ab12", "queue full request=f9c", "disk full request=ab12")
+    )
+    readings = {"detection": Reading(detection.judgement, ()), "diagnosis": Reading(diagnosis.judgement, (seen,))}
+    assert reconsider("detection", PLANS, readings, [cited])[1] == (seen,)
+    assert reconsider("detection", PLANS, readings, [other])[1] == ()
+
+
+def test_every_kind_of_fault_has_words() -> None:
+    assert all(cause_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
+
+
+@pytest.mark.parametrize(
+    "observation",
+    ["Latency p99 of search began to rise at 10:00:00 UTC", "latency p99 ms of search rose from 20 ms to 900 ms"],
+    ids=["current", "stored by a released version"],
+)
+def test_evidence_is_matched_to_its_metric(observation: str) -> None:
+    assert mentions_metric(observation, "latency_p99_ms", "search")
+    assert not mentions_metric(observation, "latency_p50_ms", "search")
+    assert not mentions_metric(observation, "latency_p99_ms", "sea")
