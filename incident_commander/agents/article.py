@@ -8,8 +8,9 @@ from ..domain.event import Event
 from ..domain.incident import Incident
 from ..domain.memory import Correction
 from ..domain.record import IncidentRecord
-from .postmortem import confidentiality, end_reason, follow_ups, how_checks_ended, plain, root_cause, what_was_done
-from .updates import minutes
+from ..domain.times import incident_times
+from .event_text import event_text, fault_words
+from .postmortem import confidentiality, follow_ups, plain, root_cause, what_fixed_it
 
 
 def article(
@@ -28,31 +29,35 @@ def article(
         _what(record),
         "## Symptoms\n\n" + (symptoms or "None recorded."),
         "## Cause\n\n" + _corrected(correction) + root_cause(record),
-        "## What was done\n\n" + what_was_done(record),
-        "## Proof\n\n" + how_checks_ended(record),
+        "## What was done\n\n" + what_fixed_it(record),
+        "## Proof\n\n" + _checks(record),
         "## Learned\n\n" + follow_ups(record),
     ]
     return "\n\n".join(parts) + "\n"
 
 
 def _what(record: IncidentRecord) -> str:
-    incident, ended = record.incident, record.incident.ended_at
-    world = "A practice run, simulated." if incident.practice_run is not None else "A real incident."
-    lasted = f", for {minutes((ended - incident.began_at).total_seconds())}" if ended is not None else ""
-    services = ", ".join(plain(service, 100) for service in incident.services) or "none that is known"
+    incident, times = record.incident, incident_times(record)
+    world = "A practice run, simulated." if times.practice else "A real incident."
+    lasted = f" and lasted {times.duration.text}" if times.duration else ""
+    services = ", ".join(plain(service, 100) for service in incident.services) or "unknown"
     return "\n".join(
         [
             f"- Incident {plain(incident.id, 100)}. {world}",
-            f"- From {incident.began_at:%Y-%m-%d %H:%M} UTC{lasted}; severity {incident.severity}.",
+            f"- It started at {times.started_at:%Y-%m-%d %H:%M} UTC{lasted}. Its severity was {incident.severity}.",
             f"- Services that alerted: {services}",
-            f"- It ended {incident.status}: {end_reason(record)}.",
         ]
     )
+
+
+def _checks(record: IncidentRecord) -> str:
+    judged = (f"- {plain(event_text(each).line)}" for each in record.of_kind("check.judged"))
+    return "\n".join(judged) or "No checks were run."
 
 
 def _corrected(correction: Correction | None) -> str:
     if correction is None:
         return ""
     cause = correction.cause
-    was = "nothing was wrong" if cause is None else f"{cause.fault.replace('_', ' ')} of {plain(cause.service, 100)}"
+    was = "nothing was wrong" if cause is None else plain(fault_words(cause.fault, cause.service))
     return f"A person corrected the cause below: {was}. {plain(correction.reason)}\n\n"

@@ -6,18 +6,18 @@ from typing import Literal, NamedTuple
 
 from pydantic import JsonValue
 
-from ..domain.ballot import Rejection, Round, SignedBallot, Tally
+from ..domain.ballot import VOTERS, Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import PAGER, AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
-from ..domain.impact import Assessment
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.override import Override
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
-from ..domain.reasoning import AiAnswers, Passage, Suspicion
+from ..domain.reasoning import AiAnswers
 from ..domain.texts import wording as text
-from ..domain.usage import ReasoningTask
+from ..domain.texts.stored_reasons import current_wording
+from .ai_answers_text import ai_answers_text
 
 Tone = Literal["quiet", "plain", "good", "warn", "bad", "mark"]
 
@@ -30,29 +30,53 @@ ENDED_WORDS: dict[Ended, str] = {
 }
 ROUND_WORDS = {
     "first": "plans were proposed",
-    "disagreement": "no agreement, so all agents see all evidence",
+    "disagreement": "the agents disagreed, so they share their evidence",
     "edited": "a person changed the plan",
     "stale": "the votes had expired",
     "renewed": "the incident continues, so it is investigated again",
 }
+AFTER_CLOSING = "The incident was closed."
+"""The reason of the last run of the stages, which only completes the record of a closed incident."""
 _STATUSES: dict[str, tuple[str, Tone]] = {
-    "open": ("Open again", "mark"),
-    "awaiting_approval": ("Waiting for a person's approval", "warn"),
+    "open": ("Reopened", "mark"),
+    "awaiting_approval": ("Waiting for approval", "warn"),
     "resolved": ("Resolved", "good"),
     "escalated": ("A person is needed", "warn"),
     "closed": ("Closed", "mark"),
 }
 _DECISIONS: dict[str, tuple[str, Tone]] = {
     "allow": ("Policy allows the plan", "good"),
-    "deny": ("Policy refuses the plan", "bad"),
-    "needs_approval": ("Policy asks for a person's approval", "warn"),
+    "deny": ("Policy denies the plan", "bad"),
+    "needs_approval": ("Policy requires approval", "warn"),
 }
 _CAUSES: dict[FaultKind, str] = {
     "attack_traffic": "attack traffic against",
+    "bad_config": "bad configuration of",
+    "bad_deploy": "bad deploy of",
     "credential_compromise": "stolen credentials of",
     "disk_full": "full volume of",
-    "unknown": "unknown fault of",
+    "overload": "overload of",
+    "service_down": "outage of",
+    "unknown": "unidentified fault in",
 }
+_STAGES = {
+    "detect": "Detection",
+    "diagnose": "Diagnosis",
+    "predict": "Prediction",
+    "propose": "Planning",
+    "deliberate": "Voting",
+    "authorise": "Policy check",
+    "execute": "Execution",
+    "verify": "Verification",
+    "communicate": "Communication",
+    "learn": "Review",
+}
+_AUDIENCES = {
+    "on_call": "Update for the on-call engineer",
+    "stakeholders": "Update for stakeholders",
+    "status_page": "Update for the status page",
+}
+_PREDICTION_OUTCOMES = {"hit": "came true", "miss": "did not come true", "unscored": "could not be checked"}
 
 
 class EventText(NamedTuple):
@@ -65,12 +89,42 @@ class EventText(NamedTuple):
     @property
     def line(self) -> str:
         """The title and the details in one line."""
-        return "; ".join(part for part in (self.title, self.detail) if part)
+        return ". ".join(part for part in (self.title, self.detail.removesuffix(".")) if part)
+
+
+class Closing(NamedTuple):
+    """How a person ended an incident: the reason that they chose, if any, and their own words."""
+
+    by: str
+    closure: str
+    comment: str
+
+
+def closing_of(event: Event) -> Closing | None:
+    """What a person said when they ended an incident; None for any other event."""
+    reason, prefix = _string(event.payload, "reason"), f"closed by {event.actor}: "
+    if event.kind != "incident.status_changed" or not reason.startswith(prefix):
+        return None
+    closure = _string(event.payload, "closure")
+    comment = reason.removeprefix(prefix)
+    if closure:
+        comment = comment.removeprefix(text.words(closure)).removeprefix("; ")
+    return Closing(event.actor, closure, comment)
+
+
+def stage_words(stage: str) -> str:
+    """The name of a stage, for example `Voting` for `deliberate`."""
+    return _STAGES.get(stage, text.sentence(stage))
 
 
 def cause_words(hypothesis: Hypothesis) -> str:
-    """Describe a cause, for example `memory leak of orders` or `attack traffic against search`."""
-    return f"{_CAUSES.get(hypothesis.fault, f'{text.words(hypothesis.fault)} of')} {hypothesis.service}"
+    """Describe a cause, for example `memory leak in orders` or `attack traffic against search`."""
+    return fault_words(hypothesis.fault, hypothesis.service)
+
+
+def fault_words(fault: FaultKind, service: str) -> str:
+    """The same as `cause_words`, for a cause that is not a hypothesis."""
+    return f"{_CAUSES.get(fault, f'{text.words(fault)} in')} {service}"
 
 
 def prediction_words(prediction: Prediction) -> str:
@@ -86,31 +140,31 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         plans: The candidate plans, so that a vote shows its plan's name instead of the digest.
     """
     payload = event.payload
-    reason, by = _string(payload, "reason"), _string(payload, "by")
+    reason, by = current_wording(_string(payload, "reason")), _string(payload, "by")
     match event.kind:
         case "incident.opened":
             return EventText("Incident opened", _string(payload, "title", "reason"), "mark")
         case "incident.status_changed":
-            title, tone = _STATUSES[_string(payload, "to")]
-            if until := _string(payload, "silenced_until"):
-                reason += f"; its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC"
-            return EventText(title, reason, tone)
+            return _status_changed(event, reason)
         case "incident.taken":
-            return EventText(f"{by} has it", reason, "mark")
+            return EventText(f"Acknowledged by {by}", reason, "mark")
         case "incident.released" if event.actor == PAGER:
             return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
         case "incident.released":
-            return EventText(f"{by} released it", reason, "mark")
+            return EventText(f"Acknowledgement by {by} withdrawn", reason, "mark")
         case "investigation.requested":
-            return EventText("Another investigation was asked for", reason, "mark")
+            return EventText("New investigation requested", _capitalised(reason), "mark")
         case "incident.noted":
             return EventText(f"Note by {event.actor}", _string(payload, "text"), "mark")
         case "incident.edited" if payload["field"] == "public":
-            return EventText(f"{event.actor} made it {'public' if payload['to'] else 'private'}", tone="mark")
+            return EventText(f"{event.actor} made the incident {'public' if payload['to'] else 'private'}", tone="mark")
+        case "incident.edited" if payload["field"] == "start":
+            start = text.date_time(datetime.fromisoformat(_string(payload, "to")))
+            return EventText("Start time corrected", f"The incident counts from {start} UTC")
         case "incident.edited" if event.actor == PAGER:
-            return EventText("The title was changed to match the firing alerts", _string(payload, "to"), "quiet")
+            return EventText("Title changed to match the firing alerts", _string(payload, "to"), "quiet")
         case "incident.edited":
-            change = f"from {payload['from']} to {payload['to']}"
+            change = f"From {payload['from']} to {payload['to']}"
             return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
         case "incident.snoozed" if until := _string(payload, "until"):
             return EventText(f"Snoozed until {text.date_time(datetime.fromisoformat(until))} UTC", tone="mark")
@@ -122,7 +176,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         case "order.given":
             return EventText(f"{by} ordered: {text.plan_text(Order.model_validate(payload).plan)}", reason, "mark")
         case "order.accepted":
-            return EventText(f"The order of {by} takes the place of a vote")
+            return EventText(f"No vote is needed, because {by} ordered the action")
         case "silence.set" | "silence.ended":
             return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
         case "override.set" | "override.removed":
@@ -144,9 +198,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{event.actor} edited a report", _string(payload, "report"))
 
         case "alert.grouped":
-            return _alert(payload, "grouped here", "plain")
+            return _alert(payload, "added", "plain")
         case "alert.resent":
-            return _alert(payload, "sent again", "quiet")
+            return _alert(payload, "updated", "quiet")
         case "alert.acknowledged":
             return _alert(payload, "acknowledged", "plain")
         case "alert.resolved":
@@ -156,90 +210,96 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
         case "alert.moved":
             return _alert(payload, "moved to another incident", "plain")
         case "sender.silent":
-            return EventText("No news from a sender", reason, "warn")
+            return EventText("An alert source stopped reporting", _capitalised(reason), "warn")
         case "alerts.truncated":
-            return EventText("Alerts are missing here", reason, "bad")
+            return EventText("Some alerts were not delivered", _capitalised(reason), "bad")
 
         case "stage.started":
-            return EventText(f"Stage {_string(payload, 'stage')} started", tone="quiet")
+            return EventText(f"{stage_words(_string(payload, 'stage'))} started", tone="quiet")
         case "stage.finished":
             return _stage_finished(payload)
         case "agent.ran":
             return _agent_ran(AgentRun.model_validate(payload))
         case "counsel.given":
-            return _ai_answers(AiAnswers.model_validate(payload))
+            answers = AiAnswers.model_validate(payload)
+            if answers.trouble:
+                title = "Some AI services could not be asked; the response continues without them"
+                return EventText(title, ai_answers_text(answers), "warn")
+            return EventText("AI services were asked in addition to local analysis", ai_answers_text(answers), "quiet")
         case "memory.recalled":
             recalled = Recalled.model_validate(payload)
             evidence = [
                 *(each.evidence for each in recalled.testimony),
                 *(each.evidence for each in recalled.experience),
             ]
-            said = ". ".join(each.what for each in evidence) or "nothing is known of their causes"
+            said = ". ".join(each.what for each in evidence) or "Their causes are unknown"
             return EventText(f"{text.counted(len(recalled.similar), 'similar incident')} found in memory", said)
 
         case "anomalies.detected":
             anomalies = _items(payload, "anomalies")
             services = sorted({_string(anomaly, "service") for anomaly in anomalies})
             if not services:
-                return EventText("No abnormal signal")
-            return EventText(text.counted(len(anomalies), "abnormal signal"), f"In {', '.join(services)}")
+                return EventText("No abnormal metrics found")
+            return EventText(f"{text.counted(len(anomalies), 'abnormal metric')} found", f"In {', '.join(services)}")
         case "diagnosis.made":
             diagnosis = Diagnosis.model_validate(payload)
             cause = diagnosis.cause
             if cause is None:
-                advice = f"To check: {diagnosis.next_question}" if diagnosis.next_question else ""
-                return EventText("No cause is certain enough", advice, "warn")
+                advice = f"Next step: {diagnosis.next_question}" if diagnosis.next_question else ""
+                return EventText("Root cause unknown", advice, "warn")
             return EventText(
                 f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
-                f"{text.counted(len(cause.evidence), 'observation')} for it, {len(cause.against)} against",
+                f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
                 "mark",
             )
         case "predictions.made":
             return _predictions(event, [Prediction.model_validate(each) for each in _items(payload, "predictions")])
         case "predictions.scored":
             outcomes = [_string(outcome, "outcome") for outcome in _items(payload, "outcomes")]
-            counts = [f"{outcomes.count(name)} {name}" for name in ("hit", "miss", "unscored") if name in outcomes]
-            return EventText("Predictions scored", ", ".join(counts) or "none had been made")
+            counts = [f"{outcomes.count(key)} {said}" for key, said in _PREDICTION_OUTCOMES.items() if key in outcomes]
+            return EventText("Predictions checked", ", ".join(counts)) if counts else _quiet("No predictions to check")
 
         case "plans.proposed":
             proposed = _items(payload, "plans")
-            return EventText(f"{len(proposed)} candidate plans proposed", "; ".join(map(_action, proposed)))
+            return EventText(f"{text.counted(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
         case "plan.edited":
             edited = text.plan_text(Plan.model_validate(payload["plan"]))
-            return EventText(f"Changed by {by}: {edited}", reason, "mark")
+            return EventText(f"{by} changed the plan: {edited}", reason, "mark")
         case "round.opened":
             opened = Round.model_validate(payload)
+            if opened.why == "renewed" and reason == AFTER_CLOSING:
+                return _quiet("Review of the closed incident started")
             if opened.why == "renewed":
-                return EventText("Investigated again", reason, "mark")
-            return EventText(f"Round {opened.round} of voting opened: {ROUND_WORDS[opened.why]}", reason, "mark")
+                return EventText("Investigated again", _capitalised(reason), "mark")
+            return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", _capitalised(reason), "mark")
         case "evidence.cited":
             cited = text.counted(len(_items(payload, "evidence")), "observation")
             return EventText(f"The votes cite {cited}", tone="quiet")
         case "ballot.cast":
             ballot = SignedBallot.model_validate(payload).ballot
             choice, sure = ballot.judgement.choice, text.share(ballot.judgement.confidence)
-            chosen = "abstains" if choice is None else text.plan_text(_plan(choice, plans))
-            return EventText(f"{text.sentence(ballot.voter)}: {chosen} ({sure})", ballot.judgement.reason)
+            chosen = "abstained" if choice is None else f"voted: {text.plan_text(_plan(choice, plans))} ({sure})"
+            return EventText(f"{text.sentence(ballot.voter)} {chosen}", ballot.judgement.reason)
         case "ballot.rejected":
             rejected = Rejection.model_validate(payload)
             why = text.words(rejected.reason)
-            return EventText(f"Ballot from {rejected.sender} rejected: {why}", rejected.detail, "bad")
+            return EventText(f"Vote from {rejected.sender} rejected: {why}", rejected.detail, "bad")
         case "quorum.reached" | "quorum.failed":
             tally = Tally.model_validate(payload)
             if tally.certificate is None:
-                return EventText("No decision: too few agents agree", tally.reason, "warn")
+                return EventText("No agreement on a plan", disagreement_words(tally), "warn")
             digest, rule = tally.certificate.plan_digest, tally.certificate.rule
             agreed = _plan(digest, plans)
             return EventText(
                 f"{len(tally.votes[digest])} of {rule.n} agents agree, {rule.required} needed",
-                text.plan_text(agreed) if agreed else tally.reason,
+                text.plan_text(agreed) if agreed else "",
                 "good",
             )
 
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
             title, tone = _DECISIONS[decided.decision]
-            return EventText(title, f"{decided.rule}: {decided.reason}", tone)
+            return EventText(title, _capitalised(current_wording(decided.reason)), tone)
         case "approval.requested":
             expires_at = ApprovalRequest.model_validate(payload).expires_at
             return EventText("Approval requested", f"Expires {text.date_time(expires_at)} UTC", "warn")
@@ -249,14 +309,16 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(title, reason, "good" if answer == "approved" else "warn")
 
         case "checks.registered":
-            return EventText(f"{text.counted(len(_items(payload, 'checks')), 'check')} registered before acting")
+            return EventText(f"{text.counted(len(_items(payload, 'checks')), 'check')} defined to verify the fix")
         case "action.requested" | "rollback.requested":
             return EventText(f"{_noun(event)} requested: {_action(payload)}", reason, "mark")
         case "action.received" | "rollback.received":
             receipt = Receipt.model_validate(payload)
+            undone = event.kind == "rollback.received" and receipt.applied
+            what = "Rolled back" if undone else f"{_noun(event)} {ENDED_WORDS[receipt.ended]}"
             return EventText(
-                f"{_noun(event)} {ENDED_WORDS[receipt.ended]}: {text.action_text(receipt.action)}",
-                receipt.detail,
+                f"{what}: {text.action_text(receipt.action)}",
+                _capitalised(current_wording(receipt.detail)),
                 "good" if receipt.applied else "warn" if receipt.ended == "dry_run" else "bad",
             )
         case "action.refused" | "rollback.refused":
@@ -268,81 +330,124 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
 
         case "update.published":
             update = Update.model_validate(payload)
-            return EventText(f"Update for {text.words(update.audience)}: {update.subject}")
+            return EventText(_AUDIENCES[update.audience], update.subject)
         case "impact.compared":
             ours, human = payload.get("ours_usd"), payload.get("human_usd")
             if not isinstance(ours, int | float) or not isinstance(human, int | float):
                 return EventText("Customer cost compared")
-            costs = f"Customer cost {text.usd(ours)}; modelled human on the same seed {text.usd(human)}"
-            return EventText(costs, "Simulated")
+            costs = f"{text.usd(ours)} with the agents, {text.usd(human)} with a simulated engineer"
+            return EventText("Simulated cost compared", costs)
         case "impact.assessed":
-            return EventText("Cost assessed", Assessment.model_validate(payload).sentences()[0])
+            return _quiet("Impact assessed")
         case "costs.set":
-            return EventText("Cost file read")
+            return EventText("Cost file loaded")
         case "postmortem.written":
             return EventText("Postmortem written")
         case "action_item.requested":
-            return EventText(f"{event.actor} asked for a {payload['tracker']} issue", _string(payload, "text"))
+            return EventText(f"{event.actor} requested a {payload['tracker']} issue", _string(payload, "text"))
         case "action_item.created":
             return EventText(f"{payload['tracker']} issue created", _string(payload, "url"), "good")
         case "action_item.refused":
             return EventText(f"No {payload['tracker']} issue was created", reason, "warn")
         case "outcome.remembered":
             remembered = Remembered.model_validate(payload)
-            resolution = remembered.outcome.resolution or "nothing was done"
-            return EventText(f"Outcome stored in memory: {remembered.proof}", resolution, "quiet")
+            resolution = remembered.outcome.resolution or "no action was taken"
+            return EventText(f"Outcome stored in memory: {remembered.proof}", _capitalised(resolution), "quiet")
 
         case "memory.corrected":
             correction = Correction.model_validate(payload)
             said = "nothing was wrong"
             if correction.cause is not None:
-                said = f"{text.words(correction.cause.fault)} of {correction.cause.service}"
-            return EventText(f"{by} corrected memory of {correction.incident_id}: {said}", reason, "mark")
+                said = fault_words(correction.cause.fault, correction.cause.service)
+            return EventText(f"{by} corrected the cause of {correction.incident_id}: {said}", reason, "mark")
         case "memory.forgotten":
             return EventText(f"{by} removed {_string(payload, 'incident_id')} from memory", reason, "mark")
         case "agents.reset":
             return EventText(f"{by} reset the agents", tone="mark")
         case "backtest.confirmed":
             return EventText(f"{by} confirmed the backtest {_string(payload, 'backtest')}", reason, "mark")
-        case "kill_switch.thrown" | "trust.changed" | "fault.injected" | "agent.quarantined" | "agent.released":
-            fields = ", ".join(f"{key} {value}" for key, value in payload.items() if key != "reason")
-            title = text.sentence(event.kind.replace(".", " "))
-            return EventText(title, ". ".join(part for part in (fields, reason) if part), "warn")
+        case "kill_switch.thrown":
+            return EventText(f"{by} {'stopped' if payload.get('on') else 'resumed'} all actions", reason, "warn")
+        case "trust.changed":
+            action, before, after = (text.words(_string(payload, key)) for key in ("action", "before", "after"))
+            if before == after:
+                return EventText(f'Track record of "{action}" updated', _capitalised(reason), "quiet")
+            return EventText(f'Trust in "{action}" changed from {before} to {after}', _capitalised(reason), "warn")
+        case "fault.injected" if fault := _string(payload, "fault"):
+            return EventText(f'{by} injected the fault "{fault}" into the {payload["voter"]} agent', reason, "warn")
+        case "fault.injected":
+            return EventText(f"{by} removed the injected fault from the {payload['voter']} agent", reason, "mark")
+        case "agent.quarantined":
+            title = f"The {payload['voter']} agent was quarantined: {text.words(reason)}"
+            return EventText(title, _string(payload, "detail"), "warn")
+        case "agent.released":
+            return EventText(f"{by} released the {payload['voter']} agent from quarantine", reason, "mark")
+
+
+def disagreement_words(tally: Tally) -> str:
+    """Why a round of voting decided nothing, as a sentence."""
+    return "No agent had data to vote." if len(tally.abstained) == len(VOTERS) else current_wording(tally.reason)
+
+
+def _status_changed(event: Event, reason: str) -> EventText:
+    payload = event.payload
+    title, tone = _STATUSES[_string(payload, "to")]
+    detail = _capitalised(reason)
+    if closing := closing_of(event):
+        detail = closing.comment
+        if closing.closure == "fixed_by_hand":
+            title, tone = f"Resolved by {closing.by}", "good"
+        else:
+            title = f"Closed by {closing.by}" + (f": {text.words(closing.closure)}" if closing.closure else "")
+    elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):
+        title, tone = "Response resumed", "plain"
+    if until := _string(payload, "silenced_until"):
+        silenced = f"Its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC."
+        detail = f"{text.full_stop(detail)} {silenced}".lstrip()
+    return EventText(title, detail, tone)
+
+
+def _quiet(title: str) -> EventText:
+    return EventText(title, tone="quiet")
+
+
+def _capitalised(words: str) -> str:
+    """The text with a capital, unless it begins with a name such as `core-db` or `error_ratio`."""
+    return words[:1].upper() + words[1:] if words.partition(" ")[0].rstrip(",;:").isalpha() else words
 
 
 def _alert(payload: JsonObject, verb: str, tone: Tone) -> EventText:
-    name, source = _string(payload, "name", "alert"), _string(payload, "source")
-    title = " ".join(part for part in ("Alert", name, verb, f"({source})" if source else "") if part)
-    details = (_string(payload, "service"), _string(payload, "reason", "summary"))
-    return EventText(title, ": ".join(part for part in details if part), tone)
+    name, service = _string(payload, "name", "alert"), _string(payload, "service")
+    title = f"Alert {verb}: {name}" + (f" on {service}" if service else "")
+    return EventText(title, _capitalised(current_wording(_string(payload, "reason", "summary"))), tone)
 
 
 def _stage_finished(payload: JsonObject) -> EventText:
-    stage = _string(payload, "stage")
+    stage = stage_words(_string(payload, "stage"))
     if error := _string(payload, "error"):
-        return EventText(f"Stage {stage} failed and was skipped", error, "bad")
+        return EventText(f"{stage} failed and was skipped", error, "bad")
     wall, charged = payload.get("wall_ms"), payload.get("clock_seconds")
     parts = []
     if isinstance(wall, int | float):
         parts.append(f"computed in {text.milliseconds(wall)}")
     if isinstance(charged, int | float) and charged:
         parts.append(f"{text.duration(charged)} on the incident's clock")
-    return EventText(f"Stage {stage} finished", ", ".join(parts), "quiet")
+    return EventText(f"{stage} finished", _capitalised(", ".join(parts)), "quiet")
 
 
 def _agent_ran(run: AgentRun) -> EventText:
     if run.error:
-        return EventText(f"{text.sentence(run.agent)} failed", run.error, "bad")
+        return EventText(f"{text.sentence(run.agent)} agent failed", run.error, "bad")
     read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
     sure = f", confidence {text.share(run.confidence)}" if run.confidence is not None else ""
-    title = f"{text.sentence(run.agent)} ran in {text.milliseconds(run.duration_ms)}{sure}"
+    title = f"{text.sentence(run.agent)} agent ran in {text.milliseconds(run.duration_ms)}{sure}"
     return EventText(title, f"Read {read}" if read else "", "quiet")
 
 
 def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
     """How many, and the most likely one with the time until then."""
     if not predictions:
-        return EventText("No prediction made")
+        return _quiet("No predictions made")
     first = max(predictions, key=lambda prediction: prediction.probability)
     within = f"within {text.time_between(event.occurred_at, first.by)} ({text.share(first.probability)})"
     return EventText(
@@ -351,61 +456,10 @@ def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
 
 
 def _check_judged(outcome: CheckOutcome) -> EventText:
-    noun, met, unmet = ("Guard", "held", "violated") if outcome.check.guard else ("Check", "met", "unmet")
-    ended = met if outcome.met else unmet if outcome.seen else "not seen"
-    return EventText(
-        f"{noun} {ended}: {text.check_text(outcome.check)}", outcome.reason, "good" if outcome.met else "bad"
-    )
-
-
-def _ai_answers(answers: AiAnswers) -> EventText:
-    told: list[str] = []
-    if answers.severity is not None:
-        told.append(f"severity {answers.severity.severity} ({_answered_by(answers, 'classify')})")
-    if answers.pattern is not None:
-        told.append(f"{answers.pattern.category or 'no known pattern'} ({_answered_by(answers, 'match')})")
-    if answers.analysis is not None:
-        told.append(f"suspected {_suspects(answers.analysis.suspicions)} ({_answered_by(answers, 'analyse')})")
-    if answers.investigation is not None:
-        suspects = _suspects(answers.investigation.suspicions)
-        told.append(f"investigated {suspects} ({_answered_by(answers, 'investigate')})")
-    for known, what, agent in (
-        (answers.knowledge, "about such incidents", "diagnosis"),
-        (answers.guidance, "on how to fix it", "resolution"),
-    ):
-        if known is not None:
-            told.append(f"{_passages(known.passages)} {what} ({_answered_by(answers, 'ask', agent)})")
-    if answers.similar:
-        told.append(f"{_passages(answers.similar)} on similar incidents")
-    if answers.draft is not None:
-        told.append(f"a summary of how it ended ({_answered_by(answers, 'draft')})")
-    if answers.remembered:
-        told.append(f"stored in {answers.remembered} ({_answered_by(answers, 'remember')})")
-    told += answers.guarded
-    if answers.trouble:
-        told.append(f"some could not be asked: {answers.trouble}")
-        title = "Some AI services could not be asked; the response continues without them"
-        return EventText(title, "; ".join(told), "warn")
-    return EventText("AI services were asked in addition to local analysis", "; ".join(told), "quiet")
-
-
-def _suspects(suspicions: Sequence[Suspicion]) -> str:
-    return ", ".join(f"{each.service}: {text.words(each.fault)}" for each in suspicions) or "nothing"
-
-
-def _passages(found: Sequence[Passage]) -> str:
-    return text.counted(len(found), "passage")
-
-
-def _answered_by(answers: AiAnswers, task: ReasoningTask, agent: str = "") -> str:
-    """Which service answered. An answer computed locally is never attributed to AWS."""
-    usage = answers.by(task, agent)
-    if usage is None:
-        return "not asked"
-    if usage.service is None:
-        return f"local, since {usage.fell_back}" if usage.fell_back else "local"
-    cost = "unpriced" if usage.cost.usd is None else f"{usage.cost.usd:f} USD"
-    return f"{usage.service} {usage.model} by {usage.provenance.source}, {usage.latency_ms:.0f} ms, {cost}"
+    noun, met, unmet = ("Guard", "held", "violated") if outcome.check.guard else ("Check", "passed", "failed")
+    ended = met if outcome.met else unmet if outcome.seen else "had no data"
+    title = f"{noun} {ended}: {text.check_text(outcome.check)}"
+    return EventText(title, tone="good") if outcome.met else EventText(title, outcome.reason, "bad")
 
 
 def _noun(event: Event) -> str:

@@ -10,6 +10,7 @@ from ..domain.record import IncidentRecord
 from ..domain.telemetry import TESTIMONY
 from ..domain.texts import wording as text
 from ..domain.texts.fault_texts import fault_text
+from ..domain.texts.stored_reasons import current_wording
 from .event_text import event_text
 
 Moment = Literal["opened", "diagnosed", "acting", "fixed", "escalated", "closed"]
@@ -120,7 +121,7 @@ def _ended(record: IncidentRecord) -> list[str]:
     incident, diagnosis, outcomes = record.incident, record.diagnosis, record.check_outcomes
     lines = _titles(record, "incident.status_changed") or [f"Status: {text.words(incident.status)}."]
     if record.status_reason:
-        lines.append(text.as_sentence(one_line(record.status_reason, 400)))
+        lines.append(text.as_sentence(one_line(current_wording(record.status_reason), 400)))
     lines += _titles(record, "action.received", "action.refused", "action.unknown") or ["No service was changed."]
     if outcomes:
         lines.append(f"{sum(outcome.met for outcome in outcomes)} of {len(outcomes)} checks passed.")

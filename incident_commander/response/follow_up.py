@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import structlog
 
+from ..agents.event_text import AFTER_CLOSING
 from ..domain.ballot import Round
 from ..domain.base import IncidentId
 from ..domain.event import Event, NewEvent
@@ -318,7 +319,7 @@ async def _why_again(
     """Why and when an incident is to be investigated again; None: not again."""
     since = last.began_at or now
     if incident.ended_at is not None:
-        return None if last.learned else Due("The incident was closed.", now)
+        return None if last.learned else Due(AFTER_CLOSING, now)
     if not incident.held_open and not await unit.alerts.any_firing(incident.id):
         return Due("All alerts have cleared.", now)
     if since > now + LOOK_AT_ALL_EVERY:

@@ -63,6 +63,7 @@ def app_of(
             "/demo.css",
             "/practice.css",
             "/transparency.css",
+            "/postmortem.css",
         ],
         html_lang="en",
         head_components=[

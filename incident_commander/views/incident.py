@@ -8,9 +8,7 @@ from ..domain.incident import STAGES, Stage
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from .board import clock_text
-
-TIMELINE_ROWS = 200
-"""How many of the newest events a page shows; the API has all of them."""
+from .timeline import MOST_ROWS
 
 
 class StageRow(Value):
@@ -81,7 +79,7 @@ def incident_head(record: IncidentRecord, now: datetime) -> IncidentHead:
         taken_by=incident.taken_by,
         practice_run=incident.practice_run or "",
         events=len(record.events),
-        hidden_events=max(0, len(record.events) - TIMELINE_ROWS),
+        hidden_events=max(0, len(record.events) - MOST_ROWS),
         cost=cost,
     )
 

@@ -1,5 +1,7 @@
 """Converts untrusted Markdown to safe HTML: raw HTML, links and images stay text."""
 
+from collections.abc import Sequence
+
 from markdown_it import MarkdownIt
 
 _RENDERER = (
@@ -12,8 +14,24 @@ def as_html(markdown: str, top_level: int = 3) -> str:
 
     Headings are moved down to begin at `top_level`, below those of the page.
     """
+    return "".join(as_html_around_figure(markdown, top_level))
+
+
+def as_html_around_figure(markdown: str, top_level: int = 3) -> tuple[str, str]:
+    """The same as `as_html`, in two parts: before the place of the document's figure, and after it."""
     tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 "))
+    starts = [place for place, token in enumerate(tokens) if token.level == 0 and token.nesting >= 0]
+    cut = [*starts, len(tokens)][place_of_figure([tokens[place].tag for place in starts])]
     for token in tokens:
         if token.type in ("heading_open", "heading_close"):
             token.tag = f"h{min(6, int(token.tag[1]) + top_level - 1)}"
-    return str(_RENDERER.renderer.render(tokens, _RENDERER.options, {}))
+    before, after = (
+        str(_RENDERER.renderer.render(part, _RENDERER.options, {})) for part in (tokens[:cut], tokens[cut:])
+    )
+    return before, after
+
+
+def place_of_figure(tags: Sequence[str]) -> int:
+    """Where the figure goes among blocks with these HTML tags: after the first section, or else at the end."""
+    sections = [place for place, tag in enumerate(tags) if tag == "h2"]
+    return sections[1] if len(sections) > 1 else len(tags)

@@ -42,6 +42,7 @@ from .pages.incident_list import GroupRow, IncidentRow, ListView
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
 from .real_actions import RealActions
+from .reports.figure import Figure
 from .results import BudgetRow, ExecutiveView, PeriodView
 from .timeline import TimelineRow
 
@@ -95,7 +96,8 @@ class PostmortemView(Value):
     """One version of a postmortem.
 
     Attributes:
-        source: The text to edit; `markdown` is the one to read, and `html` that with all outside text escaped.
+        source: The text to edit; `markdown` is the one to read.
+        html, html_after: The text before and after the figure, with all outside text escaped.
         revision: The number of the newest version.
         versions: A description of each version, by its number.
         note: Who can read it.
@@ -105,6 +107,8 @@ class PostmortemView(Value):
     source: str = ""
     markdown: str = ""
     html: str = ""
+    figure: Figure = Figure()
+    html_after: str = ""
     number: int = 0
     revision: int = 0
     versions: tuple[str, ...] = ()

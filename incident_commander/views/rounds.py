@@ -15,12 +15,12 @@ from .decision import QuorumView, RejectionRow, VoteRow, quorum_view
 
 FAULT_WORDS: Mapping[VoterFault, str] = {
     "lie": "made to lie",
-    "flip": "made to flip",
+    "flip": "made to vote for its second choice",
     "silent": "made silent",
     "slow": "made late",
-    "equivocate": "made to equivocate",
-    "forge": "made to forge",
-    "replay": "made to replay",
+    "equivocate": "made to vote twice",
+    "forge": "made to forge votes",
+    "replay": "made to replay old votes",
     "collude": "made to collude",
     "injected": "prompt-injected",
 }
@@ -134,7 +134,7 @@ def refused_rows(rejected: Sequence[RejectionRow]) -> tuple[RefusedRow, ...]:
             voter=voter,
             label=text.sentence(voter),
             reason=reason,
-            ballots=f"{len(details)} ballot{'' if len(details) == 1 else 's'}",
+            ballots=text.counted(len(details), "vote"),
             details=tuple(dict.fromkeys(details)),
         )
         for (voter, reason), details in alike.items()
@@ -153,21 +153,27 @@ def meaning(certified: bool, rule: QuorumRule, faulty: int) -> str:
     honest = rule.n - faulty
     if not faulty:
         return ""
-    fail = f"{faulty} of {rule.n} {'fails' if faulty == 1 else 'fail'}"
+    said = tolerance_text(rule, faulty)
     if faulty <= rule.f:
-        failing = f"{fail}, as many as the rule tolerates (f = {rule.f})"
         if certified:
-            return f"{failing}: the others are enough."
-        return f"{failing}, and the honest voters did not all choose one plan: no plan is certified and no action runs."
-    failing = f"{fail}, more than the rule tolerates (f = {rule.f})"
+            return f"{said} The other agents have enough votes to decide."
+        return f"{said} However, the honest agents did not all choose the same plan, so no action runs."
     if certified:
-        return f"{failing}, but {rule.required} chose one plan. It is certified, but without any guarantee."
+        return f"{said} A plan still got {rule.required} votes, but nothing guarantees that honest agents support it."
     if honest < rule.required:
         return (
-            f"{failing}. {honest} honest votes are left and {rule.required} are needed, so no plan is certified: "
-            "no action runs, and a person is notified."
+            f"{said} Only {honest} honest votes are left and {rule.required} are needed, so no action runs and a "
+            "person is notified."
         )
-    return f"{failing}. No plan has {rule.required} votes, so no action runs and a person is notified."
+    return f"{said} No plan has {rule.required} votes, so no action runs and a person is notified."
+
+
+def tolerance_text(rule: QuorumRule, faulty: int) -> str:
+    """How many agents are faulty, compared with how many the vote tolerates."""
+    count = f"{faulty} of {rule.n} agents {'is' if faulty == 1 else 'are'} faulty"
+    return (
+        f"{count}, which the vote tolerates." if faulty <= rule.f else f"{count}, but the vote tolerates only {rule.f}."
+    )
 
 
 def _quarantined(events: Sequence[Event]) -> tuple[Quarantined, ...]:

@@ -1,16 +1,42 @@
 """Turns ledger events into timeline rows: one line each, with details on demand."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import groupby, pairwise
 
+from ..agents.alert_history import counted_names
 from ..agents.event_text import Tone, event_text
 from ..domain.base import Value
 from ..domain.event import Event, EventKind
 from ..domain.plan import Plan
+from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+
+MOST_ROWS = 200
+"""How many of the newest events are shown, and how many older rows that matter."""
+_PARTS = frozenset(
+    ("ingest", "response", "consensus", "policy", "gate", "executor", "memory", "paging", "practice company")
+)
+"""Actors that are parts of the program. Their names tell a reader nothing."""
+_ALERT_VERBS: dict[EventKind, str] = {
+    "alert.grouped": "added",
+    "alert.resolved": "resolved",
+    "alert.expired": "expired",
+    "alert.moved": "moved to another incident",
+}
+_SHORTEST_RUN = 3
+_FINDINGS: tuple[EventKind, ...] = (
+    "round.opened", "anomalies.detected", "memory.recalled", "diagnosis.made", "predictions.made", "plans.proposed",
+    "ballot.cast", "quorum.reached", "quorum.failed", "authorisation.decided",
+)  # fmt: skip
+"""What every investigation reports again."""
+_STEPS: tuple[EventKind, ...] = ("stage.started", "stage.finished", "agent.ran", "evidence.cited", "alert.resent")
 
 
 class TimelineRow(Value):
-    """One event. `title` says in words what `tone` shows as a colour."""
+    """One event. `title` says in words what `tone` shows as a colour.
+
+    A row that stands for several events has the negative `sequence` of the first of them.
+    """
 
     sequence: int
     at: str
@@ -22,11 +48,34 @@ class TimelineRow(Value):
     tone: Tone = "plain"
 
 
+def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
+    """The rows of an incident, newest first. All notes are among them, however old they are.
+
+    A run of alerts is one row, and so are investigations that found nothing new. Their single events are `quiet`.
+    """
+    repeats = list(_repeated_investigations(record.events))
+    folded = {event.sequence for run in repeats for event in run}
+    alerts = list(_alert_runs([event for event in record.events if event.sequence not in folded]))
+    folded |= {event.sequence for run in alerts for event in run}
+    summaries = {run[-1].sequence: _alerts_row(run) for run in alerts}
+    summaries |= {run[-1].sequence: _repeats_row(run) for run in repeats}
+    rows: list[TimelineRow] = []
+    for age, event in enumerate(reversed(record.events)):
+        has_room = len(rows) < 2 * MOST_ROWS
+        if has_room and event.sequence in summaries:
+            rows.append(summaries[event.sequence])
+        matters = event.sequence not in folded and event.kind not in (*_STEPS, "ballot.cast")
+        if age < MOST_ROWS or (matters and has_room) or event.kind == "incident.noted":
+            row = timeline_row(event, record.all_plans)
+            rows.append(row.updated({"tone": "quiet"}) if event.sequence in folded else row)
+    return tuple(rows)
+
+
 def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
     """Convert an event to a row, with its time on the incident's clock.
 
     Args:
-        plans: The candidate plans, so that a ballot shows its plan's name instead of the digest.
+        plans: The candidate plans, so that a vote shows its plan's name instead of the digest.
     """
     title, detail, tone = event_text(event, plans)
     return TimelineRow(
@@ -34,8 +83,84 @@ def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
         at=text.clock_time(event.occurred_at),
         moment=event.occurred_at.isoformat(),
         kind=event.kind,
-        actor=event.actor,
+        actor=_actor(event.actor),
         title=title,
         detail=detail,
         tone=tone,
+    )
+
+
+def _actor(actor: str) -> str:
+    return f"{text.sentence(actor)} agent" if actor in text.AGENT_WORK else "" if actor in _PARTS else actor
+
+
+def _repeated_investigations(events: Sequence[Event]) -> Iterator[list[Event]]:
+    """The findings of each series of investigations that ended like the one before it."""
+    investigations: list[list[Event]] = [[]]
+    for event in events:
+        if _renews(event):
+            investigations.append([])
+        if event.kind in _FINDINGS or event.kind == "action.requested":
+            investigations[-1].append(event)
+    run: list[Event] = []
+    for before, found in pairwise(investigations):
+        result = _result(found)
+        if result and result == _result(before) and all(each.kind in _FINDINGS for each in found):
+            run += found
+        elif run:
+            yield run
+            run = []
+    if run:
+        yield run
+
+
+def _renews(event: Event) -> bool:
+    return event.kind == "round.opened" and event.payload["why"] == "renewed"
+
+
+def _result(events: Sequence[Event]) -> dict[str, object]:
+    """The cause and the decisions of an investigation, without the figures that vary from one to the next."""
+    result: dict[str, object] = {}
+    for event in events:
+        match event.kind, event.payload:
+            case "diagnosis.made", {"verdict": "inconclusive"}:
+                result["cause"] = None
+            case "diagnosis.made", {"verdict": verdict, "hypotheses": [{"service": service, "fault": fault}, *_]}:
+                result["cause"] = verdict, service, fault
+            case "plans.proposed", {"plans": [*plans]}:
+                result["plans"] = [plan.get("action") for plan in plans if isinstance(plan, dict)]
+            case (("quorum.reached" | "quorum.failed"), _):
+                result["vote"] = event.kind
+            case "authorisation.decided", {"authorisation": {"decision": decision}}:
+                result["policy"] = decision
+    return result
+
+
+def _alert_runs(events: Sequence[Event]) -> Iterator[list[Event]]:
+    """Alerts to which the same happened, with nothing but other alerts and steps of the agents between them."""
+    for is_alert, stretch in groupby(
+        (each for each in events if each.kind not in _STEPS), key=lambda each: each.kind in _ALERT_VERBS
+    ):
+        alerts = list(stretch) if is_alert else []
+        for kind in _ALERT_VERBS if alerts else ():
+            if len(run := [each for each in alerts if each.kind == kind]) >= _SHORTEST_RUN:
+                yield run
+
+
+def _alerts_row(run: Sequence[Event]) -> TimelineRow:
+    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]} since {text.clock_time(run[0].occurred_at)}"
+    names = counted_names((str(each.payload.get("name", "")) for each in run), 4)
+    return timeline_row(run[-1]).updated({"sequence": -run[0].sequence, "title": title, "detail": names})
+
+
+def _repeats_row(run: Sequence[Event]) -> TimelineRow:
+    count = sum(map(_renews, run))
+    again = "again" if count == 1 else f"{count:,} more times since {text.clock_time(run[0].occurred_at)}"
+    return TimelineRow(
+        sequence=-run[0].sequence,
+        at=text.clock_time(run[-1].occurred_at),
+        moment=run[-1].occurred_at.isoformat(),
+        kind="round.opened",
+        actor="",
+        title=f"Investigated {again}, with the same result",
     )

@@ -9,11 +9,14 @@ from incident_commander.domain.base import Digest, JsonObject
 from incident_commander.domain.event import Event, EventKind
 from incident_commander.domain.findings import Evidence
 from incident_commander.domain.provenance import Provenance
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.response.people.action_items import _short_hash, action_items
 
-from ..consensus.ballot_box import KEYS, ballot, signed
-from .shop import CHECKOUT, LEAKING, NOW, OVERLOADED, SEARCH, causes, incident
+from ..consensus.ballot_box import KEYS
+from .shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident
 
 CATALOGUE = load_catalogue()
+STORED_BY_A_RELEASE = "a certified action ran, its checks are met and no alert fires"
 
 
 class Ledger:
@@ -74,9 +77,7 @@ def resolved() -> Ledger:
             {"check": check, "met": True, "observed": 44.0, "judged_at": NOW.isoformat(), "reason": "well for 60 s"},
             "verification",
         )
-    ledger.write(
-        "incident.status_changed", {"from": "open", "to": "resolved", "reason": "its checks are met and no alert fires"}
-    )
+    ledger.write("incident.status_changed", {"from": "open", "to": "resolved", "reason": STORED_BY_A_RELEASE})
     return ledger
 
 
@@ -97,7 +98,7 @@ def test_the_update_about_a_diagnosis_names_the_cause_and_how_sure_it_is() -> No
 
 def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
     body = draft_update("fixed", incident(status="resolved"), resolved().events).body
-    assert body.startswith("Resolved. Its checks are met and no alert fires.")
+    assert body.startswith("Resolved. The fix worked. Its checks passed, and all alerts have cleared.")
     assert "Action applied: Scale out search (factor 2" in body
     assert "3 of 3 checks passed." in body
     assert "The incident lasted 17 min." in body
@@ -111,34 +112,18 @@ def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:
     assert "No service was changed." in update.body
 
 
-def test_the_postmortem_tells_the_whole_story_from_the_ledger() -> None:
+def test_the_postmortem_tells_the_story_from_the_ledger() -> None:
     told = postmortem(incident(status="resolved"), resolved().events)
-    for heading in (
-        "Impact",
-        "Timeline",
-        "Root cause",
-        "What was done",
-        "Votes",
-        "Checks",
-        "Predictions",
-        "Summary",
-        "Action items",
-    ):
-        assert f"## {heading}" in told
-    assert "It lasted 17 min and is **resolved**" in told
-    assert "10.0% of 100 customer requests a second failed or were too slow" in told
-    assert "12.50 USD a minute (assumed, assumptions.toml)" in told
-    assert "1. overload of search, probability 90%" in told
-    assert "Carried out once, completed at 10:02:30: 3 to 6 instances" in told
-    assert told.count(": met: well for 60 s") == 3
-    assert "Fix the overload of search permanently" in told
-
-
-def test_the_postmortem_describes_events_in_the_words_of_the_timeline() -> None:
-    told = postmortem(incident(status="resolved"), resolved().events)
-    assert "| ingest | Alert HighLatency grouped here; the first alert |" in told
-    assert "| diagnosis | Root cause likely: overload of search (90%); 0 observations for it, 0 against |" in told
-    assert "| response | Resolved; its checks are met and no alert fires |" in told
+    headings = [line.removeprefix("## ") for line in told.splitlines() if line.startswith("## ")]
+    assert headings == ["Summary", "Impact", "Root cause", "What fixed it", "Key events", "Action items"]
+    assert "Time to resolve: 17 min" in told
+    assert "The likely root cause was an overload of search." in told
+    assert "10% of customer requests failed or were too slow" in told
+    assert '**The agents fixed it with the action "Scale out search (factor 2' in told
+    assert "3 of 3 checks passed." in told
+    assert "| 4 of 5 agents agree: Scale out search" in told
+    assert "| **Resolved**: The fix worked. Its checks passed, and all alerts have cleared |" in told
+    assert "- [ ] Fix the overload of search permanently" in told
 
 
 def test_the_postmortem_shows_a_plan_that_a_person_changed() -> None:
@@ -151,18 +136,21 @@ def test_the_postmortem_shows_a_plan_that_a_person_changed() -> None:
         assert isinstance(plans, list)
         ledger.write(event.kind, {"plans": plans[1:]}, event.actor)
         ledger.write("plan.edited", {"plan": plans[0], "by": "Ana", "reason": "twice as many"}, "operator")
-    told = postmortem(incident(status="resolved"), ledger.events)
-    assert "- Plan: scale out search (factor 2)." in told
-    assert "| operator | Changed by Ana: Scale out search (factor 2.0); twice as many |" in told
+    assert "| Ana changed the plan: Scale out search (factor 2" in postmortem(incident(), ledger.events)
 
 
 def test_of_what_the_ledger_does_not_tell_the_postmortem_says_so() -> None:
     told = postmortem(incident(), [])
-    for sentence in (
-        "It has not ended", "What customers felt was not measured.", "No diagnosis was made.", "No ballot was cast.",
-        "No plan was certified, so nothing was done.", "There are no events.", "None were made.",
-    ):  # fmt: skip
+    for sentence in ("is still open.", "Impact was not measured.", "No diagnosis was made."):
         assert sentence in told
+
+
+def test_an_action_item_with_an_issue_keeps_its_text_when_the_postmortem_is_written_again() -> None:
+    ledger, item = resolved(), "Fix the overload of search_api <now>"
+    ledger.write("action_item.created", {"id": _short_hash(item), "text": item, "url": "https://example.com/1"})
+    ledger.write("postmortem.written", {"markdown": postmortem(incident(status="resolved"), ledger.events)})
+    first, *_ = action_items(IncidentRecord(incident(), tuple(ledger.events)))
+    assert (first.text, first.url) == (item, "https://example.com/1")
 
 
 def test_text_from_outside_is_shown_as_text() -> None:
@@ -180,20 +168,6 @@ def test_text_from_outside_is_shown_as_text() -> None:
     assert "\x1b" not in update.body
     assert "\n" not in update.subject
     assert "\x1b" not in update.subject
-
-
-def test_ballots_are_listed_with_their_choice_and_reason() -> None:
-
-    plans = propose(LEAKING.case(), causes((CHECKOUT, "memory_leak", 0.9)), CATALOGUE).plans
-    ledger = Ledger()
-    ledger.write("plans.proposed", {"plans": [each.model_dump(mode="json") for each in plans]})
-    heard = ballot("diagnosis", None, models=("nova",), without_models=plans[0].digest)
-    ledger.write("ballot.cast", signed(ballot("detection", plans[0].digest)).model_dump(mode="json"))
-    ledger.write("ballot.cast", signed(heard).model_dump(mode="json"))
-    told = postmortem(incident(), ledger.events)
-    assert "| detection | Roll back checkout (reference 4f2a9c) | 80% | as its evidence says |" in told
-    ours = "as its evidence says; influenced by nova; without models: Roll back checkout (reference 4f2a9c)"
-    assert f"| diagnosis | abstained | 80% | {ours} |" in told
 
 
 def stolen() -> Ledger:
@@ -222,22 +196,4 @@ def test_the_postmortem_of_a_break_in_is_marked_confidential_and_asks_what_was_r
     told = postmortem(incident(status="resolved"), stolen().events)
     assert told.splitlines()[2].startswith("> This incident is confidential.")
     assert "List what was read or changed with them" in told
-    assert "Confidential" not in postmortem(incident(status="resolved"), resolved().events)
-
-
-def test_the_postmortem_of_a_long_incident_keeps_earlier_actions_and_leaves_out_repetitions() -> None:
-    ledger = resolved()
-    for number in range(2, 40):
-        ledger.write("round.opened", {"round": number, "why": "renewed", "reason": "it goes on"})
-        ledger.write("diagnosis.made", causes((SEARCH, "overload", 0.9)).model_dump(mode="json"), "diagnosis")
-    told = postmortem(incident(), ledger.events)
-    assert told.count("| Root cause likely") == 1
-    done = told.partition("## What was done")[2].partition("##")[0]
-    assert "Action applied: Scale out search" in done
-    assert "In the last investigation:\n\nNo plan was certified" in done
-    for number in range(700):
-        ledger.write("incident.noted", {"text": f"note {number}"}, "Ana")
-    timeline = postmortem(incident(), ledger.events).partition("## Timeline")[2].partition("##")[0]
-    assert timeline.count("\n| 20") == 600
-    assert "more events are in the ledger" in timeline
-    assert "note 699" in timeline
+    assert "confidential" not in postmortem(incident(status="resolved"), resolved().events)

@@ -118,7 +118,7 @@ async def test_ops_and_the_report_have_the_figures_that_demo_shows_of_a_run(serv
     assert ops["Cost saved"] == whole_usd(played.saved_usd_at(played.seconds))
     assert reported((await served.client.get(REPORT, params={"window": "all"})).text, "Practice") == ops
     if end.ours.mttr.state == "reached":
-        assert f"which is {ops['MTTR']} before the end" in postmortem(recording.incident, recording.events)
+        assert f"Time to resolve: {ops['MTTR']}" in postmortem(recording.incident, recording.events)
 
 
 async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served) -> None:

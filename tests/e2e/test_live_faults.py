@@ -70,7 +70,7 @@ def test_a_fault_is_seen_by_everyone_and_in_the_next_real_vote(honest: Server, v
         expect(page.locator("#live-agents li[data-voter=detection]")).to_have_attribute("data-fault", "lie")
         expect(page.locator("#live-changes li").first).to_contain_text("Detection is made to lie")
         expect(page.locator("#live-changes li").first).to_contain_text("by Ada Lovelace")
-        expect(page.locator("#live-bears")).to_contain_text("1 of 5 fails: as many as the rule bears (f = 1)")
+        expect(page.locator("#live-bears")).to_contain_text("1 of 5 agents is faulty, which the vote tolerates.")
 
     alerted(honest, watching)
     round_ = watching.locator("#live-vote .rounds > li").last
@@ -111,7 +111,7 @@ def test_an_agent_that_equivocates_is_quarantined_until_an_operator_releases_it(
         expect(page.locator("#live-agents .quarantined")).to_contain_text(
             "Resolution is quarantined until a person releases it: equivocation"
         )
-        expect(page.locator("#live-vote .refused").first).to_contain_text("Resolution: equivocation, 2 ballots")
+        expect(page.locator("#live-vote .refused").first).to_contain_text("Resolution: equivocation, 2 votes")
     finally:
         honest.act("POST", "/api/agents/resolution/release", {"reason": "the test has ended"})
     expect(page.locator("#live-agents .quarantined")).to_have_count(0)

@@ -80,16 +80,19 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(page.locator("#notice")).to_contain_text(f"Cards fail {name}")
     page.get_by_role("link", name="Postmortem").click()
     expect(page.locator("#notice")).to_be_empty()
-    expect(page.locator(".prose")).to_contain_text("false alarm")
+    expect(page.locator(".postmortem")).to_contain_text("false alarm")
+    expect(page.locator(".postmortem .lane > span")).to_be_visible()
     written = "# Ours, 100 %\n\n<script>x</script>\n\n- [ ] Call them"
     do(page, ["Edit"], {"Markdown": written}, "Saved")
     expect(page.locator("#action-items li")).to_have_text("Call them")
-    expect(page.locator(".prose")).to_contain_text("<script>x</script>")
+    expect(page.locator(".postmortem")).to_contain_text("<script>x</script>")
     with page.expect_download() as download:
         press(page, "Download")
     assert download.value.path().read_text() == written
     page.get_by_role("link", name="Version 0").click()
-    expect(page.locator(".prose")).to_contain_text("false alarm")
+    expect(page.locator(".postmortem")).to_contain_text("false alarm")
+    expect(page.locator(".postmortem .lane > span")).to_be_visible()
+    expect(page.locator(".postmortem .lane > span")).to_be_visible()
     with page.expect_download() as download:
         page.get_by_role("link", name="PDF").click()
     assert download.value.path().read_bytes().startswith(b"%PDF")
@@ -97,7 +100,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(page.locator("#postmortem")).to_contain_text("the status page is off")
     do(page, ["Edit and publish"], {}, "Published the postmortem")
     expect(page.locator("#versions")).to_contain_text("Published by Ada Lovelace")
-    expect(page.locator(".prose")).to_contain_text("of our service on")
+    expect(page.locator(".postmortem")).to_contain_text("of our service on")
     assert viewer.errors == []
 
 
@@ -175,7 +178,7 @@ def test_an_action_item_becomes_an_issue(browser, tmp_path, request):
         page = viewer.open(f"/ops/incidents/{opened(server)[0]}?tab=postmortem")
         sign_in(page)
         do(page, ["More", "Close without a fix"], {}, "Closed", choose="False alarm")
-        expect(page.locator(".prose")).to_contain_text("false alarm")
+        expect(page.locator(".postmortem")).to_contain_text("false alarm")
         do(page, ["Edit"], {"Markdown": "- [ ] Call them"}, "Saved")
         expect(page.locator("#action-items li")).to_contain_text("Call them")
         press(page, "Create in GitHub")

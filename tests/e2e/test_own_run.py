@@ -48,9 +48,9 @@ def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: 
     expect(liar).to_have_attribute("data-state", "other")
     expect(liar).to_contain_text("made to lie")
     expect(liar).to_contain_text("confidence 100%")
-    expect(round_.locator(".meaning")).to_contain_text("as many as the rule tolerates (f = 1): the others are enough")
+    expect(round_.locator(".meaning")).to_contain_text("The other agents have enough votes to decide")
     expect(page.locator("#own-ending")).to_have_attribute("data-status", "resolved")
-    expect(page.locator("#own-ending")).to_contain_text("What was done was right")
+    expect(page.locator("#own-ending")).to_contain_text("The action was right")
     for panel in ("#own", "#own-vote"):
         expect(page.locator(f"{panel} .provenance").first).to_have_attribute("data-kind", "simulated")
     assert viewer.errors == []
@@ -60,7 +60,7 @@ def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: 
 def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewer) -> None:
     page = opened(viewer)
     run(page, {"detection": "collude", "prediction": "collude"})
-    expect(page.locator("#own-bears")).to_contain_text("2 of 5 fail: more than the rule bears (f = 1)")
+    expect(page.locator("#own-bears")).to_contain_text("2 of 5 agents are faulty, but the vote tolerates only 1.")
     rounds = page.locator("#own-vote .rounds > li")
     expect(rounds).to_have_count(2)
     for round_ in rounds.all():
@@ -68,9 +68,9 @@ def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewe
         expect(round_.locator(".quorum-text")).to_contain_text("4 needed: no decision")
         expect(round_.locator(".cast > li[data-fault=true]")).to_have_count(2)
     expect(rounds.last.locator(".meaning")).to_contain_text("3 honest votes are left and 4 are needed")
-    expect(rounds.last.locator(".meaning")).to_contain_text("no action runs, and a person is notified")
+    expect(rounds.last.locator(".meaning")).to_contain_text("no action runs and a person is notified")
     expect(page.locator("#own-ending")).to_have_attribute("data-status", "escalated")
-    expect(page.locator("#own-ending")).to_contain_text("Nothing was done")
+    expect(page.locator("#own-ending")).to_contain_text("No action ran")
     page.locator("#own-ending").get_by_role("link", name="Decisions").click()
     expect(page.locator("#label")).to_contain_text("Detection was made to collude")
     expect(page.locator("#recording-title")).to_be_visible()
@@ -80,11 +80,11 @@ def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewe
 def test_the_vote_is_seen_while_the_run_goes_on_and_a_run_can_be_stopped(viewer: Viewer) -> None:
     page = opened(viewer)
     page.locator("#own-scenario").select_option(SCENARIO)
-    page.get_by_role("button", name="Another seed").click()
+    page.get_by_role("button", name="Another case").click()
     expect(page.locator("#own-seed")).not_to_have_value("1")
     page.locator("#own-fault-resolution").select_option("silent")
     page.locator("#own-run").click()
-    expect(page.locator("#own-vote")).to_contain_text("No ballot yet")
+    expect(page.locator("#own-vote")).to_contain_text("There are no votes yet")
     page.wait_for_function(
         "document.querySelector('#own .trial-progress') && document.querySelector('#own-vote .cast')", timeout=RUN_MS
     )
@@ -103,7 +103,7 @@ def test_an_agent_that_fails_in_practice_is_quarantined_there_and_nowhere_else(v
     before, known = state(), incidents(server)
     page = opened(viewer)
     run(page, {"detection": "equivocate"})
-    expect(page.locator("#own-vote .refused")).to_contain_text("Detection: equivocation, 2 ballots")
+    expect(page.locator("#own-vote .refused")).to_contain_text("Detection: equivocation, 2 votes")
     expect(page.locator("#own-vote .quarantined")).to_have_text(
         "Detection is quarantined for the rest of this incident: equivocation"
     )
@@ -143,7 +143,7 @@ def test_one_viewers_run_is_that_viewers(viewer: Viewer) -> None:
     expect(other.locator("#own-form .trial-agents > li[data-fault=honest]")).to_have_count(5)
     expect(other.locator(".recordings a", has_text="Your own run")).to_have_count(0)
     other.goto(re.sub(r"\?.*", "?recording=your.run&tab=decisions", other.url))
-    expect(other.get_by_role("alert")).to_contain_text("there is no run of your own in this browser tab")
+    expect(other.get_by_role("alert")).to_contain_text("You have not started a run in this browser tab")
     assert viewer.errors == []
 
 

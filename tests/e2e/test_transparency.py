@@ -41,7 +41,12 @@ def test_every_recording_is_listed_and_one_is_shown_with_its_label(viewer: Viewe
     label = page.locator("#label")
     expect(label).to_contain_text("simulated practice company")
     expect(label).to_contain_text("No language model was asked")
-    expect(label).to_contain_text(re.compile(r"recorded.*on \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC.*seed \d+"))
+    expect(label).to_contain_text(re.compile(r"recorded.*Case \d+"))
+    expect(page.locator(".findings h2")).to_have_text(["Root cause", "Decision", "Outcome"])
+    expect(page.locator(".findings")).to_contain_text("times more likely")
+    expect(page.locator("#made .facts")).to_be_hidden()
+    page.get_by_text("How this recording was made").click()
+    expect(page.locator("#made .facts")).to_contain_text(re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC.*numpy"))
     assert viewer.errors == []
 
 
@@ -50,10 +55,10 @@ def test_another_recording_is_one_click_and_one_address_away(viewer: Viewer) -> 
     page = opened(viewer, "decisions")
     page.locator(f".recordings a[href*='recording={other}&']").click()
     expect(page.locator("#recording-title")).to_have_text(kept(f"{other}.json").title)
-    expect(page.locator("#label")).to_contain_text(f"seed {kept(f'{other}.json').run.seed}")
+    expect(page.locator("#label")).to_contain_text(f"Case {kept(f'{other}.json').run.seed}")
     assert f"recording={other}&tab=decisions" in page.url
     page.go_back()
-    expect(page.locator("#label")).to_contain_text(f"seed {RECORDING.run.seed}")
+    expect(page.locator("#label")).to_contain_text(f"Case {RECORDING.run.seed}")
     assert viewer.errors == []
 
 
@@ -75,7 +80,7 @@ def test_the_reasoning_names_every_stage_and_what_produced_it(viewer: Viewer) ->
     step = page.locator("#step-diagnose")
     expect(step.locator(".claim")).to_have_count(len(RECORD.diagnosis.hypotheses if RECORD.diagnosis else ()))
     expect(step.locator(".claim").first).to_contain_text(CAUSE.service)
-    expect(step.locator(".producer").last).to_contain_text("no language model asked")
+    expect(step.locator(".producer").last).to_contain_text("No language model asked")
 
 
 def test_evidence_opens_on_demand_with_weights_and_provenance(viewer: Viewer) -> None:
@@ -107,7 +112,7 @@ def test_the_decision_shows_every_plan_with_every_voters_score_and_why_not(viewe
     expect(plans).to_have_count(len(RECORD.plans))
     expect(page.locator(".scores > li")).to_have_count(5 * len(RECORD.plans))
     expect(page.locator(".alternatives > li[data-chosen=true]")).to_have_count(1)
-    expect(page.locator(".alternatives > li[data-chosen=false]").first).to_contain_text("ballots name it")
+    expect(page.locator(".alternatives > li[data-chosen=false]").first).to_contain_text("agents voted for it")
     expect(page.locator(".ballot")).to_have_count(5)
     expect(page.locator("#carried-out")).to_contain_text("Carried out")
 
@@ -120,13 +125,13 @@ def test_verifying_passes_and_the_tampered_one_fails_with_its_reason(viewer: Vie
     expect(result).to_have_attribute("data-holds", "true")
     expect(page.locator(".proof li[data-state=pass]")).not_to_have_count(0)
     expect(page.locator(".proof li[data-state=fail]")).to_have_count(0)
-    page.get_by_role("button", name="one letter of a ballot").click()
+    page.get_by_role("button", name="Change a vote").click()
     expect(result).to_have_attribute("data-holds", "false")
-    expect(page.locator("#proof")).to_contain_text("A demonstration.")
+    expect(page.locator("#proof")).to_contain_text("This is a demonstration.")
     failed = page.locator(".proof li[data-state=fail]")
     expect(failed.filter(has_text="bad_signature")).to_have_count(1)
-    expect(failed.last).to_contain_text("the ledger has no identical copy of the certificate's ballot of")
-    page.get_by_role("button", name="one letter of an event").click()
+    expect(failed.last).to_contain_text("the ledger has no identical copy of the certificate's vote of")
+    page.get_by_role("button", name="Change an event").click()
     expect(page.locator(".proof li[data-state=fail]")).to_have_count(1)
     expect(page.locator(".proof li[data-state=fail]")).to_contain_text("does not match its stored hash")
     page.get_by_role("button", name="Verify").click()
@@ -138,7 +143,7 @@ def test_confidence_stands_beside_the_answer(viewer: Viewer) -> None:
     page = opened(viewer, "confidence")
     answer = RECORDING.answer
     expect(page.locator("#truth")).to_contain_text(answer.explanation)
-    expect(page.locator("#causes")).to_contain_text("First before second")
+    expect(page.locator("#causes")).to_contain_text("times more likely")
     expect(page.locator("#forecasts")).to_contain_text("Brier score")
     expect(page.locator("#sureness li")).not_to_have_count(0)
 
@@ -147,17 +152,18 @@ def test_communication_shows_each_message_and_the_postmortem_as_a_document(viewe
     page = opened(viewer, "communication")
     expect(page.locator(".messages > li")).to_have_count(len(RECORD.of_kind("update.published")))
     expect(page.locator(".prose h3")).to_have_text(RECORD.incident.title)
+    expect(page.locator(".postmortem .chart-line").first).to_be_attached()
     assert page.locator(".prose table").count() > 0
     assert page.locator(".prose script, .prose img, .prose a").count() == 0
 
 
 def test_analytics_tells_the_simulated_clock_from_the_wall_clock(viewer: Viewer) -> None:
     page = opened(viewer, "analytics")
-    expect(page.locator("#durations thead")).to_contain_text("Simulated clock")
-    expect(page.locator("#durations thead")).to_contain_text("wall clock")
+    expect(page.locator("#durations thead")).to_contain_text("Simulated time")
+    expect(page.locator("#durations thead")).to_contain_text("Computing time")
     expect(page.locator("#durations tbody tr")).to_have_count(len(STAGES))
     expect(page.locator("#impact .chart-line").first).to_be_attached()
-    expect(page.locator("#impact")).to_contain_text("Saved compared with the engineer")
+    expect(page.locator("#impact")).to_contain_text("Saved compared with the simulated engineer")
     expect(page.locator("#agreement tbody tr")).to_have_count(5)
     assert page.locator(".run-figures > div").count() == page.locator(".run-figures .provenance").count()
 

@@ -62,11 +62,11 @@ def test_without_one_agent_the_four_others_decide_and_without_two_nobody_does(vi
 
     page.locator("#what-if-prediction").select_option("lie")
     outcome = suppose(page, "without detection, prediction: lie")
-    expect(outcome.locator(".flips")).to_contain_text("It flips the decision")
+    expect(outcome.locator(".flips")).to_contain_text("It changes the decision")
     expect(fact(outcome, "Decision")).to_contain_text(DECISION)
     expect(fact(outcome, "Decision")).to_contain_text("No decision, tell a person")
     expect(outcome.locator(".rounds .meaning").last).to_contain_text(
-        "2 of 5 fail, more than the rule tolerates (f = 1)"
+        "2 of 5 agents are faulty, but the vote tolerates only 1."
     )
     assert viewer.errors == []
 
@@ -77,8 +77,8 @@ def test_without_a_kind_of_evidence_it_is_another_decision(viewer: Viewer) -> No
     outcome = suppose(page, "without metrics")
     expect(outcome.locator(".flips")).to_have_attribute("data-flips", "true")
     expect(fact(outcome, "Decision")).to_contain_text("No decision, tell a person")
-    expect(fact(outcome, "Cause named")).to_contain_text("none: inconclusive")
-    page.get_by_role("button", name="As recorded").click()
+    expect(fact(outcome, "Root cause")).to_contain_text("Unknown")
+    page.get_by_role("button", name="Reset").click()
     expect(page.get_by_label("no metrics")).not_to_be_checked()
     assert viewer.errors == []
 
@@ -88,11 +88,11 @@ def test_at_another_threshold_one_silent_voter_stops_it(viewer: Viewer) -> None:
     page.get_by_label("Votes needed for one plan").select_option("5")
     outcome = suppose(page, "at 5 of 5 ballots")
     expect(outcome.locator(".flips")).to_contain_text("It does not change the decision")
-    expect(fact(outcome, "Needed")).to_contain_text("5 of 5 votes")
+    expect(fact(outcome, "Votes needed")).to_contain_text("5 of 5 votes")
     page.locator("#what-if-communication").select_option("silent")
     outcome = suppose(page, "at 5 of 5 ballots, communication: silent")
-    expect(outcome.locator(".flips")).to_contain_text("It flips the decision")
-    expect(outcome).to_contain_text("a single silent or dissenting voter prevents a decision")
+    expect(outcome.locator(".flips")).to_contain_text("It changes the decision")
+    expect(outcome).to_contain_text("a single silent or dissenting agent prevents a decision")
     expect(outcome.locator(".quorum-text").last).to_have_text("4 of 5 agents agree, 5 needed: no decision")
     assert viewer.errors == []
 
@@ -101,12 +101,12 @@ def test_what_flips_the_decision_is_found_and_what_does_not_is_told_too(viewer: 
     page = opened(viewer)
     page.locator("#search").click()
     flipping, holding = page.locator("#flipping > li"), page.locator("#holding li")
-    expect(page.locator("#searched")).to_have_text(re.compile(r"^\d+ of \d+ flip the decision$"), timeout=COMPUTED_MS)
+    expect(page.locator("#searched")).to_have_text(re.compile(r"^\d+ of \d+ change the decision$"), timeout=COMPUTED_MS)
     expect(page.locator("#search")).to_be_enabled()
     expect(flipping.filter(has_text="without metrics")).to_contain_text("No decision, tell a person")
     found, held = flipping.count(), holding.count()
-    expect(page.locator("#searched")).to_have_text(f"{found} of {found + held} flip the decision")
-    page.get_by_text("What does not", exact=True).click()
+    expect(page.locator("#searched")).to_have_text(f"{found} of {found + held} change the decision")
+    page.get_by_text("Changes without effect", exact=True).click()
     for alone in ("without detection", "at 5 of 5 ballots", "detection: lie", "without logs"):
         expect(holding.filter(has_text=alone).first).to_be_visible()
     assert viewer.errors == []
@@ -121,7 +121,7 @@ def test_a_refused_run_of_ones_own_is_decided_once_its_agents_are_honest(viewer:
     for voter in ("detection", "prediction"):
         page.locator(f"#what-if-{voter}").select_option("honest")
     outcome = suppose(page, "detection honest, prediction honest")
-    expect(outcome.locator(".flips")).to_contain_text("It flips the decision")
+    expect(outcome.locator(".flips")).to_contain_text("It changes the decision")
     expect(fact(outcome, "Decision")).to_contain_text(DECISION)
     expect(outcome).to_contain_text("Without your changes, the repeated vote has the recorded result")
     assert viewer.errors == []

@@ -60,7 +60,7 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         assert len(world.hands.asked) == 1
         told = communication.draft_update("escalated", record.incident, record.events)
         assert "Action applied" not in told.body
-        assert "Carried out" not in communication.postmortem(record.incident, record.events)
+        assert "Action applied" not in communication.postmortem(record.incident, record.events)
 
 
 @pytest.mark.parametrize("error", [ActionFailed("no such service"), Refused("the kill switch is on")])
@@ -95,7 +95,7 @@ async def test_an_outcome_that_stays_unknown_is_told_to_a_person(tmp_path: Path)
         assert (record.receipt, record.actions_taken) == (None, ())
         told = communication.draft_update("escalated", record.incident, record.events)
         assert "Action outcome unknown." in told.body
-        assert "It is not known whether it was carried out" in communication.postmortem(record.incident, record.events)
+        assert "Action outcome unknown" in communication.postmortem(record.incident, record.events)
 
 
 async def test_a_stage_that_was_cut_off_goes_on_with_the_receipt_that_there_is(tmp_path: Path) -> None:
@@ -166,7 +166,7 @@ async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_
         assert any(each.startswith(title) for each in await titles(world))
         update = communication.draft_update("escalated", record.incident, record.events)
         assert f" {title}" in update.body
-        assert "Rolled back at" not in communication.postmortem(record.incident, record.events)
+        assert "Rolled back:" not in communication.postmortem(record.incident, record.events)
 
 
 async def test_a_rollback_that_was_cut_off_is_not_asked_for_twice(tmp_path: Path) -> None:

@@ -1,8 +1,10 @@
 """Ended incidents as articles: what happened, why, what was done and proven; the same each time, without secrets."""
 
 import json
+import re
 from pathlib import Path
 
+from incident_commander.agents.postmortem import plain
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.memory import Cause
 from incident_commander.response.knowledge import Article, articles, write
@@ -31,10 +33,14 @@ async def test_a_resolved_incident_is_an_article_with_cause_action_and_proof(hom
     assert "A practice run, simulated." in found.text
     for part in ("## Symptoms", "## Cause", "## What was done", "## Proof", "## Learned"):
         assert part in found.text
-    assert f"memory leak of {lead.service}, " in found.text
-    assert "   - for: " in found.text
-    assert "Carried out once" in found.text
-    assert found.text.count(": met: ") == sum(outcome.met for outcome in record.check_outcomes) > 0
+    assert f"**A memory leak in {lead.service}.**" in found.text
+    assert plain(max(lead.evidence, key=lambda each: each.weight).what, 100).removesuffix("…") in found.text
+    assert "Action applied: Restart" in found.text
+    assert (
+        len(re.findall("- (Check passed|Guard held): ", found.text))
+        == sum(outcome.met for outcome in record.check_outcomes)
+        > 0
+    )
 
 
 async def test_text_from_outside_is_masked_and_no_markup(home: Home) -> None:

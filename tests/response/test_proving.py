@@ -58,7 +58,7 @@ async def test_a_guard_that_gets_worse_takes_the_action_back_at_once_and_is_told
         assert waited <= timedelta(seconds=300) < timedelta(seconds=PROMISE.deadline_seconds)
         shown = await titles(world)
         assert any(each.startswith("Guard violated: gateway error ratio stays below 15%") for each in shown)
-        assert not any(each.startswith("Check unmet") for each in shown)
+        assert not any(each.startswith("Check failed") for each in shown)
 
 
 async def test_trouble_that_was_there_before_the_action_is_no_harm_done_by_it(tmp_path: Path) -> None:
@@ -80,7 +80,7 @@ async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: 
             "The fix could not be verified. Latency p99 of orders has no data since the action: access was denied; "
             "allow it. The action was rolled back. "
         )
-        assert any(each.startswith("Check not seen: ") for each in await titles(world))
+        assert any(each.startswith("Check had no data: ") for each in await titles(world))
 
 
 async def test_a_guard_that_cannot_be_seen_to_the_end_does_not_count_as_held(tmp_path: Path) -> None:

@@ -96,7 +96,7 @@ async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
         assert await watched.half_an_hour_later() == ""
         assert (await watched.record()).events[-1].sequence <= record.events[-1].sequence + 2  # notifications
         await post(watched.serving, LABELS, status="resolved")
-        assert "No metrics are connected" in (await ended(watched.serving, watched.id)).postmortem
+        assert "No metrics were available" in (await ended(watched.serving, watched.id)).postmortem
     assert (record.incident.status, record.all_ballots, record.plans) == ("escalated", (), ())
     now, decision = page(watched, record, "now"), page(watched, record, "decision")
     for said in (record.status_reason, now.answers.obstacle.reason, decision.quorum.reason, now.timeline[0].detail):

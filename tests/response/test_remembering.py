@@ -71,8 +71,8 @@ async def test_a_correction_is_in_the_ledger_with_name_and_reason_and_decides_wh
             assert (await unit.ledger.verify()).valid
         assert {event.incident_id for event in events} == {INSTALLATION}
         assert [(e.actor, timeline_row(e).title) for e in events] == [
-            ("Ada", "Ada corrected memory of inc-1: overload of orders"),
-            ("Grace", "Grace corrected memory of inc-1: nothing was wrong"),
+            ("Ada", "Ada corrected the cause of inc-1: overload of orders"),
+            ("Grace", "Grace corrected the cause of inc-1: nothing was wrong"),
         ]
         assert (outcome.fault, outcome.learnings) == (None, "Grace says: nothing was wrong; a load test")
         (row,) = memory_views((live,))[0].latest

@@ -100,7 +100,7 @@ async def test_two_are_more_than_the_rule_bears_until_one_is_honest_again(
     await handler(state, "inject", form("prediction", "silent"))
     await look(state, here)
     assert state.beyond
-    assert state.bears.startswith("2 of 5 fail: more than the rule bears (f = 1).")
+    assert state.bears.startswith("2 of 5 agents are faulty, but the vote tolerates only 1.")
     await handler(state, "inject", form("detection", "honest", "enough"))
     await look(state, here)
     assert (state.faulty, state.beyond) == (1, False)
@@ -111,7 +111,7 @@ async def test_two_are_more_than_the_rule_bears_until_one_is_honest_again(
     ("written", "said"),
     [
         (form(voter="weather"), "There is no agent 'weather'"),
-        (form(fault="sulk"), "No agent can 'sulk'"),
+        (form(fault="sulk"), "There is no fault 'sulk'"),
         (form(reason="  "), "A reason is needed, which is recorded in the ledger"),
         (form(reason="x" * 501), "The reason has 501 characters"),
         ({}, "There is no agent 'None'"),

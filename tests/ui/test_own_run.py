@@ -85,30 +85,30 @@ async def viewer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncGenera
 
 async def test_the_page_opens_with_five_honest_agents_and_the_scenarios(viewer: Viewer) -> None:
     assert [(row.voter, row.fault) for row in viewer.own.agents] == [(voter, "honest") for voter in VOTERS]
-    assert viewer.own.bears == "All 5 are honest. 4 must name the same plan."
+    assert viewer.own.bears == "All 5 agents are honest. A plan needs 4 votes."
     assert "memory_leak" in [card.name for card in viewer.own.scenarios]
 
 
 async def test_what_so_many_that_fail_mean_is_said_before_the_run(viewer: Viewer) -> None:
     await handler(viewer.own, "make_fail", "detection", "lie")
-    assert viewer.own.bears.startswith("1 of 5 fails: as many as the rule bears (f = 1).")
+    assert viewer.own.bears.startswith("1 of 5 agents is faulty, which the vote tolerates.")
     assert not viewer.own.beyond
     await handler(viewer.own, "make_fail", "prediction", "silent")
-    assert viewer.own.bears.startswith("2 of 5 fail: more than the rule bears (f = 1).")
+    assert viewer.own.bears.startswith("2 of 5 agents are faulty, but the vote tolerates only 1.")
     assert viewer.own.beyond
     assert [row.does for row in viewer.own.agents][2] == "casts no ballot"
     await handler(viewer.own, "make_fail", "prediction", "honest")
     assert not viewer.own.beyond
     await handler(viewer.own, "all_honest")
-    assert viewer.own.bears.startswith("All 5 are honest")
+    assert viewer.own.bears.startswith("All 5 agents are honest")
 
 
 @pytest.mark.parametrize(
     ("voter", "fault", "said"),
     [
         ("weather", "lie", "There is no agent 'weather'; there are detection, diagnosis"),
-        ("detection", "sulk", "No agent can 'sulk'; choose honest, lie"),
-        ("detection", None, "No agent can 'None'"),
+        ("detection", "sulk", "There is no fault 'sulk'; choose honest, lie"),
+        ("detection", None, "There is no fault 'None'"),
         (["detection"], "lie", "There is no agent"),
         ("x" * 10_000, "lie", "There is no agent 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx'"),
     ],
@@ -124,10 +124,10 @@ async def test_nonsense_makes_nobody_fail_and_is_refused_in_words(
 @pytest.mark.parametrize(
     ("form", "said"),
     [
-        ({"seed": "99999999999999999999"}, "The seed '99999999999999999999' is not a whole number"),
-        ({"seed": "-1"}, "The seed '-1' is not a whole number"),
+        ({"seed": "99999999999999999999"}, "The case number '99999999999999999999' is not a whole number"),
+        ({"seed": "-1"}, "The case number '-1' is not a whole number"),
         ({"scenario": "nope"}, "There is no scenario 'nope'; there are api_overload"),
-        ({"fault-detection": "sulk"}, "No agent can 'sulk'"),
+        ({"fault-detection": "sulk"}, "There is no fault 'sulk'"),
     ],
 )
 async def test_what_cannot_be_run_is_refused_in_words(viewer: Viewer, form: dict[str, str], said: str) -> None:
@@ -157,7 +157,7 @@ async def test_a_run_is_asked_for_with_its_faults_and_its_vote_is_seen_as_it_goe
 async def test_beyond_what_the_rule_bears_the_decision_is_refused_and_it_is_said_why(viewer: Viewer) -> None:
     await viewer.run(**{"fault-detection": "silent", "fault-diagnosis": "lie"})
     assert viewer.own.rounds[-1].state == "failed"
-    assert "so no plan is certified" in viewer.own.rounds[-1].meaning
+    assert "so no action runs" in viewer.own.rounds[-1].meaning
     assert viewer.own.ending.decided == "3 of 5 agents agree, 4 needed: no decision"
 
 
@@ -173,7 +173,7 @@ async def test_the_run_can_be_looked_at_like_any_recording_by_this_viewer_alone(
     assert page.proof.done
     other = await entered(TransparencyState, f"/transparency?recording={YOURS}")
     await handler(other, "enter")
-    assert "there is no run of your own in this browser tab" in other.problem
+    assert "You have not started a run in this browser tab" in other.problem
     assert other.head.name == ""
 
 

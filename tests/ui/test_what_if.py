@@ -102,7 +102,7 @@ async def test_a_search_tells_what_flips_and_what_does_not(told: ToldCounterfact
     await handler(state, "search")
     assert [row.title for row in state.flipping] == ["without detection, prediction: lie"]
     assert [row.title for row in state.holding] == ["without detection"]
-    assert (state.searched, state.busy) == ("1 of 2 flip the decision", "")
+    assert (state.searched, state.busy) == ("1 of 2 change the decision", "")
 
 
 async def test_what_cannot_be_answered_is_said_and_the_controls_work_again(told: ToldCounterfactuals) -> None:
@@ -137,7 +137,7 @@ async def test_another_recording_begins_anew(told: ToldCounterfactuals) -> None:
 @pytest.mark.parametrize(
     ("form", "said"),
     [
-        ({"agent-detection": "sulk"}, "No agent can 'sulk'"),
+        ({"agent-detection": "sulk"}, "There is no fault 'sulk'"),
         ({"required": "0"}, "The threshold '0' is not a whole number from 1 to 5"),
         ({"required": "99999"}, "The threshold '99999' is not"),
         ({"required": "\u0663"}, "The threshold '\u0663' is not"),
@@ -161,7 +161,7 @@ async def test_nonsense_is_refused_in_words(told: ToldCounterfactuals, form: obj
 async def test_nonsense_for_an_agent_changes_nothing(told: ToldCounterfactuals, voter: object, choice: object) -> None:
     state = await opened()
     await handler(state, "choose", voter, choice)
-    assert state.problem.startswith(("There is no agent", "No agent can"))
+    assert state.problem.startswith(("There is no agent", "There is no fault"))
     assert [row.fault for row in state.agents] == ["honest"] * 5
 
 

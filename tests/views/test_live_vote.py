@@ -30,7 +30,7 @@ def seen(*changes: FaultChange) -> LiveVote:
 def test_a_fault_that_stood_is_shown_with_what_it_means() -> None:
     (view,) = seen(change("detection", "lie", -60)).rounds
     assert [row.vote.voter for row in view.votes if row.fault] == ["detection"]
-    assert view.meaning.startswith("1 of 5 fails, as many as the rule tolerates")
+    assert view.meaning.startswith("1 of 5 agents is faulty, which the vote tolerates.")
 
 
 def test_what_was_changed_before_or_after_the_vote_is_not_put_upon_it() -> None:

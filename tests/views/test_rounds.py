@@ -67,7 +67,10 @@ def test_one_that_lies_is_outvoted_by_the_four_others() -> None:
     assert view.votes[0].fault == "made to lie"
     assert view.votes[0].does == DESCRIPTIONS["lie"]
     assert (view.votes[0].vote.state, view.votes[0].vote.choice) == ("other", "Restart search")
-    assert view.meaning == "1 of 5 fails, as many as the rule tolerates (f = 1): the others are enough."
+    assert (
+        view.meaning
+        == "1 of 5 agents is faulty, which the vote tolerates. The other agents have enough votes to decide."
+    )
 
 
 def test_a_ballot_that_a_model_changed_says_whose_word_it_was_and_the_plan_without() -> None:
@@ -92,21 +95,21 @@ def test_two_that_are_silent_leave_nothing_certified_and_it_is_said_why() -> Non
     (view,) = shown({"detection": "silent", "diagnosis": "slow"})
     assert (view.state, view.text) == ("failed", "3 of 5 agents agree, 4 needed: no decision")
     assert view.slots == ("for", "for", "for", "rejected", "missing")
-    assert "2 of 5 fail, more than the rule tolerates (f = 1). 3 honest votes are left and 4 are needed" in view.meaning
-    assert [(row.voter, row.reason, row.ballots) for row in view.refused] == [("diagnosis", "late", "1 ballot")]
+    assert "the vote tolerates only 1. Only 3 honest votes are left and 4 are needed" in view.meaning
+    assert [(row.voter, row.reason, row.ballots) for row in view.refused] == [("diagnosis", "late", "1 vote")]
 
 
 def test_more_liars_than_the_rule_bears_may_certify_what_is_guaranteed_no_more() -> None:
     everyone: dict[Voter, VoterFault] = dict.fromkeys(VOTERS, "lie")
     (view,) = shown(everyone)
     assert (view.state, view.plan) == ("reached", "Restart search")
-    assert "without any guarantee" in view.meaning
+    assert "nothing guarantees that honest agents support it" in view.meaning
 
 
 def test_equivocation_is_rejected_once_for_its_two_ballots_and_the_voter_is_out() -> None:
     (view,) = shown({"prediction": "equivocate"})
     (refused,) = view.refused
-    assert (refused.label, refused.reason, refused.ballots) == ("Prediction", "equivocation", "2 ballots")
+    assert (refused.label, refused.reason, refused.ballots) == ("Prediction", "equivocation", "2 votes")
     assert view.quarantined == ("Prediction is quarantined for the rest of this incident: equivocation",)
     assert view.votes[2].vote.state == "rejected"
     assert view.state == "reached"
@@ -136,7 +139,7 @@ def test_each_round_is_shown_as_it_was_counted() -> None:
     told = [*voted(faults), ("round.opened", "response", _json(opened), 2.0), *voted(faults, 2)]
     first, second = shown(faults, told)
     assert (first.round, second.round) == (1, 2)
-    assert second.why == "no agreement, so all agents see all evidence"
+    assert second.why == "the agents disagreed, so they share their evidence"
     assert second.text == first.text
 
 

@@ -7,6 +7,7 @@ from typing import Literal
 
 from fastapi import Response
 
+from ...views.reports.figure import Figure
 from ...views.reports.pdf import TooLong, markdown_as_pdf
 from ..problems import Refused
 
@@ -17,13 +18,13 @@ _TYPESETTER = ThreadPoolExecutor(1, "typesetter")
 """One PDF at a time, so that many downloads take neither the memory nor the threads of the response."""
 
 
-async def download(markdown: str, name: str, file_format: FileFormat) -> Response:
-    """The report as a file to save; `name` is without the ending."""
+async def download(markdown: str, name: str, file_format: FileFormat, figure: Figure | None = None) -> Response:
+    """The report as a file to save; `name` is without the ending. Only a PDF has the figure."""
     headers = {"Content-Disposition": f'attachment; filename="{re.sub(r"[^A-Za-z0-9.-]+", "-", name)}.{file_format}"'}
     if file_format == "md":
         return Response(markdown, media_type="text/markdown", headers=headers)
     try:
-        pdf = await asyncio.get_running_loop().run_in_executor(_TYPESETTER, markdown_as_pdf, markdown)
+        pdf = await asyncio.get_running_loop().run_in_executor(_TYPESETTER, markdown_as_pdf, markdown, figure)
     except TooLong as error:
         raise Refused(409, "format", file_format, str(error), "download it as Markdown") from error
     return Response(pdf, media_type="application/pdf", headers=headers)

@@ -11,7 +11,7 @@ from ...response.people.requests import PostmortemAsked
 from ...response.people.versions import Version
 from ...response.stage_context import load_record
 from ...store import Database
-from ...views.reports.postmortems import Audience, postmortem_of
+from ...views.reports.postmortems import Audience, load_with_figure, postmortem_of
 from ...views.reports.status.file import StatusFile
 from ..body import body_of, read_as
 from ..incidents import IncidentKey
@@ -37,9 +37,10 @@ def postmortems_router(database: Database, status: StatusFile | None) -> APIRout
         audience: Audience = "internal",
         version: Annotated[int | None, Query(ge=0, description="0: the generated text; default: the newest")] = None,
     ) -> Response:
-        shown = postmortem_of(await load_record(database, IncidentId(incident_id)), audience, status, version)
+        record, figure = await load_with_figure(database, IncidentId(incident_id))
+        shown = postmortem_of(record, audience, status, version)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
-        return await download(shown.markdown, name, format)
+        return await download(shown.markdown, name, format, None if audience == "public" else figure)
 
     @router.get("/versions", summary="Every edit of the postmortem")
     async def versions(incident_id: IncidentKey, audience: Audience = "internal") -> Versions:

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from ...views.reports.figure import Figure
 from ...views.reports.pdf import TooLong, markdown_as_pdf
 
 Out = Annotated[
@@ -17,13 +18,13 @@ VersionNumber = Annotated[
 ]
 
 
-def write_report(markdown: str, out: Path | None) -> None:
-    """Print a report, or write it to a file in the format of the file's name."""
+def write_report(markdown: str, out: Path | None, figure: Figure | None = None) -> None:
+    """Print a report, or write it to a file in the format of the file's name. Only a PDF has the figure."""
     if out is None:
         sys.stdout.buffer.write(markdown.encode())
         return
     try:
-        write_file(out, markdown_as_pdf(markdown) if out.suffix.lower() == ".pdf" else markdown.encode())
+        write_file(out, markdown_as_pdf(markdown, figure) if out.suffix.lower() == ".pdf" else markdown.encode())
     except TooLong as error:
         typer.echo(f"{error}; write it as Markdown", err=True)
         raise typer.Exit(2) from error

@@ -8,9 +8,8 @@ from ...domain.base import IncidentId
 from ...domain.settings import read_settings
 from ...domain.texts import wording as text
 from ...response.people.events import NotPossible
-from ...response.stage_context import load_record
 from ...store import UnknownIncident
-from ...views.reports.postmortems import postmortem_of
+from ...views.reports.postmortems import load_with_figure, postmortem_of
 from ...views.reports.status.file import load_status_file
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report
@@ -27,13 +26,13 @@ def postmortem(
     status = load_status_file(read_settings().status_file) if public else None
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     try:
-        record = on_database("no postmortem was written", lambda database: load_record(database, key))
+        record, figure = on_database("no postmortem was written", lambda database: load_with_figure(database, key))
         shown = postmortem_of(record, "public" if public else "internal", status, version)
     except (UnknownIncident, NotPossible) as error:
         typer.echo(str(error), err=True)
         raise typer.Exit(2) from error
     if not versions:
-        write_report(shown.markdown, out)
+        write_report(shown.markdown, out, None if public else figure)
         return
     typer.echo("0  generated from the ledger")
     for each in shown.versions:

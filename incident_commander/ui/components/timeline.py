@@ -12,7 +12,7 @@ def event(row: TimelineRow) -> rx.Component:
         rx.el.div(
             rx.el.p(row.title, class_name="event-title"),
             rx.cond(row.detail != "", rx.el.p(row.detail, class_name="event-detail")),
-            rx.el.p(row.actor, class_name="event-actor"),
+            rx.cond(row.actor != "", rx.el.p(row.actor, class_name="event-actor")),
         ),
         data_tone=row.tone,
         data_kind=row.kind,

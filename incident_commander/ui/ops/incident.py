@@ -148,7 +148,7 @@ def timeline() -> rx.Component:
     """The ledger's events of this incident, newest first."""
     return panel(
         "Timeline",
-        rx.el.label(rx.el.input(type="checkbox"), rx.el.span("Show every step of the agents"), class_name="tick"),
+        rx.el.label(rx.el.input(type="checkbox"), rx.el.span("Show every event"), class_name="tick"),
         rows(
             by_row(LiveState.timeline),
             event,

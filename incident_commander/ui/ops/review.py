@@ -5,8 +5,10 @@ import reflex as rx
 from ...response.people.action_items import ActionItem
 from ..components.badges import chip
 from ..components.dialogs import opener
+from ..components.icons import icon
 from ..components.operator import control_form, for_operators, hidden, outcome, submit
 from ..components.panels import empty, panel, rows, tabs
+from ..components.postmortem import document
 from ..hosting.links import server_link
 from .people import IS_REAL, IS_STORED, command
 from .people_state import InquiryState, VariantRow
@@ -27,8 +29,8 @@ def postmortem() -> rx.Component:
     pdf = f"/api/incidents/{LiveState.head.id}/postmortem/file?format=pdf&audience={shown.audience}"
     buttons = rx.el.div(
         rx.cond(shown.editable, edit),
-        rx.el.button("Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
-        rx.el.button("Download", type="button", class_name="quiet-button", on_click=download),
+        rx.el.button(icon("copy"), "Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
+        rx.el.button(icon("download"), "Download", type="button", class_name="quiet-button", on_click=download),
         rx.cond(IS_STORED, server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")),
         class_name="buttons",
     )
@@ -36,8 +38,8 @@ def postmortem() -> rx.Component:
         "Postmortem",
         tabs({"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"),
         rx.cond(shown.note != "", rx.el.p(shown.note, class_name="muted")),
-        rx.cond(shown.number != shown.revision, rx.el.p(chip("an earlier version", "degraded", "status"))),
-        rx.el.div(rx.html(shown.html), class_name="prose"),
+        rx.cond(shown.number != shown.revision, rx.el.p(chip("Earlier version", "degraded", "status"))),
+        document(shown.html, shown.figure, shown.html_after),
         name="postmortem",
         aside=rx.cond(shown.html != "", buttons),
     )
@@ -63,11 +65,13 @@ def versions() -> rx.Component:
 
 def action_items() -> rx.Component:
     """The open tasks of the postmortem, each with its issue or the button that creates one."""
-    how = "To create GitHub or Jira issues from them, see docs/action-items.md."
+    how = "To create issues from action items, set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL."
     return panel(
         "Action items",
         rows(
-            LiveState.action_items, _item, empty("None. They come from the internal postmortem of an ended incident.")
+            LiveState.action_items,
+            _item,
+            empty("There are no action items. They are listed here once the incident has ended."),
         ),
         rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
         name="action-items",
@@ -91,7 +95,7 @@ def what_if() -> rx.Component:
     return panel(
         "Leave one thing out",
         rx.el.p(
-            "The agents vote again on the same plans, with the telemetry up to their last vote. Nothing is run.",
+            "The agents repeat their last vote, each time without one agent or one kind of telemetry. No action runs.",
             class_name="muted",
         ),
         rx.cond(
@@ -110,7 +114,7 @@ def _variant(row: VariantRow) -> rx.Component:
         rx.el.div(
             rx.el.strong(row.title),
             rx.el.span(row.decision),
-            rx.cond(row.flips, chip("changes the decision", "degraded", "status")),
+            rx.cond(row.flips, chip("Changes the decision", "degraded", "status")),
             class_name="row-line",
         ),
         rx.el.p(row.cause, "; ", row.why, class_name="row-meta"),

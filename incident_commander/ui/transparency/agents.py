@@ -11,6 +11,7 @@ from ...domain.ballot import VOTERS, QuorumRule, Voter
 from ...domain.base import Value
 from ...domain.fault import VoterFault
 from ...domain.texts.wording import sentence
+from ...views.rounds import tolerance_text
 
 HONEST = "honest"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)
@@ -37,7 +38,7 @@ def agent_rows(faults: Mapping[Voter, VoterFault]) -> list[AgentRow]:
             voter=voter,
             label=sentence(voter),
             fault=faults.get(voter, HONEST),
-            does=DESCRIPTIONS[faults[voter]] if voter in faults else "votes by its own evidence",
+            does=DESCRIPTIONS[faults[voter]] if voter in faults else "votes on its own evidence",
         )
         for voter in VOTERS
     ]
@@ -106,7 +107,7 @@ def fault_named(name: object) -> VoterFault | None:
         return None
     found = next((kind for kind in FAULT_KINDS if kind == name), None)
     if found is None:
-        raise NoSuchFault(f"No agent can {str(name)[:40]!r}; choose {HONEST}, {', '.join(FAULT_KINDS)}.")
+        raise NoSuchFault(f"There is no fault {str(name)[:40]!r}; choose {HONEST}, {', '.join(FAULT_KINDS)}.")
     return found
 
 
@@ -114,11 +115,11 @@ def bearing(faulty: int, counted_by: QuorumRule | None = None) -> str:
     """What this number of faulty agents means for a decision."""
     line = counted_by or rule()
     if not faulty:
-        return f"All {line.n} are honest. {line.required} must name the same plan."
-    fail = f"{faulty} of {line.n} {'fails' if faulty == 1 else 'fail'}"
+        return f"All {line.n} agents are honest. A plan needs {line.required} votes."
+    said, honest = tolerance_text(line, faulty), line.n - faulty
     if faulty <= line.f:
-        return f"{fail}: as many as the rule bears (f = {line.f}). The {line.n - faulty} honest ones can still decide."
+        return f"{said} The {honest} honest agents can still decide."
     return (
-        f"{fail}: more than the rule bears (f = {line.f}). {line.required} votes are needed and {line.n - faulty} "
-        "honest ones are left, so no plan is guaranteed a certificate, and none should be trusted that gets one."
+        f"{said} A plan needs {line.required} votes, and the honest agents have {honest}. The vote may fail, and a "
+        "plan that wins it should not be trusted."
     )

@@ -6,6 +6,7 @@ from ...views.recording.analytics import AgreementCell, AgreementRow, CurveView,
 from ..components.badges import provenance, source_note
 from ..components.charts import chart
 from ..components.panels import columns, empty, fact, panel, scrollable, table
+from .evidence import WEIGHTS
 from .state import TransparencyState
 
 
@@ -35,7 +36,7 @@ def _impact() -> rx.Component:
             rx.el.div(
                 chart(TransparencyState.impact),
                 rx.el.dl(rx.foreach(shown.curves, _curve), class_name="facts"),
-                rx.el.p("Saved compared with the engineer: ", rx.el.strong(shown.saved), class_name="saved"),
+                rx.el.p("Saved compared with the simulated engineer: ", rx.el.strong(shown.saved), class_name="saved"),
                 rx.el.p(
                     provenance("simulated", "practice company"),
                     provenance("assumed", "sandbox/assumptions.toml"),
@@ -61,7 +62,7 @@ def _durations() -> rx.Component:
             shown.durations,
             scrollable(
                 table(
-                    ("Stage", "Simulated clock", "Computing, wall clock"),
+                    ("Stage", "Simulated time", "Computing time"),
                     shown.durations,
                     _duration,
                     rx.el.tfoot(
@@ -80,7 +81,7 @@ def _durations() -> rx.Component:
         source_note(
             "assumed",
             "sandbox/assumptions.toml",
-            "Assumed duration of each stage. Execute and verify take as long as the simulation needs.",
+            "The simulated durations are assumptions, except for execution and verification.",
         ),
         source_note("recorded", "local", "Computing time was measured on the machine that made the recording."),
         name="durations",
@@ -102,11 +103,16 @@ def _bar(share: float, tone: str) -> rx.Component:
 def _signals() -> rx.Component:
     shown = TransparencyState.analytics
     return panel(
-        "Evidence by signal",
+        "Evidence by kind of telemetry",
         rx.cond(
             shown.signals,
             rx.el.div(
-                rx.el.p("For and against ", rx.el.strong(shown.leading), ", in nats"),
+                rx.el.p(
+                    "The total weight for and against ",
+                    rx.el.strong(shown.leading),
+                    ", with the number of observations.",
+                ),
+                rx.el.p(WEIGHTS, class_name="read"),
                 rx.el.ul(rx.foreach(shown.signals, _signal), class_name="signals"),
                 rx.el.p(provenance("recorded", "local"), class_name="row-meta"),
             ),
@@ -140,11 +146,13 @@ def _signal(row: SignalRow) -> rx.Component:
 def _agreement() -> rx.Component:
     shown = TransparencyState.analytics
     return panel(
-        "Agreement between voters",
+        "Agreement between agents",
         rx.cond(
             shown.agreement,
             rx.el.div(
-                rx.el.p(rx.el.strong(shown.agreed), ". Each cell is 1 minus the mean difference of their scores."),
+                rx.el.p(
+                    rx.el.strong(shown.agreed), ". A value of 1 means that two agents gave every plan the same score."
+                ),
                 scrollable(
                     table(
                         (rx.el.td(), rx.foreach(shown.voters, lambda voter: rx.el.th(rx.el.span(voter), scope="col"))),
@@ -155,7 +163,7 @@ def _agreement() -> rx.Component:
                     class_name="matrix",
                 ),
                 rx.el.p(
-                    rx.el.span("Underlined: they chose the same plan. Whether they were right is under Confidence."),
+                    rx.el.span("Underlined pairs voted for the same plan."),
                     provenance("recorded", "local"),
                     class_name="row-meta",
                 ),
@@ -185,11 +193,13 @@ def _predictions() -> rx.Component:
     return panel(
         "Predictions",
         rx.el.dl(
-            fact("Hit", rx.el.strong(shown.hits)),
-            fact("Miss", rx.el.strong(shown.misses)),
-            fact("Unscored", rx.el.strong(shown.unscored)),
+            fact("Came true", rx.el.strong(shown.hits)),
+            fact("Did not come true", rx.el.strong(shown.misses)),
+            fact("Could not be checked", rx.el.strong(shown.unscored)),
             class_name="facts",
         ),
-        source_note("simulated", "practice company", "A hit came true in the same simulation with nobody acting."),
+        source_note(
+            "simulated", "practice company", "Predictions are checked by simulating the same case without any response."
+        ),
         name="predictions",
     )

@@ -40,7 +40,7 @@ def draw_impact(impact: ImpactView) -> ChartView:
     if impact.alerted_seconds is not None:
         moments.append((impact.alerted_seconds, "first alert", "plain"))
     if impact.acted_seconds is not None:
-        moments.append((impact.acted_seconds, "Commander acts", "ours"))
+        moments.append((impact.acted_seconds, "action", "ours"))
     since = f"since {text.clock_time(impact.start)} UTC" if impact.start else ""
     return draw(
         "impact",
@@ -61,12 +61,12 @@ def draw_reliability(held: HeldView) -> ChartView:
     ticks = tuple(Tick(at=at, text=f"{at}%") for at in range(0, 101, 25))
     return ChartView(
         name="reliability",
-        title=f"Stated probability (horizontal) and share that came true (vertical): {held.name}",
+        title=f"{held.name}: how often a stated probability came true",
         summary="; ".join(f"stated {band.stated_text}, came true {band.true_text}" for band in held.bands),
         axis="Stated",
         curves=(
             Curve(name="came true", tone="ours", path="M" + "L".join(points), area=""),
-            Curve(name="stated on average", tone="limit", path=f"M0 {HEIGHT:g}L{WIDTH:g} 0", area=""),
+            Curve(name="perfect calibration", tone="limit", path=f"M0 {HEIGHT:g}L{WIDTH:g} 0", area=""),
         ),
         time_ticks=ticks,
         value_ticks=ticks,

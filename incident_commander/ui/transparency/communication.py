@@ -5,6 +5,7 @@ import reflex as rx
 from ...views.recording.communication import MessageRow
 from ..components.badges import chip
 from ..components.panels import columns, empty, panel, rows
+from ..components.postmortem import document
 from .evidence import produced_by
 from .state import TransparencyState
 
@@ -17,11 +18,11 @@ def communication() -> rx.Component:
 def _messages() -> rx.Component:
     shown = TransparencyState.communication
     return panel(
-        "Messages to people",
+        "Messages",
         rows(
             shown.messages,
             _message,
-            empty("No messages, because there was no alert."),
+            empty("No alert fired, so there are no messages."),
             ordered=True,
             class_name="messages",
         ),
@@ -35,7 +36,7 @@ def _message(row: MessageRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(
             rx.el.time(row.at, " UTC"),
-            rx.el.span(row.after, " after the first alert"),
+            rx.el.span(row.after, " after detection"),
             rx.el.span("to ", rx.el.strong(row.audience)),
             rx.el.span("by ", row.author),
             class_name="row-meta",
@@ -56,9 +57,9 @@ def _postmortem() -> rx.Component:
         "Postmortem",
         rx.cond(
             TransparencyState.postmortem != "",
-            rx.el.div(rx.html(TransparencyState.postmortem), class_name="prose"),
-            empty("None was written."),
+            document(TransparencyState.postmortem, TransparencyState.figure, TransparencyState.postmortem_after),
+            empty("No postmortem was written for this run."),
         ),
         name="postmortem",
-        aside=rx.el.span("written from the ledger's events", class_name="muted"),
+        aside=rx.el.span("Generated from the ledger", class_name="muted"),
     )

@@ -20,15 +20,15 @@ def _causes() -> rx.Component:
     shown = TransparencyState.confidence
     return panel(
         "Probability of each cause",
-        rows(shown.hypotheses, _likelihood, empty("No cause was ranked."), class_name="likelihoods"),
+        rows(shown.hypotheses, _likelihood, empty("The agents found no possible cause."), class_name="likelihoods"),
         rx.el.dl(
-            fact("Remaining", rx.fragment(shown.rest, ": nothing is wrong, or the cause is not in this list")),
-            rx.cond(shown.margin != "", fact("First before second", shown.margin)),
-            fact("Rule", shown.rule),
+            fact("Another cause, or none", shown.rest),
+            rx.cond(shown.margin != "", fact("Leading cause", shown.margin)),
+            fact("Thresholds", shown.rule),
             class_name="facts stacked",
         ),
         source_note(
-            "recorded", "local", "Posterior probability, from log-likelihood ratios. No interval is computed for it."
+            "recorded", "local", "These are posterior probabilities, computed from the weights of the evidence."
         ),
         name="causes",
         aside=rx.el.span(shown.verdict_text, class_name="verdict", data_state=shown.verdict),
@@ -39,8 +39,8 @@ def _likelihood(row: LikelihoodRow) -> rx.Component:
     return rx.el.li(
         rx.el.span(
             row.text,
-            rx.cond(row.leading, chip("named")),
-            rx.cond(row.true, chip("true cause", "met", "status")),
+            rx.cond(row.leading, chip("Diagnosed")),
+            rx.cond(row.true, chip("True cause", "met", "status")),
             class_name="likelihood-text",
         ),
         rx.el.span(class_name="share-bar", style={"--share": f"{row.probability}"}, aria_hidden="true"),
@@ -51,7 +51,7 @@ def _likelihood(row: LikelihoodRow) -> rx.Component:
 
 def _agents() -> rx.Component:
     return panel(
-        "Confidence of each agent, and why",
+        "Confidence of each agent",
         rx.el.ul(rx.foreach(TransparencyState.confidence.agents, _sureness), class_name="sureness"),
         name="sureness",
     )
@@ -76,13 +76,15 @@ def _forecasts() -> rx.Component:
             scored.scored > 0,
             rx.el.dl(
                 fact("Came true", rx.fragment(scored.hits, " of ", scored.scored, " (", scored.share, ")")),
-                fact("Stated on average", scored.stated),
-                fact("95% interval of that share", rx.fragment(scored.interval, " (Wilson)")),
-                fact("Brier score", rx.fragment(scored.brier, "; 0 is perfect, guessing gives 0.25")),
+                fact("Average stated probability", scored.stated),
+                fact("95% confidence interval", scored.interval),
+                fact("Brier score", rx.fragment(scored.brier, " (0 is perfect, guessing scores 0.25)")),
                 class_name="facts calibration",
             ),
         ),
-        source_note("simulated", "practice company", "Scored in the same simulation with nobody acting."),
+        source_note(
+            "simulated", "practice company", "Predictions are checked by simulating the same case without any response."
+        ),
         name="forecasts",
     )
 
@@ -94,7 +96,7 @@ def _forecast(forecast: ForecastRow) -> rx.Component:
         rx.el.p(
             rx.el.span("by ", row.by, " UTC"),
             rx.el.span("probability ", rx.el.strong(row.probability_text)),
-            rx.el.span(rx.cond(forecast.interval != "", forecast.interval, "no interval: not based on a trend")),
+            rx.cond(forecast.interval != "", rx.el.span(forecast.interval)),
             rx.cond(row.cost != "", rx.el.span(row.cost)),
             class_name="row-meta",
         ),
@@ -111,17 +113,18 @@ def _held() -> rx.Component:
             rx.fragment(
                 chart(TransparencyState.reliability),
                 scrollable(
-                    table(("Stated of", "Came true", "Brier score", "Same for all", "Error"), held.rows, _held_row),
+                    table(("Statement", "Came true", "Brier score", "Baseline", "Error"), held.rows, _held_row),
                     panel_name="held",
                 ),
                 rx.el.p(
                     provenance("recorded", "local"),
-                    rx.el.span("over many runs, not this recording; on ", held.measured, " with "),
+                    rx.el.span("Measured over many runs on ", held.measured, " with "),
                     rx.el.code(held.command),
                     rx.el.span(
-                        "Brier score: mean squared difference of probability and outcome; next to it the score of one "
-                        "constant probability. Error: mean difference of stated and true share over ten bands. Bands "
-                        "with few statements are not reliable; the table has the counts."
+                        "The Brier score is the mean squared difference between probability and outcome; lower is "
+                        "better. The baseline always states the same probability. The error is the mean difference "
+                        "between the stated probability and the share that came true, over ten ranges. Ranges with "
+                        "few statements are unreliable; the chart's table has the counts."
                     ),
                     class_name="row-meta",
                 ),
@@ -150,15 +153,15 @@ def _truth() -> rx.Component:
         rx.el.p(truth.explanation),
         rx.el.dl(
             fact("Diagnosis", rx.el.span(truth.right_text, class_name="truth", data_right=truth.right)),
-            rx.cond(truth.given != "", fact("Probability given to that service", truth.given)),
-            rx.cond(truth.onset != "", fact("Began", truth.onset)),
-            rx.cond(truth.seen != "", fact("Detected", truth.seen)),
+            rx.cond(truth.given != "", fact("Probability that the agents gave this service", truth.given)),
+            rx.cond(truth.onset != "", fact("Started", truth.onset)),
+            rx.cond(truth.seen != "", fact("First abnormal metric", truth.seen)),
             fact("Would have fixed it", truth.remedies),
             fact("Would have made it worse", truth.harmful),
             class_name="facts stacked",
         ),
         name="truth",
-        aside=rx.el.span("not visible to any agent", class_name="muted"),
+        aside=rx.el.span("Hidden from the agents", class_name="muted"),
     )
 
 
@@ -166,7 +169,7 @@ def _doubts() -> rx.Component:
     shown = TransparencyState.confidence
     return panel(
         "What could have changed the result",
-        rx.cond(shown.next_question != "", rx.el.p(rx.el.strong("Next question: "), shown.next_question)),
+        rx.cond(shown.next_question != "", rx.el.p(rx.el.strong("Next step: "), shown.next_question)),
         rx.el.ul(rx.foreach(shown.doubts, rx.el.li), class_name="why"),
         name="doubts",
     )
@@ -178,7 +181,7 @@ def _gaps() -> rx.Component:
         rows(
             TransparencyState.confidence.gaps,
             _gap,
-            empty("None: metrics, logs, traces, changes and topology were all read."),
+            empty("No data is missing."),
         ),
         name="gaps",
     )

@@ -8,6 +8,7 @@ from ...views.recording.decisions import AlternativeRow, BallotRow, ScoreCell
 from ...views.recording.proof import ProofStep
 from ...views.recording.tampering import Tampering
 from ..components.badges import chip, provenance
+from ..components.icons import icon
 from ..components.panels import columns, empty, expandable, fact, panel, rows
 from ..components.timeline import event
 from ..components.votes import quorum_bar, rejected
@@ -15,9 +16,9 @@ from .evidence import ask_for, produced_by, what_is_there
 from .state import TransparencyState
 
 _TAMPERINGS: tuple[tuple[Tampering, str], ...] = (
-    ("ballot", "one letter of a ballot"),
-    ("plan", "one letter of the plan"),
-    ("event", "one letter of an event"),
+    ("ballot", "Change a vote"),
+    ("plan", "Change the plan"),
+    ("event", "Change an event"),
 )
 
 
@@ -32,7 +33,7 @@ def _alternatives() -> rx.Component:
         "Candidate plans",
         rows(shown.alternatives, _alternative, empty("No plan was proposed."), ordered=True, class_name="alternatives"),
         name="alternatives",
-        aside=rx.el.span("each voter's score, from 0 to 1; its vote is filled", class_name="muted"),
+        aside=rx.el.span("Each agent scores each plan from 0 to 1", class_name="muted"),
     )
 
 
@@ -40,19 +41,19 @@ def _alternative(row: AlternativeRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.h3(row.text),
-            rx.cond(row.chosen, chip("Certified", "met", "status"), chip("Not chosen")),
+            rx.cond(row.chosen, chip("Chosen", "met", "status"), chip("Not chosen")),
             rx.el.span(row.votes_text, class_name="muted"),
             class_name="row-line",
         ),
         rx.el.ul(rx.foreach(row.scores, _score), class_name="scores"),
-        rx.el.h4(rx.cond(row.chosen, "Why this one", "Why not")),
+        rx.el.h4(rx.cond(row.chosen, "Why it was chosen", "Why it was not chosen")),
         rx.el.ul(rx.foreach(row.why, rx.el.li), class_name="why"),
         expandable(
             "Rationale, undo and checks",
             rx.el.p(row.rationale),
             rx.cond(row.undo != "", rx.el.p(row.undo)),
             rows(row.checks, rx.el.li, class_name="why"),
-            rx.el.p("Digest ", rx.el.code(row.digest)),
+            rx.el.p("SHA-256: ", rx.el.code(row.digest)),
         ),
         data_chosen=row.chosen,
     )
@@ -71,7 +72,7 @@ def _score(cell: ScoreCell) -> rx.Component:
 def _ballots() -> rx.Component:
     quorum = TransparencyState.decisions.quorum
     return panel(
-        "Ballots",
+        "Votes",
         rx.cond(
             quorum.state != "none",
             rx.el.div(
@@ -80,8 +81,8 @@ def _ballots() -> rx.Component:
                 rx.el.ul(rx.foreach(TransparencyState.decisions.ballots, _ballot), class_name="claims"),
                 rejected(
                     TransparencyState.decisions.rejected,
-                    "Ballots not counted",
-                    rx.el.p("No ballot was rejected.", class_name="note"),
+                    "Votes not counted",
+                    rx.el.p("No vote was rejected.", class_name="note"),
                 ),
                 produced_by(TransparencyState.decisions.producer),
             ),
@@ -119,20 +120,31 @@ def _certificate() -> rx.Component:
     shown, proof = TransparencyState.decisions.certificate, TransparencyState.proof
     return panel(
         "Certificate",
+        rx.el.p(
+            "The signed votes for a plan are its certificate. The agents cannot act without one.", class_name="muted"
+        ),
         rx.cond(
             shown.there,
             rx.el.dl(
-                fact("For the plan", shown.plan),
-                fact("Its digest", rx.el.code(shown.plan_digest)),
+                fact("Plan", shown.plan),
+                fact("SHA-256", rx.el.code(shown.plan_digest)),
                 fact("Rule", shown.rule),
-                fact("Ballots", rx.fragment(shown.ballots, ", issued ", shown.issued)),
+                fact("Votes", shown.ballots),
+                fact("Issued", shown.issued),
                 class_name="facts stacked",
             ),
-            empty("There is none: ", shown.reason),
+            empty("There is no certificate. ", shown.reason),
         ),
         rx.el.div(
-            rx.el.button("Verify", type="button", class_name="primary", id="verify", on_click=TransparencyState.verify),
-            rx.el.span("checks every signature, digest, count and hash again, on the server, with only this recording"),
+            rx.el.button(
+                icon("shield-check"),
+                "Verify",
+                type="button",
+                class_name="primary",
+                id="verify",
+                on_click=TransparencyState.verify,
+            ),
+            rx.el.span("The server checks every signature, hash and count again, using only this recording."),
             class_name="verify",
         ),
         rx.el.div(
@@ -146,9 +158,9 @@ def _certificate() -> rx.Component:
                         proof.tampered != "",
                         rx.el.div(
                             rx.el.p(
-                                rx.el.strong("A demonstration. "),
+                                rx.el.strong("This is a demonstration. "),
                                 proof.tampered,
-                                " was changed in memory first. The file is not changed.",
+                                " was changed in a copy. The file itself is unchanged.",
                             ),
                             rx.el.pre(proof.before, "\n", proof.after, tab_index=0),
                             class_name="tampered",
@@ -166,19 +178,18 @@ def _certificate() -> rx.Component:
             role="status",
             id="proof",
         ),
-        rx.el.p(
-            "See it fail: change ",
+        rx.el.div(
+            rx.el.p("To see the checks fail, change one letter in a copy of the recording:"),
             *(
                 rx.el.button(
                     words,
                     type="button",
-                    class_name="quiet-button",
+                    class_name="secondary",
                     disabled=~shown.there if what != "event" else False,
                     on_click=_tamper(what),
                 )
                 for what, words in _TAMPERINGS
             ),
-            " in memory, and verify.",
             class_name="tamper",
         ),
         name="certificate",
@@ -201,8 +212,8 @@ def _proof_step(row: ProofStep) -> rx.Component:
 def _carried_out() -> rx.Component:
     done = TransparencyState.decisions.action
     return panel(
-        "Policy, approval, action",
-        rx.el.p(rx.cond(done.text != "", done.text, "Nothing was certified"), class_name="action-text"),
+        "Policy, approval and action",
+        rx.el.p(rx.cond(done.text != "", done.text, "No plan was chosen"), class_name="action-text"),
         rx.el.p(
             rx.cond(done.state_text != "", chip(done.state_text, done.state, "status")),
             rx.cond(done.at != "", rx.el.time(done.at, " UTC")),
@@ -210,14 +221,14 @@ def _carried_out() -> rx.Component:
             class_name="row-meta",
         ),
         rx.el.dl(
-            fact("Policy", rx.cond(done.policy != "", done.policy, "not checked: there was no certified plan")),
-            fact("Approval", rx.cond(done.approval != "", done.approval, "not needed")),
-            rx.cond(done.detail != "", fact("Receipt", done.detail)),
-            fact("Rollback", rx.cond(done.rollback_state != "", f"{done.rollback_state}. {done.rollback}", "none")),
+            fact("Policy", rx.cond(done.policy != "", done.policy, "Not checked, because no action was chosen")),
+            fact("Approval", rx.cond(done.approval != "", done.approval, "Not needed")),
+            rx.cond(done.detail != "", fact("Result", done.detail)),
+            fact("Rollback", rx.cond(done.rollback_state != "", f"{done.rollback_state}. {done.rollback}", "None")),
             class_name="facts stacked",
         ),
-        rx.el.h3("Checks, set before the action"),
-        rows(TransparencyState.decisions.checks, _check, empty("None, because there was no action.")),
+        rx.el.h3("Checks that were defined before the action"),
+        rows(TransparencyState.decisions.checks, _check, empty("No action ran, so there are no checks.")),
         name="carried-out",
     )
 
@@ -227,7 +238,7 @@ def _check(row: CheckRow) -> rx.Component:
         rx.el.div(chip(row.state_text, row.state, "status"), rx.el.span(row.text), class_name="row-line"),
         rx.el.p(
             rx.cond(row.observed != "", rx.el.span("last value ", rx.el.strong(row.observed))),
-            rx.el.span(rx.cond(row.guard, "guard: must not get worse", "must improve")),
+            rx.el.span(rx.cond(row.guard, "must not get worse", "must improve")),
             rx.cond(row.reason != "", rx.el.span(row.reason)),
             class_name="row-meta",
         ),
@@ -239,5 +250,5 @@ def _course() -> rx.Component:
         "Events in order",
         rx.el.ol(rx.foreach(TransparencyState.decisions.course, event), class_name="timeline whole"),
         name="course",
-        aside=rx.el.span("simulated clock, UTC", class_name="muted"),
+        aside=rx.el.span("Simulated time, UTC", class_name="muted"),
     )

@@ -11,6 +11,8 @@ from ..components.charts import chart
 from ..components.panels import fact, placeholder
 from .state import OpenedClaim, TransparencyState
 
+WEIGHTS = "A weight is a log-likelihood ratio: +0.7 makes a statement twice as likely, and +2.3 ten times as likely."
+
 
 def claim(row: ClaimRow) -> rx.Component:
     """A statement that can be expanded."""
@@ -72,7 +74,8 @@ def _opened(opened: OpenedClaim) -> rx.Component:
         rx.cond(
             evidence.balance != "",
             rx.el.div(
-                rx.el.p("Weighed: ", rx.el.strong(evidence.balance), class_name="balance"),
+                rx.el.p("Total weight: ", rx.el.strong(evidence.balance), class_name="balance"),
+                rx.el.p(WEIGHTS, class_name="read"),
                 rx.el.ul(
                     rx.foreach(evidence.pro, _observation),
                     rx.foreach(evidence.contra, _observation),
@@ -91,7 +94,6 @@ def _observation(row: ObservationRow) -> rx.Component:
         rx.el.span(
             rx.el.span(class_name="weight-bar", style={"--share": f"{row.share}%"}, aria_hidden="true"),
             rx.el.span(row.weight_text, class_name="weight-figure"),
-            rx.el.span(" nats", class_name="sr-only"),
             class_name="weight",
         ),
         rx.el.div(
@@ -102,7 +104,7 @@ def _observation(row: ObservationRow) -> rx.Component:
                 rx.cond(row.service != "", rx.el.span(row.service)),
                 rx.el.time(row.at, " UTC"),
                 provenance(row.kind, row.source),
-                rx.el.code(row.reference, title="Beginning of the digest that ballots refer to"),
+                rx.el.code(row.reference, title="The start of the hash by which votes cite this observation"),
                 class_name="row-meta",
             ),
         ),
@@ -113,7 +115,7 @@ def _observation(row: ObservationRow) -> rx.Component:
 def produced_by(row: ProducerRow) -> rx.Component:
     """What produced a statement, and whether a language model was involved."""
     return rx.el.p(
-        rx.el.span("Produced by ", rx.el.strong(row.label), ": ", row.what),
+        rx.el.span(rx.el.strong(row.label), ": ", row.what),
         rx.cond(row.models != "", rx.el.span(row.models)),
         rx.cond(row.kind != "", provenance(row.kind, row.source)),
         class_name="producer",

@@ -18,8 +18,8 @@ def live_faults() -> rx.Component:
         rx.el.header(
             rx.el.h1("Inject faults into live agents"),
             rx.el.p(
-                "These faults affect the votes on all real incidents until they are removed. Use them to test the "
-                "quorum. They can prevent decisions on real incidents.",
+                "These faults affect the votes on all real incidents until they are removed. Use them to test how "
+                "the vote copes with a faulty agent. They can stop the agents from fixing a real incident.",
                 class_name="muted",
             ),
             class_name="trial-head",
@@ -40,7 +40,7 @@ def live_faults() -> rx.Component:
 
 def _standing() -> rx.Component:
     return panel(
-        "The live agents now",
+        "Live agents",
         rx.cond(
             LiveFaultsState.faulty > 0,
             rx.el.p(LiveFaultsState.bears, class_name="bears", data_beyond=LiveFaultsState.beyond, id="live-bears"),
@@ -50,7 +50,12 @@ def _standing() -> rx.Component:
             LiveFaultsState.vote.quarantined,
             rx.fragment(
                 rx.el.ul(rx.foreach(LiveFaultsState.vote.quarantined, rx.el.li), class_name="quarantined"),
-                rx.el.p("An operator releases it on ", rx.el.a("/ops", href="/ops"), ".", class_name="muted"),
+                rx.el.p(
+                    "An admin can release it under ",
+                    rx.el.a("Automation", href="/ops/automation"),
+                    ".",
+                    class_name="muted",
+                ),
             ),
         ),
         name="live-agents",
@@ -71,7 +76,7 @@ def _agent(row: AgentRow) -> rx.Component:
 def _vote() -> rx.Component:
     vote = LiveFaultsState.vote
     return panel(
-        "The newest real vote",
+        "Latest vote on a real incident",
         rx.cond(
             vote.incident != "",
             rx.fragment(
@@ -87,8 +92,9 @@ def _vote() -> rx.Component:
                 rounds(vote.rounds),
             ),
             empty(
-                "No vote on a real incident yet. Send an alert to see one live. Without telemetry, the agents vote "
-                "only while one of them has an injected fault."
+                "The agents have not voted on a real incident yet. ",
+                rx.el.a("Connect your alerts", href="/ops/setup#alerts"),
+                " to see a vote here. Without telemetry, they vote only while one of them has an injected fault.",
             ),
         ),
         name="live-vote",
@@ -99,9 +105,9 @@ def _vote() -> rx.Component:
 def _changes() -> rx.Component:
     return panel(
         "Changes",
-        rows(LiveFaultsState.changes, _row, empty("No changes yet."), ordered=True),
+        rows(LiveFaultsState.changes, _row, empty("No fault has been injected yet."), ordered=True),
         name="live-changes",
-        aside=rx.el.span("newest first, from the ledger", class_name="muted"),
+        aside=rx.el.span("Newest first", class_name="muted"),
     )
 
 

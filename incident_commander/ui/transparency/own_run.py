@@ -4,6 +4,7 @@ import reflex as rx
 
 from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
+from ..components.icons import icon
 from ..components.panels import columns, empty, panel, rows
 from ..components.seed import seed_field
 from ..demo.state import ScenarioCard
@@ -19,8 +20,8 @@ def own_run() -> rx.Component:
         rx.el.header(
             rx.el.h1("Inject faults in your own run"),
             rx.el.p(
-                "A simulated company has an incident, and the agents you choose fail. The run is only yours, affects "
-                "nothing else and needs no operator token.",
+                "Make some agents lie or fail during a simulated incident, and watch how the vote copes. Only you see "
+                "this run. It affects nothing else, and you do not need to sign in.",
                 class_name="muted",
             ),
             class_name="trial-head",
@@ -47,8 +48,8 @@ def _form() -> rx.Component:
                     ),
                 ),
                 rx.el.div(
-                    rx.el.label("Seed", html_for="own-seed"),
-                    seed_field("own", OwnRunState),
+                    rx.el.label("Case", html_for="own-seed"),
+                    seed_field("own", OwnRunState, "Another case"),
                     rx.el.p(OwnRunState.seed_problem, id="own-seed-note", class_name="problem", role="status"),
                 ),
                 class_name="trial-fields",
@@ -69,10 +70,10 @@ def _form() -> rx.Component:
                 rx.cond(
                     OwnRunState.running,
                     rx.el.button("Stop this run", type="button", class_name="secondary", on_click=OwnRunState.cancel),
-                    rx.el.button("Run", type="submit", class_name="primary", id="own-run"),
+                    rx.el.button(icon("play"), "Run", type="submit", class_name="primary", id="own-run"),
                 ),
                 rx.el.button(
-                    "All honest",
+                    "Make all honest",
                     type="button",
                     class_name="quiet-button",
                     on_click=OwnRunState.all_honest,
@@ -87,12 +88,17 @@ def _form() -> rx.Component:
         ),
         rx.cond(
             OwnRunState.problem != "",
-            rx.el.p(rx.el.strong("No new run. "), OwnRunState.problem, class_name="problem", role="alert"),
+            rx.el.p(
+                rx.el.strong("The run did not start or finish. "),
+                OwnRunState.problem,
+                class_name="problem",
+                role="alert",
+            ),
         ),
         rx.cond(
             OwnRunState.running,
             rx.el.div(
-                rx.el.progress(value=OwnRunState.share, max=100, aria_label="How much of the run is computed"),
+                rx.el.progress(value=OwnRunState.share, max=100, aria_label="Progress of the run"),
                 rx.el.p(OwnRunState.step, role="status", class_name="trial-step"),
                 rx.el.ul(rx.foreach(OwnRunState.lines, rx.el.li), class_name="trial-lines"),
                 class_name="trial-progress",
@@ -116,12 +122,12 @@ def _vote() -> rx.Component:
             rounds(OwnRunState.rounds),
             rx.cond(
                 OwnRunState.running,
-                empty("No ballot yet. The agents vote after the diagnosis."),
+                empty("There are no votes yet. The agents vote after the diagnosis."),
                 rx.cond(
                     ~OwnRunState.ending.there,
                     empty(
                         "Choose faults for some agents and press Run. With one faulty agent, the four others can still "
-                        "decide. If two agents vote differently from the others, no plan is certified."
+                        "decide. If two agents vote differently from the others, no action runs."
                     ),
                 ),
             ),
@@ -135,7 +141,7 @@ def _ending() -> rx.Component:
     ending = OwnRunState.ending
     return rx.el.div(
         rx.el.p(
-            rx.el.strong(ending.scenario, ", seed ", ending.seed),
+            rx.el.strong(ending.scenario, ", case ", ending.seed),
             chip(ending.status_text, ending.status, "status"),
             class_name="row-line",
         ),

@@ -224,7 +224,7 @@ def ending_of(recording: Recording) -> Ending:
         ),
         status=report.status,
         status_text=text.sentence(report.status),
-        decided=last[0].text if last else "there was no alert, so there was no vote",
+        decided=last[0].text if last else "No alert fired, so there was no vote",
         done=". ".join(part for part in (action.text, action.state_text) if part) if action else "",
         judged=_judged(report),
         right=report.plan.acceptable,
@@ -233,7 +233,7 @@ def ending_of(recording: Recording) -> Ending:
 
 def _judged(report: RunReport) -> str:
     if report.plan.executed:
-        return "What was done was right" if report.plan.acceptable else "What was done was wrong"
+        return "The action was right" if report.plan.acceptable else "The action was wrong"
     return (
-        "Nothing was done, which was right" if report.plan.acceptable else "Nothing was done; acting would have helped"
+        "No action ran, which was right" if report.plan.acceptable else "No action ran, although one would have helped"
     )

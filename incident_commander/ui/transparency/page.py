@@ -2,11 +2,11 @@
 
 import reflex as rx
 
-from ...views.pages.address import INCIDENTS, RECORDING
-from ...views.recording.producers import ProducerRow
-from ..components.badges import chip, provenance
+from ..components.badges import chip
 from ..components.chrome import page
-from ..components.panels import empty, expandable, fact, placeholder, question, tabs
+from ..components.commands import command
+from ..components.icons import icon
+from ..components.panels import empty, placeholder, question, tabs
 from .address import PATH, TABS, YOURS, Place, tab_label
 from .analytics import analytics
 from .communication import communication
@@ -19,6 +19,7 @@ from .real_incidents import real_incidents
 from .reasoning import reasoning
 from .services import services
 from .state import CardRow, TransparencyState
+from .summary import summary
 from .what_if import what_if
 
 
@@ -34,7 +35,7 @@ def transparency() -> rx.Component:
                         rx.cond(
                             TransparencyState.head.name == "",
                             rx.el.h1("This recording cannot be shown"),
-                            rx.el.h2("This failed"),
+                            rx.el.h2("Something went wrong"),
                         ),
                         rx.el.p(TransparencyState.problem, id="problem"),
                         class_name="panel problem-panel",
@@ -51,24 +52,16 @@ def transparency() -> rx.Component:
 
 
 def _recording() -> rx.Component:
-    return rx.cond(TransparencyState.head.name != "", rx.fragment(_label(), _tabs(), _shown()), _nothing())
+    return rx.cond(TransparencyState.head.name != "", rx.fragment(summary(), _tabs(), _shown()), _nothing())
 
 
 def _recordings() -> rx.Component:
+    trials = (_trial("own", "flask-conical", "In your own run"), _trial("live", "radio", "In the live agents"))
     return rx.el.aside(
-        rx.el.h2("Inject faults"),
-        rx.el.ul(_trial("own", "In your own run"), _trial("live", "In the live agents"), class_name="trial-ways"),
+        rx.el.div(rx.el.h2("Inject faults"), rx.el.ul(*trials, class_name="trial-ways"), class_name="trials"),
         rx.el.h2("Incidents and recordings"),
         rx.el.ul(real_incidents(), _own_card(), rx.foreach(TransparencyState.cards, _card), class_name="recordings"),
-        rx.cond(
-            TransparencyState.cards,
-            rx.fragment(),
-            rx.cond(
-                TransparencyState.loaded,
-                empty("No recordings. Create them with ", rx.el.code("incident-commander record-scenarios"), "."),
-                placeholder(6),
-            ),
-        ),
+        rx.cond(TransparencyState.loaded | (TransparencyState.problem != ""), rx.fragment(), placeholder(6)),
         class_name="shelf",
         aria_label="Recordings and fault injection",
     )
@@ -85,7 +78,7 @@ def _own_card() -> rx.Component:
         rx.el.li(
             rx.el.a(
                 rx.el.span("Your own run", class_name="card-label"),
-                rx.el.span(ending.scenario, ", seed ", ending.seed, class_name="card-title"),
+                rx.el.span(ending.scenario, ", case ", ending.seed, class_name="card-title"),
                 rx.el.span(
                     chip(ending.status_text, ending.status, "status"),
                     rx.cond(ending.faults, rx.el.span("with faulty agents")),
@@ -99,9 +92,10 @@ def _own_card() -> rx.Component:
     )
 
 
-def _trial(place: Place, label: str) -> rx.Component:
+def _trial(place: Place, symbol: str, label: str) -> rx.Component:
     return rx.el.li(
         rx.el.a(
+            icon(symbol),
             label,
             href=f"{PATH}?fail={place}",
             aria_current=rx.cond(TransparencyState.place == place, "true", "false"),
@@ -117,11 +111,9 @@ def _card(row: CardRow) -> rx.Component:
             rx.cond(
                 row.problem == "",
                 rx.fragment(
-                    rx.el.span(row.title, class_name="card-title"),
                     rx.el.span(
                         chip(row.status_text, row.status, "status"),
                         rx.el.span(row.verdict),
-                        rx.el.span(row.recorded),
                         class_name="incident-meta",
                     ),
                     rx.cond(row.services != "", rx.el.span(row.services, class_name="card-services")),
@@ -130,74 +122,10 @@ def _card(row: CardRow) -> rx.Component:
             ),
             href=f"{PATH}?{row.query}&tab={TransparencyState.tab}",
             aria_current=_is_here(row.name),
+            title=row.title,
             prevent_scroll_reset=True,
         ),
         data_problem=row.problem != "",
-    )
-
-
-def _label() -> rx.Component:
-    head = TransparencyState.head
-    return rx.el.section(
-        rx.el.p(
-            provenance("recorded", ""),
-            rx.el.span("on ", head.recorded, " UTC"),
-            rx.el.span("scenario ", rx.el.code(head.scenario), ", seed ", rx.el.strong(head.seed)),
-            chip("simulated practice company", "simulated", "clock"),
-            rx.el.span(head.versions),
-            rx.cond(head.services, rx.foreach(head.services, _service), rx.el.span(head.unasked)),
-            rx.foreach(head.faults, lambda fault: chip(fault, "fault")),
-            class_name="label",
-            id="label",
-        ),
-        rx.el.h1(head.title, id="recording-title"),
-        rx.el.p(head.description, class_name="muted"),
-        rx.el.dl(
-            fact("Outcome", chip(head.status_text, head.status, "status")),
-            rx.cond(
-                head.incident != "",
-                rx.fragment(
-                    fact("Incident", head.incident),
-                    fact(
-                        "Cause",
-                        rx.fragment(
-                            rx.el.span(head.verdict_text, class_name="verdict", data_state=head.verdict),
-                            rx.cond(head.cause != "", rx.fragment(": ", head.cause)),
-                        ),
-                    ),
-                    fact("Plan", head.action),
-                    fact("Vote", head.votes),
-                    fact("Lasted", rx.fragment(head.lasted, ", simulated")),
-                    fact("Ledger", rx.fragment(head.events, " events")),
-                ),
-            ),
-            fact("Compared with the true cause", rx.el.span(head.judgement, data_right=head.right)),
-            class_name="facts",
-        ),
-        rx.cond(
-            (head.incident != "") & (head.name != YOURS),
-            rx.el.p(
-                rx.el.a("See it as the engineer on call", href=f"{INCIDENTS}{RECORDING}{head.name}"), class_name="more"
-            ),
-        ),
-        expandable(
-            "What produced these statements", rx.el.ul(rx.foreach(head.producers, _producer), class_name="producers")
-        ),
-        class_name="panel label-panel",
-        aria_labelledby="recording-title",
-    )
-
-
-def _service(badge: tuple[str, str]) -> rx.Component:
-    """A service that answered, and its actual location."""
-    return rx.el.span(provenance(badge[0], badge[1]), data_service=badge[0])
-
-
-def _producer(row: ProducerRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.strong(row.label),
-        rx.el.span(row.what),
-        rx.el.span(chip(row.models), provenance(row.kind, row.source), class_name="row-meta"),
     )
 
 
@@ -208,12 +136,12 @@ def _tabs() -> rx.Component:
 
 def _shown() -> rx.Component:
     shown = {
-        "reasoning": ("How did it get from the alert to the fix?", reasoning()),
-        "decisions": ("Why this plan and no other, and can I verify the vote?", decisions()),
-        "confidence": ("How sure was it, and do its probabilities hold?", confidence()),
-        "communication": ("What did it say to people?", communication()),
+        "reasoning": ("How did the agents get from the alert to the fix?", reasoning()),
+        "decisions": ("Why was this plan chosen, and is the vote genuine?", decisions()),
+        "confidence": ("How sure were the agents, and how reliable are their probabilities?", confidence()),
+        "communication": ("Which messages were written, and for whom?", communication()),
         "services": ("Which AI services were asked, and what did they change?", services()),
-        "analytics": ("What did it cost, and where did the time go?", analytics()),
+        "analytics": ("What did the incident cost, and where did the time go?", analytics()),
         "what-if": ("What would have changed the decision?", what_if()),
     }
     cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
@@ -225,8 +153,12 @@ def _shown() -> rx.Component:
 
 
 def _nothing() -> rx.Component:
-    return rx.cond(
-        TransparencyState.loaded | (TransparencyState.problem != ""),
-        rx.fragment(),
-        rx.el.div(rx.el.h1("Transparency"), rx.el.p("Loading the recordings."), class_name="panel nothing"),
+    none = rx.el.div(
+        rx.el.h1("There are no recordings"),
+        empty("This page explains the decisions in recorded incidents. To record some, run this command."),
+        command("incident-commander record-scenarios", label="Command that records the scenarios"),
+        class_name="panel nothing",
     )
+    loading = rx.el.div(rx.el.h1("Transparency"), placeholder(8), class_name="panel nothing")
+    is_empty = TransparencyState.loaded & (TransparencyState.name == "")
+    return rx.cond(TransparencyState.problem != "", rx.fragment(), rx.cond(is_empty, none, loading))

@@ -14,7 +14,7 @@ def reasoning() -> rx.Component:
     return rows(
         steps,
         _step,
-        empty("There was no alert in this run, so nothing was investigated."),
+        empty("No alert fired in this run, so nothing was investigated."),
         ordered=True,
         class_name="chain",
         aria_label="Steps of the response",
@@ -30,9 +30,9 @@ def _step(row: StepRow) -> rx.Component:
                 rx.el.p(
                     rx.cond(row.at != "", rx.el.time(row.at, " UTC")),
                     rx.cond(row.took != "", rx.el.span(row.took, " simulated")),
-                    rx.cond(row.computed != "", rx.el.span(row.computed, " computing")),
+                    rx.cond(row.computed != "", rx.el.span(row.computed, " to compute")),
                 ),
-                rx.el.p("not needed"),
+                rx.el.p("Skipped"),
             ),
             class_name="chain-when",
         ),
@@ -42,7 +42,7 @@ def _step(row: StepRow) -> rx.Component:
                 rx.el.p(
                     rx.el.strong(row.conclusion),
                     rx.cond(
-                        row.confidence != "", rx.el.span("confidence ", row.confidence, class_name="chain-confidence")
+                        row.confidence != "", rx.el.span("Confidence ", row.confidence, class_name="chain-confidence")
                     ),
                     class_name="conclusion",
                 ),

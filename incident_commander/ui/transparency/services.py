@@ -4,6 +4,7 @@ import reflex as rx
 
 from ...views.recording.services import CallRow
 from ..components.badges import provenance
+from ..components.commands import command
 from ..components.insights import insight
 from ..components.panels import columns, empty, panel, rows
 from .state import TransparencyState
@@ -18,10 +19,11 @@ def services() -> rx.Component:
         panel(
             "Answers",
             empty(
-                "No AI service was asked in this run: all analysis was local. To record a run with AI services: ",
-                rx.el.code("incident-commander record-scenarios --with aws"),
-                ".",
+                "No AI service was asked in this run, so all analysis was local. To record runs with AI services, ",
+                rx.el.a("connect AWS", href="/ops/setup#ai"),
+                " and run this command.",
             ),
+            command("incident-commander record-scenarios --with aws", label="Command that records runs with AWS"),
             name="answers",
         ),
     )
@@ -32,7 +34,9 @@ def _answers() -> rx.Component:
     return panel(
         "Answers",
         rx.el.p(
-            "In the diagnosis, only the causes that models suspect count, with a limited weight.", class_name="muted"
+            "A cause that a model suspects counts as evidence with a limited weight. "
+            "Other answers do not affect the diagnosis.",
+            class_name="muted",
         ),
         rx.cond(
             shown.trouble != "", rx.el.p("Some services could not be asked: ", shown.trouble, class_name="problem")
@@ -46,7 +50,12 @@ def _guarded() -> rx.Component:
     shown = TransparencyState.services
     return panel(
         "Guardrail findings",
-        rows(shown.guarded, rx.el.li, empty("None in the questions or answers."), class_name="ai-found"),
+        rows(
+            shown.guarded,
+            rx.el.li,
+            empty("The guardrail found nothing in the questions or answers."),
+            class_name="ai-found",
+        ),
         name="guarded",
     )
 
@@ -80,6 +89,6 @@ def _call(row: CallRow) -> rx.Component:
             class_name="row-meta",
         ),
         rx.cond(row.failed != "", rx.el.p("No answer: ", row.failed, class_name="muted")),
-        rx.cond(row.fell_back != "", rx.el.p("In place of ", row.fell_back, class_name="muted")),
+        rx.cond(row.fell_back != "", rx.el.p("Fallback for ", row.fell_back, class_name="muted")),
         data_by=row.by,
     )

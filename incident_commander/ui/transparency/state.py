@@ -7,9 +7,10 @@ from urllib.parse import urlencode
 import reflex as rx
 
 from ...domain.base import Value
-from ...domain.texts.wording import date_time, sentence
+from ...domain.texts.wording import sentence
 from ...replay.recording import Recording, UnreadableRecording
-from ...views.markdown import as_html
+from ...views.markdown import as_html_around_figure
+from ...views.pages.incident_data import IncidentData
 from ...views.pages.incident_list import ENDINGS
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
@@ -23,6 +24,7 @@ from ...views.recording.reasoning import ReasoningView, reasoning_view
 from ...views.recording.services import ServicesView, services_view
 from ...views.recording.summary import HeadView, head_view
 from ...views.recording.tampering import TAMPERINGS, NothingToTamper
+from ...views.reports.figure import Figure, figure_of
 from ..components.charts import ChartView
 from ..demo.view import label
 from ..services import NotRunning, recordings
@@ -32,6 +34,8 @@ from .own_run_state import own_recording
 
 log = logging.getLogger(__name__)
 
+_VERDICTS = {"confirmed": "Cause confirmed", "likely": "Cause likely", "inconclusive": "Cause unknown"}
+
 
 class CardRow(Value):
     """A recording in the list, or an unreadable file with the reason in `problem`. `query` is its URL parameter."""
@@ -40,7 +44,6 @@ class CardRow(Value):
     query: str
     label: str
     title: str
-    recorded: str
     status: str
     status_text: str
     verdict: str
@@ -81,6 +84,8 @@ class TransparencyState(rx.State):
     reliability: ChartView = ChartView()
     communication: CommunicationView = CommunicationView()
     postmortem: str = ""
+    figure: Figure = Figure()
+    postmortem_after: str = ""
     services: ServicesView = ServicesView()
     analytics: AnalyticsView = AnalyticsView()
     impact: ChartView = ChartView()
@@ -165,7 +170,7 @@ class TransparencyState(rx.State):
             return await recordings().shelf.open(name)
         own = await own_recording(self)
         if own is None:
-            raise UnreadableRecording("there is no run of your own in this browser tab; start one first")
+            raise UnreadableRecording("You have not started a run in this browser tab. Start one under Inject faults.")
         return own
 
     async def _recording(self) -> Recording | None:
@@ -199,7 +204,10 @@ class TransparencyState(rx.State):
             case "communication":
                 view = communication_view(recording)
                 self.communication = view.model_copy(update={"postmortem": ""})
-                self.postmortem = as_html(view.postmortem)
+                self.postmortem, self.postmortem_after = as_html_around_figure(view.postmortem)
+                if recording.record is not None:
+                    data = IncidentData.of_recording(name, recording)
+                    self.figure = figure_of(data.record, data.snapshot) or Figure()
             case "services":
                 self.services = await asyncio.to_thread(services_view, recording)
             case "analytics":
@@ -214,7 +222,8 @@ class TransparencyState(rx.State):
         self.name, self.problem, self._digest, self._sent = name, "", "", []
         self.head, self.opened, self.proof = HeadView(), {}, ProofView()
         self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsView(), ConfidenceView()
-        self.communication, self.postmortem = CommunicationView(), ""
+        self.communication, self.postmortem, self.postmortem_after = CommunicationView(), "", ""
+        self.figure = Figure()
         self.services, self.analytics, self.impact = ServicesView(), AnalyticsView(), ChartView()
 
 
@@ -223,12 +232,11 @@ def card_row(card: Card) -> CardRow:
     return CardRow(
         name=card.name,
         query=urlencode({"recording": card.name}),
-        label=card.title if card.scenario is None else f"{label(card.scenario)}, seed {card.seed}",
+        label=card.title if card.scenario is None else f"{label(card.scenario)}, case {card.seed}",
         title=card.title,
-        recorded=f"{date_time(card.recorded_at)} UTC" if card.recorded_at else "",
         status=card.status or "",
         status_text=ENDINGS.get(card.status, sentence(card.status)) if card.status else "",
-        verdict=f"cause {card.verdict}" if card.verdict else "",
+        verdict=_VERDICTS.get(card.verdict or "", ""),
         services=_services(card.services),
         problem=card.problem,
     )

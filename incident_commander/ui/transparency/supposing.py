@@ -99,7 +99,7 @@ def question_of(form: Mapping[str, object], chosen: Mapping[Voter, str], recordi
     )
     if question == Question():
         raise NotSupposable(
-            "Nothing is changed: leave out an agent or make it fail, hide evidence, or change the votes needed."
+            "Nothing is changed. Leave out an agent, make one faulty, hide evidence, or change the votes needed."
         )
     return question
 
@@ -152,4 +152,4 @@ def _name(metric: tuple[str, str]) -> str:
 def _does(chosen: str | None) -> str:
     if chosen == ABSENT:
         return "does not vote, but still counts as one of the five"
-    return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes by its own evidence")
+    return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes on its own evidence")

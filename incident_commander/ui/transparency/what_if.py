@@ -6,6 +6,7 @@ from ...domain.ballot import VOTERS
 from ...replay.vote_again import SIGNALS
 from ...views.recording.what_if import FactRow, TriedRow
 from ..components.badges import chip, provenance
+from ..components.icons import icon
 from ..components.panels import columns, empty, expandable, panel, rows, table
 from .agents import agent_fields
 from .rounds import rounds
@@ -27,8 +28,8 @@ def _form() -> rx.Component:
     return panel(
         "Change the conditions",
         rx.el.p(
-            "This repeats the vote of the recording, with the same scenario and seed. Diagnosis, plans and votes are "
-            "computed again with your changes. What would happen after the vote is not simulated.",
+            "Repeat the vote on the same case under other conditions. The diagnosis, the plans and the votes are "
+            "computed again. What would happen after the vote is not simulated.",
             class_name="muted",
         ),
         rx.el.form(
@@ -44,9 +45,9 @@ def _form() -> rx.Component:
             rx.el.fieldset(
                 rx.el.legend("Evidence to hide from all agents"),
                 rx.el.div(*(_signal(signal, SIGNAL_WORDS[signal]) for signal in SIGNALS), class_name="ticks"),
-                rx.el.label("A single series", html_for="what-if-metric"),
+                rx.el.label("Hide one metric", html_for="what-if-metric"),
                 rx.el.select(
-                    rx.el.option("none", value=""),
+                    rx.el.option("None", value=""),
                     rx.foreach(WhatIfState.metrics, _metric),
                     id="what-if-metric",
                     name="metric",
@@ -69,9 +70,16 @@ def _form() -> rx.Component:
                 key=f"required-{WhatIfState.written_anew}",
             ),
             rx.el.div(
-                rx.el.button("Repeat the vote", type="submit", class_name="primary", disabled=busy, id="suppose"),
                 rx.el.button(
-                    "As recorded",
+                    icon("rotate-cw"),
+                    "Repeat the vote",
+                    type="submit",
+                    class_name="primary",
+                    disabled=busy,
+                    id="suppose",
+                ),
+                rx.el.button(
+                    "Reset",
                     type="button",
                     class_name="quiet-button",
                     on_click=WhatIfState.suppose_nothing,
@@ -148,7 +156,7 @@ def _fact(row: FactRow) -> rx.Component:
         rx.el.th(row.name, scope="row"),
         rx.el.td(row.before),
         rx.el.td(
-            rx.cond(row.other, rx.fragment(rx.el.strong(row.supposed), chip("other", "other", "vote")), "the same")
+            rx.cond(row.other, rx.fragment(rx.el.strong(row.supposed), chip("changed", "other", "vote")), "unchanged")
         ),
         data_other=row.other,
     )
@@ -158,7 +166,7 @@ def _recorded() -> rx.Component:
     return panel(
         "The vote as recorded",
         rx.el.p(rx.el.strong(WhatIfState.recorded.decision)),
-        expandable("Ballots", rounds(WhatIfState.recorded.rounds), open=~WhatIfState.view.there),
+        expandable("Votes", rounds(WhatIfState.recorded.rounds), open=~WhatIfState.view.there),
         name="recorded-vote",
         aside=provenance("recorded", "ledger"),
     )
@@ -166,14 +174,15 @@ def _recorded() -> rx.Component:
 
 def _search() -> rx.Component:
     return panel(
-        "What flips the decision",
+        "What changes the decision",
         rx.el.p(
-            "This repeats the vote many times with one change each: without each agent, with each fault in each agent, "
-            "with other numbers of votes needed, and without each kind of evidence and the most important series.",
+            "The search repeats the vote many times, with one change each time. It leaves out each agent, injects each "
+            "fault, varies the number of votes needed, and hides each kind of evidence and the most important metrics.",
             class_name="muted",
         ),
         rx.el.div(
             rx.el.button(
+                icon("search"),
                 "Search",
                 type="button",
                 class_name="secondary",
@@ -187,21 +196,25 @@ def _search() -> rx.Component:
         rx.cond(
             (WhatIfState.busy != "") & (WhatIfState.searched != ""),
             rx.el.div(
-                rx.el.progress(value=WhatIfState.share, max=100, aria_label="How much of the search is done"),
+                rx.el.progress(value=WhatIfState.share, max=100, aria_label="Progress of the search"),
                 class_name="trial-progress",
             ),
         ),
         rows(
             WhatIfState.flipping,
             _tried,
-            rx.cond((WhatIfState.busy == "") & (WhatIfState.searched != ""), empty("No single change flips it.")),
+            rx.cond(
+                (WhatIfState.busy == "") & (WhatIfState.searched != ""), empty("No single change alters the decision.")
+            ),
             class_name="tried",
             id="flipping",
         ),
         rx.cond(
             WhatIfState.holding,
             expandable(
-                "What does not", rx.el.ul(rx.foreach(WhatIfState.holding, _tried), class_name="tried"), id="holding"
+                "Changes without effect",
+                rx.el.ul(rx.foreach(WhatIfState.holding, _tried), class_name="tried"),
+                id="holding",
             ),
         ),
         name="flips",
@@ -213,7 +226,7 @@ def _tried(row: TriedRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(
             rx.el.strong(row.title),
-            chip(rx.cond(row.flips, "flips it", "same decision"), rx.cond(row.flips, "other", "for"), "vote"),
+            chip(rx.cond(row.flips, "different decision", "same decision"), rx.cond(row.flips, "other", "for"), "vote"),
             class_name="row-line",
         ),
         rx.el.p(row.decision, rx.el.span(". ", row.ending_text, class_name="muted")),

@@ -132,7 +132,7 @@ class WhatIfState(rx.State):
             recording = await self._recording()
             if recording is None:
                 return
-            turn = self._begin("Looking for what flips the decision")
+            turn = self._begin("Searching for what changes the decision")
             self.flipping, self.holding, self.searched = [], [], "Rebuilding the recorded incident"
         await self._compute(_searched(recording), self._hear, turn)
 
@@ -154,7 +154,7 @@ class WhatIfState(rx.State):
             problem = sentence(str(error))
         except Exception as error:  # show any error to the viewer, and enable the controls again
             log.exception("recording=<%s> | counterfactual was not computed", self.name)
-            problem = f"This failed: {error}"
+            problem = f"The vote could not be repeated: {error}"
         async with self:
             if self._turn == turn:
                 self.busy, self.problem = "", problem
@@ -166,7 +166,7 @@ class WhatIfState(rx.State):
         else:
             self.holding = [*self.holding, row][:_LONGEST_SEARCH]
         self.share = round(100 * tried.done / tried.whole, 1)
-        self.searched = f"{len(self.flipping)} of {tried.done} flip the decision"
+        self.searched = f"{len(self.flipping)} of {tried.done} change the decision"
         if tried.done < tried.whole:
             self.searched += f"; {tried.whole - tried.done} are left to try"
 

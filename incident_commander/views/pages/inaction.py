@@ -6,6 +6,7 @@ from ...domain.base import Value
 from ...domain.plan import Authorisation
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.stored_reasons import current_wording
 from ...response.observe import has_telemetry
 from .incident_data import IncidentData
 
@@ -29,7 +30,7 @@ def obstacle(data: IncidentData) -> Obstacle | None:
     if data.is_blind:
         return without_telemetry(data)
     decided = record if record.incident.stage and newest.tally is None else newest  # until a new vote, the last counts
-    stated = Obstacle(reason=text.as_sentence(one_line(record.status_reason, 400)))
+    stated = Obstacle(reason=text.as_sentence(one_line(current_wording(record.status_reason), 400)))
     plan, found = decided.chosen, decided.diagnosis
     if decided.tally is None and plan is None:
         return stated

@@ -12,9 +12,9 @@ from ...domain.texts import wording as text
 from ..alerts import AlertsView, alert_rows, firing_count, rule_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
 from ..findings import EvidenceRow, HypothesisRow, PredictionRow, gap_rows, hypothesis_rows, prediction_rows
-from ..incident import TIMELINE_ROWS, stage_rows
+from ..incident import stage_rows
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
-from ..timeline import TimelineRow, timeline_row
+from ..timeline import TimelineRow, timeline_rows
 from .address import BACKTEST, RECORDING
 from .inaction import Obstacle, without_telemetry
 from .incident_data import IncidentData
@@ -99,7 +99,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 checks=check_rows(record),
             )
         case "timeline":
-            return OpsView(timeline=_timeline(record), updates=update_rows(record))
+            return OpsView(timeline=timeline_rows(record), updates=update_rows(record))
         case _:
             return OpsView()
 
@@ -139,16 +139,10 @@ def _varied(evidence: tuple[EvidenceRow, ...]) -> tuple[EvidenceRow, ...]:
     return tuple(row for row in evidence if row is strongest[row.signal])
 
 
-def _timeline(record: IncidentRecord) -> tuple[TimelineRow, ...]:
-    """The newest events, and all notes however old they are; the newest first."""
-    notes = [event for event in record.events[:-TIMELINE_ROWS] if event.kind == "incident.noted"]
-    return tuple(timeline_row(event, record.all_plans) for event in reversed((*notes, *record.events[-TIMELINE_ROWS:])))
-
-
 def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     """The newest events that matter. What repeated investigations say again is shown once."""
     found: dict[str, TimelineRow] = {}
-    for row in _timeline(record):
+    for row in timeline_rows(record):
         if row.tone not in ("quiet", "plain") and row.kind not in ("round.opened", "quorum.failed"):
             found.setdefault(row.title + row.detail, row)
     return tuple(found.values())[:_LATEST]

@@ -8,6 +8,7 @@ from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
+from ...domain.texts.stored_reasons import current_wording
 from ...domain.times import incident_times
 from ...response.notifying.message import cause_line, done_line, next_step
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
@@ -111,7 +112,9 @@ def _doing(record: IncidentRecord) -> str:
         return done or "The agents have proposed a fix and are waiting for approval."
     if incident.status == "resolved" and done:
         return f"{done} The checks passed."
-    return " ".join(part for part in (done, text.as_sentence(one_line(record.status_reason, 400))) if part)
+    return " ".join(
+        part for part in (done, text.as_sentence(one_line(current_wording(record.status_reason), 400))) if part
+    )
 
 
 def _needed(data: IncidentData) -> str:

@@ -1,17 +1,21 @@
 """The tab Postmortem: the internal or the public one, in the version that the address names."""
 
 from ...domain.record import IncidentRecord
+from ...domain.telemetry import Snapshot
 from ...response.people.events import NotPossible
 from ...response.people.versions import Version
-from ..markdown import as_html
+from ..markdown import as_html_around_figure
 from ..ops import PostmortemView
+from ..reports.figure import Figure, figure_of
 from ..reports.postmortems import Audience, postmortem_of
 from ..reports.public_incident import was_an_outage
 from ..reports.status.file import StatusFile
 from .address import BACKTEST, Address
 
 
-def postmortem_view(record: IncidentRecord, address: Address, status: StatusFile | None) -> PostmortemView:
+def postmortem_view(
+    record: IncidentRecord, snapshot: Snapshot, address: Address, status: StatusFile | None
+) -> PostmortemView:
     """The version that the address names, or else the newest."""
     if address.incident.startswith(BACKTEST):
         return PostmortemView(note="A backtest only replays an incident, so it has no postmortem.")
@@ -20,11 +24,15 @@ def postmortem_view(record: IncidentRecord, address: Address, status: StatusFile
         shown = postmortem_of(record, audience, status, int(asked) if (asked := address.get("version")) else None)
     except NotPossible:
         shown = postmortem_of(record, audience, status)
+    before, after = as_html_around_figure(shown.markdown)
+    figure = figure_of(record, snapshot) if audience == "internal" else None
     return PostmortemView(
         audience=audience,
         source=shown.source,
         markdown=shown.markdown,
-        html=as_html(shown.markdown),
+        html=before,
+        figure=figure or Figure(),
+        html_after=after,
         number=shown.number,
         revision=len(shown.versions),
         versions=("Generated from the ledger", *(_described(each, audience) for each in shown.versions)),
@@ -40,9 +48,9 @@ def _described(version: Version, audience: Audience) -> str:
 
 def _publication(record: IncidentRecord, status: StatusFile | None, versions: tuple[Version, ...]) -> str:
     if status is None:
-        return "Not public: the status page is off. See docs/reports.md."
+        return "This postmortem is not public, because the status page is off. To turn it on, set IC_STATUS_FILE."
     if not (status.covers(record.incident) and was_an_outage(record)):
-        return "Not public: the status page does not show this incident."
+        return "This postmortem is not public, because the status page does not show this incident."
     if versions and versions[-1].markdown:
         return f"Version {len(versions)} is on the status page."
-    return "A draft. It appears on the status page once you publish it."
+    return "This is a draft. It appears on the status page once you publish it."

@@ -143,7 +143,7 @@ class Pages:
             view |= OpsView(insights=insights_view(data.record, usage))
         if address.tab == "postmortem":
             view |= OpsView(
-                postmortem=postmortem_view(data.record, address, self.status_file),
+                postmortem=postmortem_view(data.record, data.snapshot, address, self.status_file),
                 action_items=action_items(data.record),
                 tracker=operations.action_items.tracker,
             )

@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 from itertools import combinations
 
+from ...agents.event_text import cause_words, stage_words
 from ...business.cost import cumulative_usd, prices_needed, total_usd
 from ...domain.ballot import VOTERS, Judgement, Voter
 from ...domain.base import UtcDatetime, Value
@@ -11,6 +12,7 @@ from ...domain.incident import STAGES
 from ...domain.practice import Course
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.times import incident_times
 from ...replay.recording import Recording
 
 
@@ -116,7 +118,7 @@ def analytics_view(recording: Recording) -> AnalyticsView:
         simulated_total=text.duration(simulated),
         measured_total=text.milliseconds(measured),
         signals=tuple(_signals(record)),
-        leading=f"{leading.service}: {text.words(leading.fault)}" if leading else "",
+        leading=cause_words(leading) if leading else "",
         voters=tuple(text.sentence(voter) for voter in VOTERS),
         agreement=_agreement(record),
         agreed=_agreed(record),
@@ -139,7 +141,7 @@ def _durations(record: IncidentRecord) -> tuple[tuple[DurationRow, ...], float, 
     slowest = max((ms for _, ms in took.values()), default=0.0) or 1.0
     rows = tuple(
         DurationRow(
-            label=text.sentence(stage),
+            label=stage_words(stage),
             simulated=text.duration(seconds),
             simulated_share=round(100 * seconds / longest, 1),
             measured=text.milliseconds(ms),
@@ -213,7 +215,7 @@ def _agreed(record: IncidentRecord) -> str:
     if not pairs:
         return ""
     same = sum(one.choice == two.choice for one, two in pairs)
-    return f"{same} of {len(pairs)} pairs of voters chose the same plan"
+    return f"{same} of {len(pairs)} pairs of agents chose the same plan"
 
 
 def _impact(recording: Recording) -> ImpactView:
@@ -243,9 +245,9 @@ def _impact(recording: Recording) -> ImpactView:
         curves=tuple(
             _curve(course, interval, prices, name)
             for course, name in (
-                (courses.ours, "With this response"),
-                (courses.human, "With the modelled human"),
-                (courses.nobody, "With no response"),
+                (courses.ours, "With the agents"),
+                (courses.human, "With a simulated engineer"),
+                (courses.nobody, "Without any response"),
             )
         ),
         prices=tuple(
@@ -268,22 +270,19 @@ def _curve(course: Course, interval: float, prices: dict[str, float], name: str)
 
 
 def _figures(recording: Recording) -> tuple[FigureRow, ...]:
-    clock, report = recording.report.clock, recording.report
-    simulated = {"kind": "simulated", "source": "practice company"}
-    rows = (
-        ("MTTD", clock.mttd_seconds, "from the fault's onset to the incident, simulated clock"),
-        ("MTTR", clock.mttr_seconds, "from the fault's onset to resolved, simulated clock"),
-        ("MTTR of the modelled human", clock.baseline_mttr_seconds, "same seed, simulated clock"),
-    )
+    record, report = recording.record, recording.report
+    rows = [(each.label, each.seconds, each.meaning) for each in incident_times(record).durations()] if record else []
+    if (engineer := report.clock.baseline_mttr_seconds) is not None:
+        rows.append(("Simulated engineer", engineer, "time to resolve the same case without the agents"))
     return (
         *(
-            FigureRow(name=name, text="none" if value is None else text.duration(value), note=note, **simulated)
-            for name, value, note in rows
+            FigureRow(name=name, text=text.duration(seconds), note=note, kind="simulated", source="practice company")
+            for name, seconds, note in rows
         ),
         FigureRow(
-            name="Computing the run",
+            name="Computing time",
             text=text.duration(report.wall_seconds),
-            note="wall clock, measured when it was recorded",
+            note="how long the whole simulation took when it was recorded",
             kind="recorded",
             source="local",
         ),

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Literal
 
+from ...agents.event_text import event_text
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage
@@ -56,8 +57,8 @@ def alert_claims(record: IncidentRecord) -> Iterator[ClaimRow]:
         payload = event.payload
         yield ClaimRow(
             id=f"alert.{place}",
-            text=f"{payload.get('name')} on {payload.get('service') or 'no named service'}",
-            detail=f"{text.sentence(str(payload.get('reason') or 'no reason was recorded'))}",
+            text=f"{payload.get('name')} on {payload.get('service') or 'an unknown service'}",
+            detail=event_text(event).detail or "No reason was recorded",
             figure=text.clock_time(event.occurred_at),
             figure_name="UTC",
             opens="original alert",
@@ -68,30 +69,30 @@ def stage_claims(record: IncidentRecord, stage: Stage) -> tuple[tuple[ClaimRow, 
     """The claims of a stage and a name for them; empty for stages that only run something."""
     match stage:
         case "detect":
-            return tuple(_anomalies(record)), "abnormal signals"
+            return tuple(_anomalies(record)), "Metrics that left their usual range"
         case "diagnose":
-            return tuple(_hypotheses(record)), "possible causes, ranked"
+            return tuple(_hypotheses(record)), "Possible causes, most likely first"
         case "predict":
-            return tuple(_predictions(record)), "what breaks next if nobody acts"
+            return tuple(_predictions(record)), "What breaks next if nobody acts"
         case "propose":
-            return tuple(_plans(record)), "candidate plans"
+            return tuple(_plans(record)), "Plans to vote on"
         case "deliberate":
-            return tuple(_ballots(record)), "votes, each from its own evidence"
+            return tuple(_ballots(record)), "Each agent votes on its own evidence"
         case "verify":
-            return tuple(_checks(record)), "checks, registered before acting"
+            return tuple(_checks(record)), "Checks that were defined before the action"
         case _:
             return (), ""
 
 
 def _anomalies(record: IncidentRecord) -> Iterator[ClaimRow]:
     for place, anomaly in enumerate(record.anomalies):
-        over = "" if anomaly.ongoing else ", over by the end of the window"
+        over = "" if anomaly.ongoing else ", back to normal when it was detected"
         yield ClaimRow(
             id=f"anomaly.{place}",
             text=f"{anomaly.service} {text.metric_text(anomaly.metric)} {_moved(anomaly)}",
             detail=f"since {text.clock_time(anomaly.onset)} UTC{over}",
             figure=f"{anomaly.score:.3f}",
-            figure_name="score",
+            figure_name="anomaly score",
             share=anomaly.score,
             opens="metric",
         )
@@ -109,7 +110,7 @@ def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
         yield ClaimRow(
             id=f"hypothesis.{hypothesis.rank}",
             text=f"{hypothesis.service}: {text.words(hypothesis.fault)}",
-            detail=f"by the change {hypothesis.change}" if hypothesis.change else "",
+            detail=f"caused by the change {hypothesis.change}" if hypothesis.change else "",
             figure=text.share(hypothesis.probability),
             figure_name="probability",
             share=hypothesis.probability,
@@ -137,8 +138,9 @@ def interval_text(prediction: Prediction) -> str:
     """The time range in which it is expected with 80 % probability; empty if no trend was extrapolated."""
     if prediction.earliest is None:
         return ""
-    latest = text.clock_time(prediction.latest) if prediction.latest else "never"
-    return f"80% interval {text.clock_time(prediction.earliest)} to {latest}"
+    earliest, latest = text.clock_time(prediction.earliest), prediction.latest
+    when = f"between {earliest} and {text.clock_time(latest)}" if latest else f"after {earliest} or never"
+    return f"80% likely {when}"
 
 
 def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:
@@ -151,13 +153,13 @@ def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:
             detail=row.undo,
             figure=row.votes_text,
             state="leading" if row.chosen else "",
-            state_text="Certified" if row.chosen else "",
+            state_text="Chosen" if row.chosen else "",
             opens=_proof(plan),
         )
 
 
 def _proof(plan: Plan) -> str:
-    return f"{len(plan.checks)} checks" if plan.checks else "no checks"
+    return text.counted(len(plan.checks), "check") if plan.checks else "no checks"
 
 
 def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
@@ -173,7 +175,7 @@ def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
             share=judgement.confidence if judgement else -1,
             state=row.state,
             state_text=row.state_text,
-            opens=f"{len(judgement.evidence)} observations" if judgement else "",
+            opens=text.counted(len(judgement.evidence), "observation") if judgement else "",
         )
 
 
@@ -182,7 +184,7 @@ def _checks(record: IncidentRecord) -> Iterator[ClaimRow]:
         yield ClaimRow(
             id=f"check.{place}",
             text=row.text,
-            detail="must not get worse" if row.guard else "must get better",
+            detail="must not get worse" if row.guard else "must improve",
             figure=row.observed,
             figure_name="last value",
             state=row.state,

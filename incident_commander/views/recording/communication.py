@@ -1,5 +1,6 @@
 """The messages of a recorded response: who received what, when, and on which channel; and the postmortem."""
 
+from ...agents.event_text import event_text
 from ...domain.base import Value
 from ...domain.event import Event, Update
 from ...domain.record import IncidentRecord
@@ -8,7 +9,7 @@ from ...replay.recording import Recording
 from .producers import ProducerRow, producer_row
 
 _AUDIENCES = {
-    "on_call": "The person on call",
+    "on_call": "The on-call engineer",
     "stakeholders": "Stakeholders",
     "status_page": "Status page",
 }
@@ -55,7 +56,7 @@ def communication_view(recording: Recording) -> CommunicationView:
     sent = sum(message.sent for message in messages)
     return CommunicationView(
         messages=messages,
-        summary=f"{len(messages)} messages, {sent} of them delivered",
+        summary=f"{text.counted(len(messages), 'message')}, {sent} delivered",
         postmortem=markdown if isinstance(markdown, str) else "",
         producer=producer_row(recording, "communication"),
     )
@@ -64,7 +65,7 @@ def communication_view(recording: Recording) -> CommunicationView:
 def _message(record: IncidentRecord, event: Event) -> MessageRow:
     row = MessageRow(
         at=text.clock_time(event.occurred_at),
-        after=text.time_between(record.incident.began_at, event.occurred_at),
+        after=text.time_between(record.incident.opened_at, event.occurred_at),
         audience="",
         subject="",
         body="",
@@ -76,12 +77,14 @@ def _message(record: IncidentRecord, event: Event) -> MessageRow:
     if event.kind == "update.published":
         return row.model_copy(update=_update(Update.model_validate(event.payload)))
     asked = event.kind == "approval.requested"
-    plan = text.plan_text(record.chosen) if record.chosen else "the certified plan"
+    plan = text.plan_text(record.chosen) if record.chosen else "the chosen plan"
     return row.model_copy(
         update={
-            "audience": "Who approves" if asked else "The response",
-            "subject": f"May it run: {plan}?" if asked else f"{text.sentence(str(event.payload['answer']))}: {plan}",
-            "body": f"Until {event.payload['expires_at']}" if asked else str(event.payload["reason"]),
+            "audience": "Approvers" if asked else "The agents",
+            "subject": f"Approval requested: {plan}"
+            if asked
+            else f"{text.sentence(str(event.payload['answer']))}: {plan}",
+            "body": event_text(event).detail,
         }
     )
 
@@ -94,7 +97,7 @@ def _update(update: Update) -> dict[str, object]:
         "audience": _AUDIENCES[update.audience],
         "subject": update.subject,
         "body": update.body,
-        "channel": ". ".join(parts) or "Only on the timeline: no channel was configured",
+        "channel": ". ".join(parts) or "No notification channel was configured",
         "sent": bool(update.delivered_to),
         "failed": bool(update.failures),
     }

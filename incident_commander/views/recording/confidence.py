@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
+from ...agents.event_text import cause_words, stage_words
 from ...analysis.learning.calibration import wilson_interval
 from ...domain.base import Value
 from ...domain.event import AgentRun
@@ -81,7 +82,7 @@ class ConfidenceView(Value):
 
     Attributes:
         rest: The remaining probability: nothing is wrong, or the cause was not listed.
-        margin: The lead of the first cause over the second, in nats.
+        margin: How much more likely the first cause is than the second, as a sentence.
         doubts: What would have changed the ranking.
     """
 
@@ -111,12 +112,12 @@ def confidence_view(recording: Recording) -> ConfidenceView:
         verdict=diagnosis.verdict,
         verdict_text=text.sentence(diagnosis.verdict),
         rule=(
-            f"Confirmed from {text.share(CONFIRMED)} with evidence of two kinds of telemetry and no gap in the "
-            f"metrics, likely from {text.share(LIKELY)}, below that inconclusive."
+            f"A cause is confirmed at {text.share(CONFIRMED)} or more, if two kinds of telemetry support it and no "
+            f"metrics are missing. It is likely at {text.share(LIKELY)} or more. Otherwise the result is inconclusive."
         ),
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),
-        margin=_margin(ranked),
+        margin=margin_text(ranked),
         agents=tuple(_sureness(recording, record)),
         forecasts=_forecasts(record),
         calibration=_calibration(record),
@@ -141,37 +142,43 @@ def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothes
 
 def _rest(ranked: Sequence[Hypothesis]) -> str:
     left = max(0.0, 1 - math.fsum(each.probability for each in ranked))
-    return text.share(left) if left > 1e-9 else "none"
+    return text.share(left) if left > 1e-9 else "0%"
 
 
-def _margin(ranked: Sequence[Hypothesis]) -> str:
+def margin_text(ranked: Sequence[Hypothesis]) -> str:
+    """How much more likely the first cause is than the second; empty if there is no second."""
     if len(ranked) < 2 or not ranked[1].probability:
         return ""
-    nats = math.log(ranked[0].probability / ranked[1].probability)
-    return f"{nats:.1f} nats, which is {text.number(math.exp(nats))} to 1"
+    odds = _times(ranked[0].probability / ranked[1].probability)
+    return f"It is {odds} more likely than the next candidate, {cause_words(ranked[1])}."
+
+
+def _times(ratio: float) -> str:
+    return "over a million times" if ratio > 1e6 else f"{text.number(ratio)} times"
 
 
 def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
     """The evidence against the leading hypothesis, and how much more would have changed the ranking."""
     if not ranked:
-        yield "Any abnormal signal: no data points to a cause."
+        yield "No data points to a cause, so any abnormal metric could have changed the result."
         return
     first = ranked[0]
     if len(ranked) > 1 and ranked[1].probability:
-        nats = math.log(first.probability / ranked[1].probability)
+        odds = first.probability / ranked[1].probability
         heaviest = max(first.evidence, key=lambda each: each.weight, default=None)
         yield (
-            f"Evidence of more than {nats:.1f} nats for {ranked[1].service} ({text.words(ranked[1].fault)}) over "
-            f"{first.service} would have put it first."
+            f"To rank first, {cause_words(ranked[1])} would have needed evidence that makes it {_times(odds)} more "
+            "likely."
         )
         if heaviest is not None:
-            without = "changed" if heaviest.weight > nats else "stayed the same"
+            without = "changed" if heaviest.weight > math.log(odds) else "stayed the same"
             yield (
-                f"The strongest observation adds {heaviest.weight:.1f} nats ({heaviest.what}): without it, the order "
-                f"would have {without}."
+                f"The strongest observation makes the leading cause {_times(math.exp(heaviest.weight))} more likely: "
+                f"{heaviest.what.removesuffix('.')}. Without it, the order would have {without}."
             )
     for each in first.against:
-        yield f"Evidence against it, {each.weight:+.1f} nats: {each.what}."
+        less = _times(math.exp(-each.weight))
+        yield f"This observation makes the leading cause {less} less likely: {each.what.removesuffix('.')}."
 
 
 def _sureness(recording: Recording, record: IncidentRecord) -> Iterator[SurenessRow]:
@@ -182,10 +189,10 @@ def _sureness(recording: Recording, record: IncidentRecord) -> Iterator[Sureness
         read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
         yield SurenessRow(
             agent=text.sentence(run.agent),
-            what="its vote" if voted else f"what it found ({run.stage})",
+            what="its vote" if voted else f"its result of the {stage_words(run.stage).lower()} stage",
             confidence=run.confidence or 0.0,
             confidence_text=text.share(run.confidence) if run.confidence is not None else "failed",
-            why=run.error or (reasons.get(run.agent, "") if voted else f"read {read}"),
+            why=run.error or (reasons.get(run.agent, "") if voted else f"It read {read}."),
             producer=producer_row(recording, run.agent),
         )
 
@@ -227,17 +234,17 @@ def _truth(recording: Recording, record: IncidentRecord | None) -> TruthView:
     onsets = [each.onset for each in record.anomalies if each.service == service] if record is not None else []
     seen = ""
     if answer.onset is not None and onsets:
-        seen = f"its first signal is dated {text.time_between(answer.onset, min(onsets))} after it began"
+        seen = f"{text.time_between(answer.onset, min(onsets))} after the start"
     return TruthView(
         cause=cause,
         explanation=answer.explanation,
         onset=f"{text.date_time(answer.onset)} UTC" if answer.onset else "",
         seen=seen,
         right=report.root_cause.correct,
-        right_text="identified correctly" if report.root_cause.correct else "not identified",
+        right_text="Identified correctly" if report.root_cause.correct else "Not identified",
         given=text.share(given) if service else "",
-        remedies=_pairs(answer.acceptable) or "none: acting is wrong",
-        harmful=_pairs(answer.harmful) or "none",
+        remedies=_pairs(answer.acceptable) or "No action would have helped",
+        harmful=_pairs(answer.harmful) or "None",
     )
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
+from ...agents.event_text import disagreement_words, event_text
 from ...agents.preference import INDISTINGUISHABLE
 from ...domain.ballot import VOTERS, Judgement, QuorumRule, Voter
 from ...domain.base import Digest, Value
@@ -168,21 +169,20 @@ def _scores(plan: Plan, judgements: Mapping[Voter, Judgement]) -> Iterator[Score
         yield ScoreCell(
             voter=text.sentence(voter),
             score=score if score is not None else 0.0,
-            text="no ballot" if judgement is None else "abstained" if score is None else f"{score:.2f}",
+            text="no vote" if judgement is None else "abstained" if score is None else f"{score:.2f}",
             choice=judgement is not None and judgement.choice == plan.digest,
         )
 
 
 def _why(record: IncidentRecord, plan: Plan, judgements: Mapping[Voter, Judgement], rule: QuorumRule) -> Iterator[str]:
     voted = _voters_for(plan, judgements)
-    yield f"{len(voted)} of {rule.n} signed ballots name it, {rule.required} are needed"
+    yield _count(len(voted), rule)
     for voter in voted:
         yield f"{text.sentence(voter)}: {judgements[voter].reason}"
     if plan.action is not None:
-        yield "it can be undone" if plan.reversible else "it cannot be undone, but was chosen nevertheless"
-    authorisation = record.authorisation
-    if authorisation is not None:
-        yield f"policy decided {text.words(authorisation.decision)} by rule {authorisation.rule}"
+        yield "It can be undone." if plan.reversible else "It cannot be undone."
+    if decided := record.latest("authorisation.decided"):
+        yield f"{event_text(decided).line}."
 
 
 def _why_not(
@@ -193,15 +193,19 @@ def _why_not(
     rule: QuorumRule,
 ) -> Iterator[str]:
     voted = _voters_for(plan, judgements)
-    yield f"{len(voted)} of {rule.n} ballots name it, {rule.required} are needed"
+    yield _count(len(voted), rule)
     for voter in voted:
-        yield f"for it, {voter}: {judgements[voter].reason}"
+        yield f"{text.sentence(voter)} voted for it: {judgements[voter].reason}"
     if chosen is not None:
         yield from _against(plan, chosen, judgements)
     if plan.action is not None:
         if not plan.reversible:
-            yield "it cannot be undone"
-        yield "policy was not checked: only certified plans are"
+            yield "It cannot be undone."
+        yield "Policy was not checked, because it applies only to the chosen plan."
+
+
+def _count(votes: int, rule: QuorumRule) -> str:
+    return f"{votes} of {rule.n} agents voted for it, and {rule.required} are needed."
 
 
 def _against(plan: Plan, chosen: Plan, judgements: Mapping[Voter, Judgement]) -> Iterator[str]:
@@ -212,11 +216,11 @@ def _against(plan: Plan, chosen: Plan, judgements: Mapping[Voter, Judgement]) ->
             continue
         if ours >= theirs - INDISTINGUISHABLE:
             yield (
-                f"{voter} rates it the same as the certified plan ({ours:.2f} and {theirs:.2f}, less than "
-                f"{INDISTINGUISHABLE:g} apart) and chose the one proposed first"
+                f"{text.sentence(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}. Scores less than "
+                f"{INDISTINGUISHABLE:g} apart are a tie, which goes to the plan that was proposed first."
             )
         else:
-            yield f"{voter} gives it {ours:.2f}, the certified plan {theirs:.2f}"
+            yield f"{text.sentence(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}."
 
 
 def _voters_for(plan: Plan, judgements: Mapping[Voter, Judgement]) -> tuple[Voter, ...]:
@@ -232,7 +236,7 @@ def _ballots(record: IncidentRecord, quorum: QuorumView) -> tuple[BallotRow, ...
             BallotRow(
                 claim=f"ballot.{vote.voter}" if signed else "",
                 vote=vote,
-                evidence=f"{len(signed.ballot.judgement.evidence)} observations" if signed else "no ballot",
+                evidence=text.counted(len(signed.ballot.judgement.evidence), "observation") if signed else "no vote",
                 signature=signed.signature if signed else "",
             )
         )
@@ -243,14 +247,14 @@ def _certificate(record: IncidentRecord) -> CertificateView:
     tally = record.tally
     certificate = tally.certificate if tally else None
     if certificate is None:
-        return CertificateView(reason=tally.reason if tally else "no vote was held")
+        return CertificateView(reason=disagreement_words(tally) if tally else "There was no vote.")
     rule = certificate.rule
     return CertificateView(
         there=True,
         plan=text.plan_text(record.plan(certificate.plan_digest)),
         plan_digest=certificate.plan_digest,
         round=certificate.round,
-        rule=f"n = {rule.n} voters, f = {rule.f} of them may be faulty: {rule.required} must choose the same plan",
-        ballots=f"{len(certificate.ballots)} signed ballots, including those for other plans",
+        rule=f"{rule.required} of {rule.n} agents must choose the same plan, so {rule.f} may be faulty.",
+        ballots=f"{len(certificate.ballots)} signed votes, including any for other plans",
         issued=f"{text.date_time(certificate.issued_at)} UTC",
     )

@@ -169,7 +169,9 @@ async def _recorded(
                 raise RunFailed(f"the run {ended}: {_last_words(folder)}")
             yield await asyncio.to_thread(load_recording, folder / RECORDING)
         except TimeoutError as error:
-            raise RunFailed(f"the run was stopped after {patience_seconds:g} s; retry or use another seed") from error
+            raise RunFailed(
+                f"the run was stopped after {patience_seconds:g} s; try again or choose another case"
+            ) from error
         except UnreadableRecording as error:
             raise RunFailed(f"the run ended without a recording: {error}") from error
         finally:

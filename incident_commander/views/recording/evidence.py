@@ -144,7 +144,7 @@ def _anomaly(recording: Recording, record: IncidentRecord, anomaly: Anomaly) -> 
         EvidenceView(
             facts=(
                 FactRow(name="Usual value", text=text.quantity(anomaly.baseline, anomaly.unit)),
-                FactRow(name="Most extreme since", text=text.quantity(anomaly.observed, anomaly.unit)),
+                FactRow(name="Most extreme value", text=text.quantity(anomaly.observed, anomaly.unit)),
                 FactRow(name="Abnormal since", text=f"{text.clock_time(anomaly.onset)} UTC"),
                 FactRow(name="When detected", text="still abnormal" if anomaly.ongoing else "back to normal"),
             ),
@@ -173,20 +173,25 @@ def _prediction(recording: Recording, record: IncidentRecord, prediction: Predic
     outcome, receipt = outcomes.get(prediction.reference()), record.receipt
     facts = [
         FactRow(name="Computed from", text=prediction.basis),
-        FactRow(name="Interval", text=interval_text(prediction) or "none: no trend was extended to the threshold"),
+        FactRow(
+            name="Interval", text=interval_text(prediction) or "None, because the prediction is not based on a trend"
+        ),
     ]
     if prediction.usd_per_minute is not None:
         facts.append(
-            FactRow(name="Cost then", text=f"{text.usd(prediction.usd_per_minute)} a minute, at assumed prices")
+            FactRow(
+                name="Cost if it happens", text=f"{text.usd(prediction.usd_per_minute)} a minute, at assumed prices"
+            )
         )
     if outcome is not None:
-        facts.append(FactRow(name=text.sentence(outcome.outcome), text=outcome.reason))
+        facts.append(FactRow(name="Result", text=outcome.reason))
     moments = [(record.incident.opened_at, "first alert"), (prediction.by, "predicted by")]
     if receipt is not None and receipt.applied:
         moments.append((receipt.received_at, "action"))
     return EvidenceView(
         facts=tuple(facts),
-        note="The metric is from the run with the response. The prediction is judged in the same run without it.",
+        note="The plot shows the incident with the fix. The prediction is checked against "
+        "the same incident simulated without any response.",
         producer=producer_row(recording, "prediction"),
         trace=trace_view(
             recording, record, (prediction.service, prediction.metric), prediction.threshold, "threshold", moments
@@ -201,7 +206,7 @@ def _plan(recording: Recording, plan: Plan) -> EvidenceView:
             FactRow(name="Reason", text=plan_reason(plan, recording.record.diagnosis if recording.record else None)),
             FactRow(name="Undo", text=text.action_text(plan.undo) if plan.undo else "cannot be undone"),
             *checks,
-            FactRow(name="Digest", text=plan.digest),
+            FactRow(name="SHA-256 of the plan", text=plan.digest),
         ),
         producer=producer_row(recording, "resolution"),
     )
@@ -212,7 +217,9 @@ def _without_models(record: IncidentRecord, judgement: Judgement) -> tuple[FactR
         return ()
     without = judgement.choice_without_models
     return (
-        FactRow(name="Without them", text="abstained" if without is None else text.plan_text(record.plan(without))),
+        FactRow(
+            name="Vote without models", text="abstained" if without is None else text.plan_text(record.plan(without))
+        ),
     )
 
 
@@ -225,11 +232,13 @@ def _ballot(recording: Recording, record: IncidentRecord, signed: SignedBallot) 
         facts=(
             FactRow(name="Cast", text=f"{text.clock_time(ballot.cast_at)} UTC in round {ballot.round}"),
             FactRow(name="Valid until", text=f"{text.clock_time(ballot.expires_at)} UTC"),
-            FactRow(name="Models that changed it", text=", ".join(judgement.models) or "none"),
+            FactRow(name="Language models that influenced it", text=", ".join(judgement.models) or "none"),
             *_without_models(record, judgement),
             FactRow(name="Signature", text=signed.signature),
         ),
-        note=f"It cites {unknown} more by digest only; the ledger has no text for them." if unknown else "",
+        note=f"The ledger has only the hashes of {text.counted(unknown, 'more observation')} that it cites."
+        if unknown
+        else "",
         producer=producer_row(recording, ballot.voter),
     )
     return _weighed(view, cited)
@@ -245,15 +254,15 @@ def _told(record: IncidentRecord) -> tuple[Evidence, ...]:
 def _check(recording: Recording, record: IncidentRecord, check: Check) -> EvidenceView:
     outcome = next((each for each in record.check_outcomes if each.check == check), None)
     receipt = record.receipt
-    facts = [FactRow(name="Kind", text="guard: must not get worse" if check.guard else "proof: must get better")]
+    facts = [FactRow(name="Kind", text="Must not get worse" if check.guard else "Must improve")]
     moments = [(record.incident.opened_at, "first alert")]
     if receipt is not None:
         moments += [(receipt.received_at, "action"), (receipt.completed_at, "action finished")]
         deadline = receipt.completed_at + timedelta(seconds=check.deadline_seconds)
         facts.append(FactRow(name="Deadline", text=f"{text.clock_time(deadline)} UTC"))
     if outcome is not None:
-        moments.append((outcome.judged_at, "judged"))
-        facts.append(FactRow(name="Judged", text=f"{text.clock_time(outcome.judged_at)} UTC: {outcome.reason}"))
+        moments.append((outcome.judged_at, "checked"))
+        facts.append(FactRow(name="Checked", text=f"{text.clock_time(outcome.judged_at)} UTC: {outcome.reason}"))
     return EvidenceView(
         facts=tuple(facts),
         producer=producer_row(recording, "verification"),
@@ -276,8 +285,8 @@ def _weighed(view: EvidenceView, evidence: Iterable[Evidence]) -> EvidenceView:
 def _balance(pro: list[ObservationRow], contra: list[ObservationRow]) -> str:
     supporting, against = (math.fsum(row.weight for row in rows) for rows in (pro, contra))
     if pro and contra:
-        return f"{supporting:+.2f} nats for, {against:+.2f} against, {supporting + against:+.2f} in total"
-    return f"{supporting:+.2f} nats, all for it" if pro else f"{against:+.2f} nats, all against it" if contra else ""
+        return f"{supporting + against:+.2f} ({supporting:+.2f} for, {against:+.2f} against)"
+    return f"{supporting:+.2f}, all in favour" if pro else f"{against:+.2f}, all against" if contra else ""
 
 
 def _observation(evidence: Evidence) -> ObservationRow:

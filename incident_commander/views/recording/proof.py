@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal
 
+from ...agents.event_text import disagreement_words
 from ...consensus.examination import examine
 from ...domain.ballot import Certificate
 from ...domain.base import Value
@@ -88,11 +89,11 @@ def prove(recording: Recording, tampering: Tampering | None = None) -> ProofView
 
 
 LIMITS = (
-    "It proves that ballots, plan and events belong together and were not changed since. It does not prove that the "
-    "diagnosis is right: honest voters can be wrong together.",
-    "The voters' public keys are part of the recording. Whoever made the recording could have made the keys.",
-    "The ledger's seals, signed with the installation's key, are not part of the recording; instead, each event's "
-    "hash and its link to the previous event are computed again.",
+    "The checks show that the votes, the plan and the events belong together and were not changed afterwards. They "
+    "do not show that the diagnosis is right: honest agents can all be wrong.",
+    "The agents' public keys are part of the recording, so whoever made the recording could also have made the keys.",
+    "An installation also signs its ledger with its own key. Those signatures are not in the recording, so only each "
+    "event's hash and its link to the previous event are checked.",
 )
 
 
@@ -105,8 +106,8 @@ def _all_hold(steps: tuple[ProofStep, ...]) -> str:
 def _certificate_steps(recording: Recording, record: IncidentRecord, subject: Subject) -> Iterator[ProofStep]:
     certificate, plan = subject.certificate, subject.plan
     if certificate is None:
-        reason = record.tally.reason if record.tally else "no vote was held"
-        yield _step("certificate", "Certificate", None, f"There is none: {reason}")
+        reason = disagreement_words(record.tally) if record.tally else "There was no vote."
+        yield _step("certificate", "Certificate", None, f"There is no certificate. {reason}")
         return
     if plan is None:
         named = f"the plan {certificate.plan_digest[:_SHOWN]}… that it names is not among the proposed plans"
@@ -122,17 +123,17 @@ def _cast(record: IncidentRecord, certificate: Certificate) -> ProofStep:
     on_ledger = {signed.content_digest() for signed in record.ballots}
     missing = [signed.ballot.voter for signed in certificate.ballots if signed.content_digest() not in on_ledger]
     detail = (
-        f"the ledger has no identical copy of the certificate's ballot of {', '.join(missing)}"
+        f"the ledger has no identical copy of the certificate's vote of {', '.join(missing)}"
         if missing
         else f"all {len(certificate.ballots)} are identical in the ledger"
     )
-    return _step("certificate", "Ballots match the ledger", not missing, detail)
+    return _step("certificate", "The votes match the ledger", not missing, detail)
 
 
 def _acted(record: IncidentRecord, plan: Plan) -> ProofStep:
-    receipt, name = record.receipt, "The certified action was the one applied"
+    receipt, name = record.receipt, "The action that ran is the one that was chosen"
     if receipt is None:
-        return _step("certificate", name, None, "no action was received")
+        return _step("certificate", name, None, "no action ran")
     return _step("certificate", name, receipt.action == plan.action, text.action_text(receipt.action))
 
 

@@ -1,5 +1,6 @@
 """The stages of a recorded response in order: the claims, duration and agent of each."""
 
+from ...agents.event_text import stage_words
 from ...domain.base import Value
 from ...domain.event import AgentRun, Event, EventKind
 from ...domain.incident import STAGES, Stage
@@ -89,9 +90,9 @@ def _alerts(recording: Recording, record: IncidentRecord) -> StepRow:
         label="Alerts",
         ran=True,
         at=text.clock_time(record.incident.began_at),
-        conclusion=f"{len(grouped)} alert{'' if len(grouped) == 1 else 's'} grouped into one incident",
+        conclusion=f"{text.counted(len(grouped), 'alert')} grouped into one incident",
         claims=tuple(alert_claims(record)),
-        claims_name="why they belong together",
+        claims_name="Why they belong together",
         producer=producer_row(recording, "ingest"),
     )
 
@@ -100,7 +101,7 @@ def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow
     started, finished = record.stage_event("stage.started", stage), record.stage_event("stage.finished", stage)
     step = StepRow(
         name=stage,
-        label=text.sentence(stage),
+        label=stage_words(stage),
         ran=started is not None or finished is not None,
         producer=producer_row(recording, STAGE_ACTOR[stage]),
     )
@@ -119,7 +120,7 @@ def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow
             "error": run.error if run else "",
             "claims": claims[:SHOWN_CLAIMS],
             "more": claims[SHOWN_CLAIMS:],
-            "more_text": f"{len(claims) - SHOWN_CLAIMS} more",
+            "more_text": f"Show {len(claims) - SHOWN_CLAIMS} more",
             "claims_name": name,
         }
     )
@@ -138,12 +139,12 @@ def _milliseconds(event: Event | None, field: str) -> str:
 def _conclusion(record: IncidentRecord, stage: Stage) -> str:
     if stage == "communicate":
         count = len(record.of_kind("update.published"))
-        return f"{count} update{'' if count == 1 else 's'} to people during the whole response"
+        return f"{text.counted(count, 'update')} written during the incident"
     if stage == "verify":
         return _verified(record)
     event = record.latest(*_CONCLUSION[stage])
     if event is None:
-        return "No result of its own"
+        return "This stage recorded no result"
     return timeline_row(event, record.plans).title
 
 
@@ -151,7 +152,7 @@ def _verified(record: IncidentRecord) -> str:
     outcomes = record.check_outcomes
     met = sum(outcome.met for outcome in outcomes)
     undone = record.latest("rollback.received", "rollback.refused", "rollback.unknown")
-    return f"{met} of {len(record.checks)} checks met" + (f". {timeline_row(undone).title}" if undone else "")
+    return f"{met} of {len(record.checks)} checks passed" + (f". {timeline_row(undone).title}" if undone else "")
 
 
 def _run(record: IncidentRecord, stage: Stage) -> AgentRun | None:

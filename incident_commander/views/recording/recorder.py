@@ -195,7 +195,7 @@ class _Following:
 def _description(scenario: Scenario) -> str:
     """The variants that the seed chooses from, without the choice itself."""
     ways = ", ".join(variant.name.replace("_", " ") for variant in scenario.variants)
-    return f"The seed decides where, when, how much, and which of these it is: {ways}."
+    return f"Each case differs in the service, the time, the size and the kind of problem: {ways}."
 
 
 def _assumed_figures(used: Assumptions) -> tuple[AssumedFigure, ...]:

@@ -12,16 +12,16 @@ from ..insights import InsightRow, answered_by, insight_rows, short
 
 _TASKS: dict[ReasoningTask, str] = {
     "classify": "Severity",
-    "match": "Kind of trouble",
+    "match": "Kind of problem",
     "analyse": "Suspected cause",
     "investigate": "Investigation",
     "draft": "Draft",
     "embed": "Embedding",
     "retrieve": "Documents",
     "ask": "Knowledge",
-    "remember": "Remembering",
+    "remember": "Store in memory",
     "recall": "Memory",
-    "guard": "Guard",
+    "guard": "Guardrail",
     "answer": "Answer to a question",
 }
 
@@ -85,12 +85,12 @@ def _opinions(counsel: AiAnswers) -> Iterator[InsightRow]:
     if counsel.investigation is not None:
         found = counsel.investigation
         looked = f"It looked at {'; '.join(found.looked_at)}" if found.looked_at else ""
-        ended = f"It ended: {found.ended}" if found.ended else ""
+        ended = f"It stopped: {found.ended}" if found.ended else ""
         told = (part.strip().rstrip(".") for part in (_causes(found.suspicions), found.summary, looked, ended))
         yield from _said(counsel, "investigate", "Investigation", " ".join(f"{part}." for part in told if part))
     if counsel.pattern is not None:
         kind = counsel.pattern.category or "No known pattern"
-        yield from _said(counsel, "match", "Kind of trouble", f"{kind}: {counsel.pattern.reasoning}")
+        yield from _said(counsel, "match", "Kind of problem", f"{kind}: {counsel.pattern.reasoning}")
 
 
 def _draft(counsel: AiAnswers) -> Iterator[InsightRow]:
@@ -108,7 +108,7 @@ def _said(counsel: AiAnswers, task: ReasoningTask, label: str, said: str) -> Ite
 def _causes(suspicions: Sequence[Suspicion]) -> str:
     if not suspicions:
         return "Inconclusive."
-    return " ".join(f"{text.sentence(each.fault)} of {each.service}: {each.reason}." for each in suspicions)
+    return " ".join(f"{text.sentence(each.fault)} in {each.service}: {each.reason}." for each in suspicions)
 
 
 def _as_recorded(row: InsightRow) -> InsightRow:

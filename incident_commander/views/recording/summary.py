@@ -1,20 +1,31 @@
-"""A summary of a recording: what it contains, when and with which versions it was made, and how it ended."""
+"""A summary of a recording: why the agents decided as they did, how it ended, and how it was made."""
 
+from ...agents.event_text import cause_words, disagreement_words, event_text
 from ...domain.base import Value
+from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.times import incident_times
 from ...replay.recording import Recording
 from ..decision import quorum_view
-from ..incident import incident_head
 from ..insights import answering
 from ..rounds import FAULT_WORDS
+from .confidence import margin_text
 from .producers import ProducerRow, producer_rows
 from .rule import rule_of
+
+
+class Finding(Value):
+    """One step of the decision: its result, and the reasons as sentences."""
+
+    result: str = ""
+    reasons: tuple[str, ...] = ()
 
 
 class HeadView(Value):
     """The header above everything shown of a recording; `name` is empty if none is shown.
 
     Attributes:
+        incident: Its title; empty if no alert fired. Then `cause`, `decision` and `outcome` are empty too.
         judgement: The outcome compared with the real cause, which the agents never saw.
         right: Whether the cause was identified correctly.
         faults: The voters with an injected fault in this run.
@@ -28,16 +39,9 @@ class HeadView(Value):
     recorded: str = ""
     versions: str = ""
     incident: str = ""
-    status: str = ""
-    status_text: str = ""
-    severity: str = ""
-    verdict: str = ""
-    verdict_text: str = ""
-    cause: str = ""
-    action: str = ""
-    votes: str = ""
-    began: str = ""
-    lasted: str = ""
+    cause: Finding = Finding()
+    decision: Finding = Finding()
+    outcome: Finding = Finding()
     events: int = 0
     judgement: str = ""
     right: bool = False
@@ -49,7 +53,7 @@ class HeadView(Value):
 
 def head_view(name: str, recording: Recording) -> HeadView:
     """The header of the recording with this name."""
-    report, record = recording.report, recording.record
+    record = recording.record
     view = HeadView(
         name=name,
         title=recording.title,
@@ -58,10 +62,8 @@ def head_view(name: str, recording: Recording) -> HeadView:
         seed=recording.run.seed,
         recorded=text.date_time(recording.recorded_at),
         versions=", ".join(f"{what} {version}" for what, version in recording.versions.items()),
-        status=report.status,
-        status_text=text.sentence(report.status),
         judgement=_judgement(recording),
-        right=report.root_cause.correct,
+        right=recording.report.root_cause.correct,
         unasked=_unasked(recording),
         faults=tuple(
             f"{text.sentence(voter)} was {FAULT_WORDS[fault]}" for voter, fault in recording.run.faults.items()
@@ -70,32 +72,73 @@ def head_view(name: str, recording: Recording) -> HeadView:
     )
     if record is None:
         return view
-    head = incident_head(record, record.events[-1].occurred_at)
     return view.model_copy(
         update={
-            "incident": head.title,
-            "severity": head.severity,
-            "verdict": head.verdict,
-            "verdict_text": head.verdict_text,
-            "cause": head.cause,
-            "action": text.plan_text(record.chosen) if record.chosen else "No plan was certified",
-            "votes": quorum_view(record, rule_of(record)).text,
-            "began": head.began,
-            "lasted": head.lasted,
-            "events": head.events,
+            "incident": record.incident.title,
+            "cause": _cause(record),
+            "decision": _decision(record),
+            "outcome": _outcome(record),
+            "events": len(record.events),
             "services": answering(record.counsel.usage),
         }
     )
 
 
+def _cause(record: IncidentRecord) -> Finding:
+    diagnosis = record.diagnosis
+    if diagnosis is None or diagnosis.cause is None:
+        return Finding(result="Cause unknown", reasons=("The evidence was too weak for any of the possible causes.",))
+    cause = diagnosis.cause
+    strongest = max(cause.evidence, key=lambda each: each.weight, default=None)
+    return _finding(
+        cause_words(cause),
+        f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}",
+        margin_text(diagnosis.hypotheses),
+        f"Strongest evidence: {strongest.what}" if strongest else "",
+    )
+
+
+def _decision(record: IncidentRecord) -> Finding:
+    plan, tally = record.chosen, record.tally
+    if plan is None:
+        return _finding("No plan was chosen", disagreement_words(tally) if tally else "There was no vote")
+    reasons = {each.ballot.voter: each.ballot.judgement for each in record.ballots}
+    own = reasons.get("resolution")
+    permitted = record.latest("approval.answered") or record.latest("authorisation.decided")
+    return _finding(
+        text.plan_text(plan),
+        quorum_view(record, rule_of(record)).text,
+        f"Reason of the resolution agent: {own.reason}" if own and own.choice == plan.digest else "",
+        event_text(permitted).title if permitted else "",
+    )
+
+
+def _outcome(record: IncidentRecord) -> Finding:
+    incident, outcomes, changed = record.incident, record.check_outcomes, record.latest("incident.status_changed")
+    passed = f"{sum(each.met for each in outcomes)} of {text.counted(len(outcomes), 'check')} passed after the action"
+    return _finding(
+        "Handed to a person" if incident.status == "escalated" else text.sentence(incident.status),
+        passed if outcomes else "",
+        event_text(changed).detail if changed and incident.status != "resolved" else "",
+        *(f"{each.label}: {each.text}" for each in incident_times(record).durations()),
+    )
+
+
+def _finding(result: str, *reasons: str) -> Finding:
+    sentences = (f"{each[0].upper()}{each[1:].removesuffix('.')}." for each in reasons if each)
+    return Finding(result=result[0].upper() + result[1:], reasons=tuple(sentences))
+
+
 def _judgement(recording: Recording) -> str:
     answer, report = recording.answer, recording.report
-    right, quality = report.root_cause.correct, "right" if report.plan.acceptable else "wrong"
+    right = report.root_cause.correct
+    decision = f"Their decision was {'right' if report.plan.acceptable else 'wrong'}."
     if answer.service and answer.fault:
-        named = "identified correctly" if right else "not identified"
-        return f"The cause was {answer.service}, {text.words(answer.fault)}: {named}. The decision was {quality}."
-    named = "no cause was named" if right else "a cause was named nevertheless"
-    return f"Nothing was at fault: {named}. The decision was {quality}."
+        found = "The agents identified it correctly." if right else "The agents did not identify it."
+        fault = text.words(answer.fault)
+        return f'The simulation injected the fault "{fault}" into {answer.service}. {found} {decision}'
+    named = "The agents correctly named no cause." if right else "The agents wrongly named a cause."
+    return f"The simulation injected no fault. {named} {decision}"
 
 
 def _unasked(recording: Recording) -> str:

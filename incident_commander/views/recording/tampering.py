@@ -44,16 +44,16 @@ def tampered(subject: Subject, tampering: Tampering) -> tuple[Subject, Change]:
     if tampering == "event":
         return _tampered_event(subject)
     if certificate is None or plan is None:
-        raise NothingToTamper("this recording has no certificate: there was no quorum")
+        raise NothingToTamper("this recording has no certificate, because the agents did not agree")
     if tampering == "plan":
         changed = plan.model_copy(update={"rationale": _one_letter_off(plan.rationale)})
-        change = Change("One letter of the certified plan's rationale", *_around(plan, changed))
+        change = Change("One letter of the chosen plan's rationale", *_around(plan, changed))
         return replace(subject, plan=changed), change
     signed = certificate.ballots[0]
     judgement = signed.ballot.judgement
     forged_judgement = judgement.model_copy(update={"reason": _one_letter_off(judgement.reason)})
     forged = signed.model_copy(update={"ballot": signed.ballot.model_copy(update={"judgement": forged_judgement})})
-    change = Change(f"One letter of {signed.ballot.voter}'s ballot", *_around(signed.ballot, forged.ballot))
+    change = Change(f"One letter of {signed.ballot.voter}'s vote", *_around(signed.ballot, forged.ballot))
     ballots = (forged, *certificate.ballots[1:])
     return replace(subject, certificate=certificate.model_copy(update={"ballots": ballots})), change
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
+from ...agents.event_text import ROUND_WORDS
 from ...consensus.faults import DESCRIPTIONS
 from ...consensus.quarantine import load_rules
 from ...consensus.rule import rule as installed_rule
@@ -17,17 +18,17 @@ from ..rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, meaning, round
 from .rule import rule_of
 
 ENDING_WORDS: Mapping[Ending, str] = {
-    "acts": "Certified and applied",
-    "kept_back": "Certified but not applied",
-    "tells_a_person": "Certified: no action, a person is notified",
-    "no_quorum": "No plan certified, a person is notified",
-    "conflict": "Two plans have a quorum at once, so neither runs",
+    "acts": "The agents agree, and the action may run",
+    "kept_back": "The agents agree, but the action may not run",
+    "tells_a_person": "The agents agree to take no action and notify a person",
+    "no_quorum": "The agents do not agree, so a person is notified",
+    "conflict": "Two plans have enough votes, so neither runs",
 }
 LEFT_OUT = "left out"
 _LEFT_OUT_DOES = "does not vote, but still counts as one of the five"
 _STATES: Mapping[BallotState, tuple[str, str]] = {
     "abstained": ("abstained", "Abstained"),
-    "silent": ("missing", "No ballot"),
+    "silent": ("missing", "No vote"),
     "rejected": ("rejected", "Not counted"),
 }
 
@@ -109,7 +110,7 @@ def what_if_view(recording: Recording, question: Question, replay: Replay) -> Wh
         there=True,
         title=question.title,
         flips=found.flips,
-        verdict="It flips the decision" if found.flips else "It does not change the decision",
+        verdict="It changes the decision" if found.flips else "It does not change the decision",
         ending=found.ending,
         ending_text=ENDING_WORDS[found.ending],
         decision=found.decision,
@@ -145,16 +146,16 @@ def threshold_text(rule: QuorumRule) -> str:
     """What a threshold tolerates, in words."""
     at, spare = f"At {rule.required} of {rule.n}", rule.n - rule.required
     if 2 * rule.required <= rule.n:
-        return f"{at}, two plans can have a quorum at once even if every voter is honest."
+        return f"{at}, two plans can both get enough votes, even if every agent is honest."
     if not spare:
-        return f"{at}, a single silent or dissenting voter prevents a decision."
+        return f"{at}, a single silent or dissenting agent prevents a decision."
     shared = 2 * rule.required - rule.n
     if not rule.f:
         return (
-            f"{at}, two quorums may share no more than {shared} voter{'' if shared == 1 else 's'}: if it is faulty, "
-            "two plans can be certified at once."
+            f"{at}, two majorities can overlap in just {text.counted(shared, 'agent')}. If that agent is faulty, "
+            "two plans can both get enough votes."
         )
-    return f"{at}, {rule.f} faulty voter{'' if rule.f == 1 else 's'} can be tolerated."
+    return f"{at}, the vote tolerates {text.counted(rule.f, 'faulty agent')}."
 
 
 def _recorded_decision(recording: Recording) -> str:
@@ -171,15 +172,15 @@ def _facts(as_it_was: Replayed, found: Replayed) -> tuple[FactRow, ...]:
     return (
         row("Decision", as_it_was.decision, found.decision),
         row("Outcome", ENDING_WORDS[as_it_was.ending], ENDING_WORDS[found.ending]),
-        row("Cause named", _cause(as_it_was), _cause(found)),
+        row("Root cause", _cause(as_it_was), _cause(found)),
         row("Candidate plans", "; ".join(as_it_was.plans), "; ".join(found.plans)),
-        row("Needed", _needed(as_it_was), _needed(found)),
+        row("Votes needed", _needed(as_it_was), _needed(found)),
         row("Rounds", str(len(as_it_was.rounds)), str(len(found.rounds))),
     )
 
 
 def _cause(found: Replayed) -> str:
-    return f"{found.cause} ({found.verdict})" if found.cause else "none: inconclusive"
+    return f"{found.cause} ({found.verdict})" if found.cause else "Unknown"
 
 
 def _needed(found: Replayed) -> str:
@@ -201,7 +202,7 @@ def _round(
     said = "" if certified else ": two plans at once" if ending == "conflict" else ": no decision"
     return RoundView(
         round=held.round,
-        why="" if held.round == 1 else "no agreement, so all agents see all evidence",
+        why="" if held.round == 1 else ROUND_WORDS["disagreement"],
         state="reached" if certified else "failed",
         text=f"{count} of {rule.n} agents agree, {rule.required} needed{said}",
         plan=leading,

@@ -7,6 +7,8 @@ from typing import TypedDict
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
+from ..markdown import place_of_figure
+from .figure import Figure
 from .typesetting import as_pdf
 
 _PARSER = MarkdownIt("commonmark", {"html": False, "maxNesting": 12}).enable("table")
@@ -45,10 +47,11 @@ class _Block(TypedDict, total=False):
     widths: list[int]
 
 
-def markdown_as_pdf(markdown: str) -> bytes:
+def markdown_as_pdf(markdown: str, figure: Figure | None = None) -> bytes:
     """The document as an A4 PDF; the same text gives the same bytes. It blocks, so call it in a thread.
 
-    The first heading is the title, and is repeated at the foot of each page. Raises TooLong.
+    The first heading is the title, and is repeated at the foot of each page. The figure follows the first section.
+    Raises TooLong.
     """
     tokens = _PARSER.parse(markdown)
     elements = sum((token.nesting == 1) + len(token.children or ()) for token in tokens)
@@ -57,7 +60,11 @@ def markdown_as_pdf(markdown: str) -> bytes:
     heading = next((tokens[place + 1] for place, each in enumerate(tokens) if each.type == "heading_open"), None)
     title = "".join(part for run in _runs(heading) for part in run["parts"]) if heading else ""
     footer = _unstyled(title if len(title) <= 90 else f"{title[:89]}…")
-    return as_pdf("document", {"title": title[:200], "footer": footer, "blocks": _blocks(tokens)})
+    blocks = _blocks(tokens)
+    if figure is not None:
+        blocks.insert(place_of_figure([each["kind"] for each in blocks]), {"kind": "figure"})
+    shown = figure.model_dump(mode="json") if figure else None
+    return as_pdf("document", {"title": title[:200], "footer": footer, "blocks": blocks, "figure": shown})
 
 
 def _blocks(tokens: Sequence[Token]) -> list[_Block]:

@@ -4,8 +4,13 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ...agents.postmortem import postmortem
+from ...domain.base import IncidentId
 from ...domain.record import IncidentRecord
 from ...response.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
+from ...response.snapshots import load_snapshot
+from ...response.stage_context import load_record
+from ...store import Database
+from .figure import Figure, figure_of
 from .public_postmortem import public_postmortem
 from .status.file import StatusFile
 
@@ -47,6 +52,13 @@ def postmortem_of(
     source = text_of(generated, versions, number)
     shown = with_notice(source) if is_open else source
     return Postmortem(source, shown, len(versions) if number is None else number, versions)
+
+
+async def load_with_figure(database: Database, incident_id: IncidentId) -> tuple[IncidentRecord, Figure | None]:
+    """An incident's record, and the figure of its internal postmortem. Raises UnknownIncident."""
+    record = await load_record(database, incident_id)
+    async with database.read() as unit:
+        return record, figure_of(record, await load_snapshot(unit, incident_id))
 
 
 def with_notice(markdown: str) -> str:

@@ -7,7 +7,7 @@ from ...domain.texts.fault_texts import fault_text
 from ...response.ending import attempts
 from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
 
-_PRACTICE = "> **Practice run.** This incident was simulated, and no customer was affected."
+_PRACTICE = "> **Practice incident.** It was simulated, and no customer was affected."
 _EFFECTS = {"disrupted": "may have failed or been unavailable", "degraded": "may have been slow or failed at times"}
 
 
@@ -20,7 +20,7 @@ def public_postmortem(record: IncidentRecord, components: tuple[str, ...]) -> st
         *([_PRACTICE] if record.incident.practice_run else []),
         f"## Summary\n\n{_summary(incident)}",
         f"## Impact\n\n{_impact(record, incident)}",
-        "## Timeline\n\n" + "\n".join(["| time (UTC) | what happened |", "|---|---|", *timeline]),
+        "## Timeline\n\n" + "\n".join(["| Time (UTC) | Event |", "|---|---|", *timeline]),
         f"## Cause\n\n{_cause(record)}",
         f"## What went well\n\n{_went_well(record)}",
         f"## What we do next\n\n{_next(record)}",

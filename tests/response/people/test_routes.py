@@ -61,6 +61,7 @@ async def test_a_reopened_incident_stays_until_it_is_closed_and_its_edited_postm
     assert "the provider confirms it" in over.postmortem
     assert over.assessment is not None
     assert "Impact was not measured." in over.postmortem
+    assert "$" not in over.postmortem
     await send(serving, f"{at}/postmortem", markdown="# Ours", revision=0)
     await send(serving, f"{at}/postmortem", 409, markdown="# Theirs", revision=0)
     await send(serving, f"{at}/reopen", reason="customers still complain")

@@ -27,7 +27,7 @@ def test_a_cause_opens_to_what_speaks_for_and_against_it_with_weights_and_their_
     view = evidence_view(RECORDING, "hypothesis.1")
     assert [(row.what, row.weight_text) for row in view.pro] == [("pool rose to 100%", "+1.20")]
     assert [(row.what, row.weight_text) for row in view.contra] == [("CPU stayed at 38%", "-0.30")]
-    assert view.balance == "+1.20 nats for, -0.30 against, +0.90 in total"
+    assert view.balance == "+0.90 (+1.20 for, -0.30 against)"
     assert view.pro[0].share == 100
     assert (view.pro[0].signal, view.pro[0].at, view.pro[0].kind) == ("metrics", "14:00:10", "simulated")
 
@@ -54,8 +54,8 @@ def test_a_ballot_opens_to_the_observations_that_it_names_and_says_which_have_no
     assert [row.what for row in view.pro] == [recorded.SEEN.what]
     assert [row.what for row in view.contra] == [recorded.LOGGED.what]
     assert view.pro[0].reference == recorded.SEEN.reference()[:12]
-    assert view.note == "It cites 1 more by digest only; the ledger has no text for them."
-    assert "Models that changed it" in [fact.name for fact in view.facts]
+    assert view.note == "The ledger has only the hashes of 1 more observation that it cites."
+    assert "Language models that influenced it" in [fact.name for fact in view.facts]
 
 
 def test_what_an_alert_says_is_passed_on_as_text() -> None:

@@ -32,14 +32,14 @@ def test_a_recording_as_it_was_made_passes_every_check() -> None:
 
 def test_it_says_what_it_does_not_prove() -> None:
     limits = " ".join(prove(RECORDING).limits)
-    assert "does not prove that the diagnosis is right" in limits
-    assert "could have made the keys" in limits
+    assert "do not show that the diagnosis is right" in limits
+    assert "could also have made the keys" in limits
 
 
 @pytest.mark.parametrize(
     ("tampering", "found"),
     [
-        ("ballot", ["Signature of detection", "Votes recounted", "Ballots match the ledger"]),
+        ("ballot", ["Signature of detection", "Votes recounted", "The votes match the ledger"]),
         ("plan", ["Plan digest matches", "Votes recounted"]),
         ("event", ["Every event matches its hash"]),
     ],

@@ -35,11 +35,13 @@ def test_the_label_says_what_was_recorded_when_and_by_what() -> None:
     assert head.recorded == "2026-01-03 15:00:00"
     assert head.versions == "incident-commander 0.1.0"
     assert (head.unasked, head.services) == ("No language model was asked", ())
-    assert (
-        head.judgement
-        == "The cause was orders-db, connection pool exhaustion: identified correctly. The decision was right."
+    assert head.judgement == (
+        'The simulation injected the fault "connection pool exhaustion" into orders-db. '
+        "The agents identified it correctly. Their decision was right."
     )
-    assert head.votes == "4 of 5 agents agree, 4 needed"
+    assert head.cause.result == "Connection pool exhaustion in orders-db"
+    assert head.cause.reasons[1].startswith("It is 9.56 times more likely than the next candidate")
+    assert head.decision.reasons[0] == "4 of 5 agents agree, 4 needed."
 
 
 def test_what_could_not_be_used_is_shown_as_paid_for_and_what_gave_no_answer_as_unpriced() -> None:
@@ -63,8 +65,8 @@ def test_what_could_not_be_used_is_shown_as_paid_for_and_what_gave_no_answer_as_
 def test_a_wrong_cause_is_said_to_be_wrong() -> None:
     head = head_view("one", quiet.recording(correct=False, acceptable=False))
     assert not head.right
-    assert "not identified" in head.judgement
-    assert "The decision was wrong" in head.judgement
+    assert "did not identify it" in head.judgement
+    assert "Their decision was wrong" in head.judgement
 
 
 def test_the_steps_stand_in_order_with_both_clocks_apart() -> None:
@@ -72,7 +74,7 @@ def test_the_steps_stand_in_order_with_both_clocks_apart() -> None:
     assert [step.name for step in steps] == ["alerts", *STAGES]
     detect = steps[1]
     assert (detect.at, detect.took, detect.computed) == ("14:01:20", "2 s", "91 ms")
-    assert detect.conclusion == "1 abnormal signal"
+    assert detect.conclusion == "1 abnormal metric found"
     assert detect.confidence == "97%"
     assert not next(step for step in steps if step.name == "learn").ran
 
@@ -80,17 +82,17 @@ def test_the_steps_stand_in_order_with_both_clocks_apart() -> None:
 def test_each_plan_has_every_voters_score_and_why_it_was_chosen_or_not() -> None:
     chosen, other = decisions_view(RECORDING).alternatives
     assert (chosen.chosen, chosen.votes, [cell.choice for cell in chosen.scores]) == (True, 4, [True] * 4 + [False])
-    assert chosen.why[:2] == ("4 of 5 signed ballots name it, 4 are needed", "Detection: as detection sees it")
-    assert "policy decided allow by rule practice.raise_pool" in chosen.why
+    assert chosen.why[:2] == ("4 of 5 agents voted for it, and 4 are needed.", "Detection: as detection sees it")
+    assert chosen.why[-1].startswith("Policy allows the plan. ")
     assert [cell.text for cell in other.scores] == ["0.85", "0.10", "0.10", "0.10", "0.10"]
     assert other.why == (
-        "1 of 5 ballots name it, 4 are needed",
-        "for it, communication: as communication sees it",
-        "detection rates it the same as the certified plan (0.85 and 0.90, less than 0.08 apart) and chose the one "
-        "proposed first",
-        "diagnosis gives it 0.10, the certified plan 0.90",
-        "prediction gives it 0.10, the certified plan 0.90",
-        "resolution gives it 0.10, the certified plan 0.90",
+        "1 of 5 agents voted for it, and 4 are needed.",
+        "Communication voted for it: as communication sees it",
+        "Detection scored it 0.85 and the chosen plan 0.90. Scores less than 0.08 apart are a tie, which goes to the "
+        "plan that was proposed first.",
+        "Diagnosis scored it 0.10 and the chosen plan 0.90.",
+        "Prediction scored it 0.10 and the chosen plan 0.90.",
+        "Resolution scored it 0.10 and the chosen plan 0.90.",
     )
 
 
@@ -99,13 +101,13 @@ def test_without_a_quorum_nothing_is_chosen_and_the_reason_stands() -> None:
     assert not any(row.chosen for row in view.alternatives)
     assert not view.certificate.there
     assert view.certificate.reason == "No plan got more than 3 of 5 votes, and 4 are required."
-    assert view.alternatives[0].why[0] == "3 of 5 ballots name it, 4 are needed"
+    assert view.alternatives[0].why[0] == "3 of 5 agents voted for it, and 4 are needed."
 
 
 def test_the_certificate_and_what_came_of_it_are_told_in_order() -> None:
     view = decisions_view(RECORDING)
     assert view.certificate.plan_digest == story.RAISE_POOL.digest
-    assert view.certificate.rule == "n = 5 voters, f = 1 of them may be faulty: 4 must choose the same plan"
+    assert view.certificate.rule == "4 of 5 agents must choose the same plan, so 1 may be faulty."
     kinds = [row.kind for row in view.course]
     assert kinds.index("checks.registered") < kinds.index("action.received") < kinds.index("check.judged")
     assert (view.action.state, view.checks[0].state) == ("applied", "met")
@@ -119,16 +121,16 @@ def test_confidence_stands_beside_what_it_really_was() -> None:
         ("9%", False, False),
     ]
     assert view.rest == "5%"
-    assert view.margin == "2.3 nats, which is 9.56 to 1"
-    assert (view.truth.right_text, view.truth.given) == ("identified correctly", "86%")
-    assert view.truth.seen == "its first signal is dated 10 s after it began"
+    assert view.margin.startswith("It is 9.56 times more likely than the next candidate, ")
+    assert (view.truth.right_text, view.truth.given) == ("Identified correctly", "86%")
+    assert view.truth.seen == "10 s after the start"
 
 
 def test_what_would_have_changed_the_mind_and_what_was_not_seen_is_told() -> None:
     view = confidence_view(RECORDING)
     assert view.next_question == "Who holds the connections?"
-    assert view.doubts[0].startswith("Evidence of more than 2.3 nats for checkout-api")
-    assert view.doubts[-1] == "Evidence against it, -0.3 nats: CPU stayed at 38%."
+    assert view.doubts[0].endswith("checkout-api would have needed evidence that makes it 9.56 times more likely.")
+    assert view.doubts[-1] == "This observation makes the leading cause 1.35 times less likely: CPU stayed at 38%."
     assert [(gap.reason, gap.remedy) for gap in view.gaps] == [("no trace source is configured", "configure one")]
 
 
@@ -136,10 +138,10 @@ def test_an_interval_is_shown_only_where_one_was_recorded() -> None:
     assert [row.interval for row in confidence_view(RECORDING).forecasts] == [""]
     trend = story.PREDICTION.model_copy(update={"earliest": story.at(180), "latest": story.at(260)})
     row = confidence_view(_predicting(trend.model_dump(mode="json"))).forecasts[0]
-    assert row.interval == "80% interval 14:03:00 to 14:04:20"
+    assert row.interval == "80% likely between 14:03:00 and 14:04:20"
     never = story.PREDICTION.model_copy(update={"earliest": story.at(180)})
     row = confidence_view(_predicting(never.model_dump(mode="json"))).forecasts[0]
-    assert row.interval == "80% interval 14:03:00 to never"
+    assert row.interval == "80% likely after 14:03:00 or never"
 
 
 def test_predictions_are_held_against_what_came_to_pass() -> None:
@@ -158,7 +160,7 @@ def test_the_interval_of_a_share_is_wilsons(hits: int, scored: int, low: float, 
 def test_a_message_says_to_whom_when_and_by_which_channel_it_went() -> None:
     view = communication_view(RECORDING)
     (message,) = view.messages
-    assert (message.audience, message.at, message.after) == ("The person on call", "14:03:31", "3 min 31 s")
+    assert (message.audience, message.at, message.after) == ("The on-call engineer", "14:03:31", "2 min 26 s")
     assert (message.channel, message.sent) == ("Sent to slack", True)
     assert story.HOSTILE in message.subject, "text is passed on as it is; the page shows it as text"
     assert view.postmortem == recorded.POSTMORTEM
@@ -167,8 +169,8 @@ def test_a_message_says_to_whom_when_and_by_which_channel_it_went() -> None:
 def test_the_two_clocks_are_never_added_up() -> None:
     view = analytics_view(RECORDING)
     assert [(row.label, row.simulated, row.measured) for row in view.durations][:2] == [
-        ("Detect", "2 s", "91 ms"),
-        ("Diagnose", "5 s", "120 ms"),
+        ("Detection", "2 s", "91 ms"),
+        ("Diagnosis", "5 s", "120 ms"),
     ]
     assert (view.simulated_total, view.measured_total) == ("32 s", "811 ms")
 
@@ -181,7 +183,7 @@ def test_evidence_is_added_up_by_signal_and_side() -> None:
 
 def test_agreement_is_by_scores_and_by_choice() -> None:
     view = analytics_view(RECORDING)
-    assert view.agreed == "6 of 10 pairs of voters chose the same plan"
+    assert view.agreed == "6 of 10 pairs of agents chose the same plan"
     detection = view.agreement[0]
     assert detection.cells[0].own
     assert (detection.cells[1].text, detection.cells[1].same) == ("0.62", True)

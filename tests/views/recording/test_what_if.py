@@ -27,11 +27,11 @@ def seen(suppose: WhatIf) -> WhatIfView:
 
 def test_what_is_the_same_and_what_is_other_is_told_fact_by_fact() -> None:
     view = seen(WhatIf(absent=("detection",), faults={"prediction": "lie"}))
-    assert (view.flips, view.verdict, view.differs) == (True, "It flips the decision", "")
+    assert (view.flips, view.verdict, view.differs) == (True, "It changes the decision", "")
     facts = {fact.name: fact for fact in view.facts}
     assert (facts["Decision"].before, facts["Decision"].supposed) == ("Restart accounts", "No decision, tell a person")
     assert [name for name, fact in facts.items() if fact.other] == ["Decision", "Outcome", "Rounds"]
-    assert facts["Cause named"].before == "memory leak of accounts (confirmed)"
+    assert facts["Root cause"].before == "memory leak of accounts (confirmed)"
 
 
 def test_each_round_shows_who_was_left_out_and_who_fails() -> None:
@@ -42,7 +42,7 @@ def test_each_round_shows_who_was_left_out_and_who_fails() -> None:
             "detection": "left out", "prediction": "made to lie"
         }  # fmt: skip
         assert each.text == "3 of 5 agents agree, 4 needed: no decision"
-    assert "more than the rule tolerates (f = 1)" in view.rounds[-1].meaning
+    assert "the vote tolerates only 1" in view.rounds[-1].meaning
 
 
 def test_an_equivocating_voter_is_shown_with_what_was_not_counted_and_its_quarantine() -> None:
@@ -54,7 +54,7 @@ def test_an_equivocating_voter_is_shown_with_what_was_not_counted_and_its_quaran
 
 def test_two_quorums_at_once_are_a_conflict_and_nothing_untrue_is_said_of_it() -> None:
     view = seen(WhatIf(required=2, faults={"detection": "collude", "prediction": "collude"}))
-    assert (view.ending, view.ending_text) == ("conflict", "Two plans have a quorum at once, so neither runs")
+    assert (view.ending, view.ending_text) == ("conflict", "Two plans have enough votes, so neither runs")
     assert view.rounds[-1].text.endswith("2 needed: two plans at once")
     assert view.rounds[-1].meaning == ""
 
@@ -62,11 +62,11 @@ def test_two_quorums_at_once_are_a_conflict_and_nothing_untrue_is_said_of_it() -
 @pytest.mark.parametrize(
     ("required", "bears", "said"),
     [
-        (1, 0, "At 1 of 5, two plans can have a quorum at once even if every voter is honest."),
-        (2, 0, "At 2 of 5, two plans can have a quorum at once even if every voter is honest."),
-        (3, 0, "At 3 of 5, two quorums may share no more than 1 voter: if it is faulty"),
-        (4, 1, "At 4 of 5, 1 faulty voter can be tolerated."),
-        (5, 0, "At 5 of 5, a single silent or dissenting voter prevents a decision."),
+        (1, 0, "At 1 of 5, two plans can both get enough votes, even if every agent is honest."),
+        (2, 0, "At 2 of 5, two plans can both get enough votes, even if every agent is honest."),
+        (3, 0, "At 3 of 5, two majorities can overlap in just 1 agent. If that agent is faulty"),
+        (4, 1, "At 4 of 5, the vote tolerates 1 faulty agent."),
+        (5, 0, "At 5 of 5, a single silent or dissenting agent prevents a decision."),
     ],
 )
 def test_what_a_threshold_bears_is_said(required: int, bears: int, said: str) -> None:

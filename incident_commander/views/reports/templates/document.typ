@@ -1,5 +1,6 @@
 // A Markdown document, as pdf.py describes it.
 #import "theme.typ": *
+#import "figure.typ": drawn
 
 #let inline(runs) = for run in runs {
   let words = run.parts.map(part => [#part]).join(h(0.001pt)) // a space of no width would be dropped
@@ -10,9 +11,9 @@
 }
 
 #set document(title: data.title, date: none)
-#set text(font: body-font, size: 10.5pt, fill: ink, hyphenate: false, ligatures: false)
-#set par(leading: 0.6em, spacing: 0.95em)
-#set page(paper: "a4", margin: (x: 2.1cm, top: 2.1cm, bottom: 2.4cm), footer: context {
+#set text(font: body-font, size: 10pt, fill: ink, hyphenate: false, ligatures: false)
+#set par(leading: 0.55em, spacing: 0.85em)
+#set page(paper: "a4", margin: (x: 2.1cm, top: 1.8cm, bottom: 2.1cm), footer: context {
   set text(size: 8.5pt, fill: soft)
   grid(
     columns: (1fr, auto), gutter: 1em,
@@ -22,12 +23,12 @@
 })
 #show heading: set text(size: 11pt, weight: "semibold")
 #show heading.where(level: 1): it => block(
-  width: 100%, below: 1.3em, inset: (bottom: 0.7em), stroke: (bottom: 1.2pt + accent),
-  text(size: 21pt, par(leading: 0.45em, it.body)),
+  width: 100%, below: 0.9em, inset: (bottom: 0.7em), stroke: (bottom: 1.2pt + accent),
+  text(size: 19pt, par(leading: 0.45em, it.body)),
 )
-#show heading.where(level: 2): set text(size: 14pt, fill: accent)
-#show heading.where(level: 2): set block(above: 1.5em, below: 0.75em)
-#set list(spacing: 0.75em, marker: text(fill: soft, "•"))
+#show heading.where(level: 2): set text(size: 13pt, fill: accent)
+#show heading.where(level: 2): set block(above: 1.3em, below: 0.65em)
+#set list(spacing: 0.65em, marker: text(fill: soft, "•"))
 #set enum(spacing: 0.9em)
 
 #let tabulated(node) = {
@@ -38,7 +39,7 @@
   show table.cell.where(y: 0): set text(weight: "semibold")
   table(
     columns: node.widths.map(width => width * 1fr),
-    inset: (x: 4pt, y: 4.5pt),
+    inset: (x: 4pt, y: 4pt),
     stroke: (_, _) => (bottom: 0.5pt + rule),
     fill: (_, y) => if y == 0 { ground },
     table.header(..cells(node.children.first())),
@@ -50,7 +51,8 @@
   width: 0.68em, height: 0.68em, radius: 1pt, stroke: 0.6pt + soft, fill: if state == "done" { soft },
 )
 
-#let blocks(nodes) = for node in nodes {
+// A quotation before the first section is a notice; later ones are what people said.
+#let blocks(nodes) = for (place, node) in nodes.enumerate() {
   let kind = node.kind
   if kind == "p" {
     par(inline(node.runs))
@@ -64,7 +66,11 @@
   } else if kind == "table" {
     tabulated(node)
   } else if kind == "blockquote" {
-    block(width: 100%, inset: 9pt, fill: ground, stroke: (left: 2pt + warn), blocks(node.children))
+    let is_notice = nodes.slice(0, calc.min(place, 4)).all(each => each.kind in ("h1", "blockquote"))
+    let edge = 2pt + if is_notice { warn } else { accent }
+    block(width: 100%, inset: 8pt, fill: ground, stroke: (left: edge), blocks(node.children))
+  } else if kind == "figure" {
+    drawn(data.figure)
   } else if kind == "code" {
     block(width: 100%, inset: 8pt, fill: ground, text(font: code-font, size: 8.5pt, inline(node.runs)))
   } else if kind == "hr" {

@@ -1,0 +1,101 @@
+"""Selects the few events that tell the story of an incident. What happened repeatedly is one event."""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from ..domain.event import PAGER, Event, EventKind
+from ..domain.findings import Diagnosis
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..domain.times import IncidentTimes, NamedTime, is_response
+from .alert_history import Firing, counted_names
+from .event_text import cause_words, event_text
+
+MOST_KEY_EVENTS = 12
+"""With this many, the longest postmortem still fits on two pages."""
+_RANKS: dict[EventKind, int] = {
+    "action.received": 2, "action.refused": 2, "action.unknown": 2,
+    "rollback.received": 2, "rollback.refused": 2, "rollback.unknown": 2,
+    "diagnosis.made": 3, "incident.status_changed": 3, "approval.answered": 3, "order.given": 3,
+    "check.judged": 4, "plan.edited": 4, "quorum.reached": 4, "quorum.failed": 4,
+    "round.opened": 5, "incident.edited": 5, "incident.taken": 5, "hint.given": 6,
+}  # fmt: skip
+"""The kinds of event that can be key events. If there are too many, those with the highest rank are left out."""
+
+
+class KeyEvent(NamedTuple):
+    """One row. `label` names one of the incident's defined times, such as `Detected`; other rows have none."""
+
+    at: datetime
+    words: str
+    label: str = ""
+    rank: int = 0
+    times: int = 1
+
+
+def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> list[KeyEvent]:
+    """At most MOST_KEY_EVENTS, oldest first. The texts quote external text and must be escaped."""
+    response = next((each for each in record.events if is_response(each.kind, each.payload)), None)
+    end = record.latest("incident.status_changed") if record.incident.ended_at else None
+    rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
+    if end and event_text(end).title.startswith("Closed"):
+        rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
+    rows += _later_alerts(alerts)
+    merged: dict[str, KeyEvent] = {}
+    for event in record.of_kind(*_RANKS):
+        if event is not response and event is not end and (words := _words(event, record)):
+            first = merged.get(words) or KeyEvent(event.occurred_at, words, rank=_RANKS[event.kind], times=0)
+            # A diagnosis that stays the same is no new event.
+            merged[words] = first._replace(times=1 if event.kind == "diagnosis.made" else first.times + 1)
+    kept = sorted(merged.values(), key=lambda row: (row.rank, -row.at.timestamp()))[: MOST_KEY_EVENTS - len(rows)]
+    rows += (row for row in merged.values() if row in kept)
+    return sorted(rows, key=lambda row: (row.at, row.label in ("Recovered", "Resolved", "Closed", "Handed over")))
+
+
+def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str:
+    if moment.label == "Acknowledged" and response is not None:
+        return event_text(response).title
+    if moment.label == "Resolved" and end is not None:
+        said = event_text(end)
+        return said.title if " by " in said.title else said.detail.removesuffix(".") or said.title
+    return moment.meaning.capitalize()
+
+
+def _later_alerts(alerts: Sequence[Firing]) -> Iterator[KeyEvent]:
+    first: dict[str, Firing] = {}
+    for each in alerts:
+        first.setdefault(each.fingerprint, each)
+    if later := list(first.values())[1:]:
+        span = (later[-1].since - later[0].since).total_seconds()
+        within = f" within {text.duration(round(span))}" if span >= 1 else ""
+        names = counted_names((each.name for each in later), 2)
+        yield KeyEvent(later[0].since, f"{text.counted(len(later), 'more alert')} fired{within}: {names}", rank=1)
+
+
+def _words(event: Event, record: IncidentRecord) -> str:
+    """What a key event says; empty if the event is none."""
+    payload = event.payload
+    match event.kind:
+        case "diagnosis.made":
+            diagnosis = Diagnosis.model_validate(payload)
+            if diagnosis.cause is None:
+                return "The agents found no root cause"
+            return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"
+        case "round.opened":
+            return "The agents investigated again" if event_text(event).title == "Investigated again" else ""
+        case "quorum.reached":
+            said = event_text(event, record.all_plans)
+            return f"{said.title.partition(',')[0]}: {said.detail}"
+        case "check.judged" if payload["met"]:
+            return ""
+        case "incident.edited" if event.actor == PAGER or payload["field"] != "severity":
+            return ""
+        case "incident.edited":
+            return f"{event.actor} changed the severity from {payload['from']} to {payload['to']}"
+        case "incident.status_changed" if payload["to"] == "escalated":
+            return "The agents handed the incident to a person"
+        case "incident.status_changed" if not {payload.get("from"), payload["to"]} & {"resolved", "closed"}:
+            return ""
+        case _:
+            return event_text(event, record.all_plans).title

@@ -1,0 +1,100 @@
+"""The figure of a postmortem: the most telling metric or, if no metric was stored, when the alerts fired."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+
+from ...agents.alert_history import Firing, firings
+from ...agents.updates import one_line
+from ...domain.base import Value
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import Snapshot
+from ...domain.texts import wording as text
+from ...domain.times import incident_times
+from ..charts import ChartView, Tick
+from ..pages.plots import plots
+
+MOST_LANES = 7
+_THINNEST = 0.5
+"""The least width of a bar, and of a gap between two bars, in percent."""
+_TICK_STEPS_SECONDS = (10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 21600, 43200, 86400)
+_MOST_TICKS = 5
+
+
+class Bar(Value):
+    """A period, in percent of the time axis."""
+
+    left: float
+    width: float
+
+
+class Lane(Value):
+    """When any of the alerts with one name fired; `summary` says the same for screen readers."""
+
+    name: str
+    summary: str
+    bars: tuple[Bar, ...]
+
+
+class Figure(Value):
+    """Either `chart` has a curve, or there are `lanes` with their `ticks`. Without a title there is no figure."""
+
+    title: str = ""
+    chart: ChartView = ChartView()
+    lanes: tuple[Lane, ...] = ()
+    ticks: tuple[Tick, ...] = ()
+
+
+def figure_of(record: IncidentRecord, snapshot: Snapshot) -> Figure | None:
+    """The figure of an incident; None if it has neither a metric nor an alert."""
+    if charts := plots(record, snapshot):
+        return Figure(title=f"{one_line(charts[0].title, 70)} (times in UTC)", chart=charts[0])
+    alerts = firings(record)
+    if not alerts:
+        return None
+    times, start = incident_times(record), alerts[0].since
+    last = times.resolved_at or times.handed_over_at or record.events[-1].occurred_at
+    end = max(last, start + timedelta(seconds=1), *(each.until or each.since for each in alerts))
+    by_name: dict[str, list[Firing]] = {}
+    for each in alerts:
+        by_name.setdefault(each.name, []).append(each)
+    groups = list(by_name.values())
+    named = groups if len(groups) <= MOST_LANES else groups[: MOST_LANES - 1]
+    lanes = [_lane(one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]
+    if others := sorted((each for own in groups[len(named) :] for each in own), key=lambda each: each.since):
+        lanes.append(_lane(f"Other alerts{_count(others)}", others, start, end))
+    return Figure(title="When the alerts fired (times in UTC)", lanes=tuple(lanes), ticks=_ticks(start, end))
+
+
+def _count(alerts: Sequence[Firing]) -> str:
+    count = len({each.fingerprint for each in alerts})
+    return f" ({count:,})" if count > 1 else ""
+
+
+def _lane(name: str, alerts: Sequence[Firing], start: datetime, end: datetime) -> Lane:
+    periods: list[list[float]] = []
+    for each in alerts:
+        left = min(100 * ((each.since - start) / (end - start)), 100 - _THINNEST)
+        right = max(100 * (((each.until or end) - start) / (end - start)), left + _THINNEST)
+        if periods and left < periods[-1][1] + _THINNEST:
+            periods[-1][1] = max(periods[-1][1], right)
+        else:
+            periods.append([left, right])
+    until = max(each.until or end for each in alerts)
+    return Lane(
+        name=name,
+        summary=f"Fired between {text.clock_time(alerts[0].since)} and {text.clock_time(until)} UTC",
+        bars=tuple(Bar(left=round(left, 2), width=round(right - left, 2)) for left, right in periods),
+    )
+
+
+def _ticks(start: datetime, end: datetime) -> tuple[Tick, ...]:
+    """Labels at round times of day."""
+    seconds = (end - start).total_seconds()
+    days = 86400 * (int(seconds / _MOST_TICKS / 86400) + 1)
+    step = next((each for each in _TICK_STEPS_SECONDS if seconds / each <= _MOST_TICKS), days)
+    form = "%H:%M:%S" if step < 60 else "%H:%M" if step < 43200 else "%d %b %H:%M" if step < 86400 else "%d %b"
+    offsets = [-start.timestamp() % step + place * step for place in range(_MOST_TICKS + 1)]
+    return tuple(
+        Tick(at=round(100 * each / seconds, 2), text=f"{start + timedelta(seconds=each + 0.001):{form}}")
+        for each in [each for each in offsets if each <= seconds] or [0]
+    )
