@@ -149,7 +149,8 @@ def _how(services: Sequence[ServiceState], name: AiService) -> str:
 
 def how_to(state: ServiceState) -> str:
     """How to configure a service that is off."""
-    return f"To turn it on, set {' and '.join(state.missing)}."
+    missing = ("IC_AI=aws" if name == "IC_AI" else name for name in state.missing)
+    return f"To turn it on, set {' and '.join(missing)}."
 
 
 def _service(state: ServiceState, resting: Sequence[str], worlds: Sequence[WorldUsage]) -> AiServiceRow:

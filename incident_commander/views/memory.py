@@ -8,6 +8,7 @@ from ..domain.memory import Cause, Memory, Proof, Tried
 from ..domain.operator import World
 from ..domain.plan import Action
 from ..domain.texts import wording as text
+from ..domain.texts.messages import some_of
 from ..response.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
@@ -23,6 +24,7 @@ class PatternRow(Value):
     answer: str
     count: int
     success: str
+    acted: bool
 
 
 class ReliabilityRow(Value):
@@ -48,6 +50,7 @@ class MemoryRow(Value):
     """One remembered incident."""
 
     incident: str
+    title: str
     cause: str
     answer: str
     correction: str
@@ -100,6 +103,7 @@ def _pattern(pattern: Pattern) -> PatternRow:
         cause=cause_text(pattern.cause),
         answer=_answer(pattern.tried),
         count=pattern.count,
+        acted=pattern.tried is not None,
         success=f"worked in {pattern.proven} of {decided}" if decided else "unknown whether it worked",
     )
 
@@ -126,8 +130,10 @@ def _window(each: Calibration) -> CalibrationRow:
 def _incident(memory: Memory) -> MemoryRow:
     remembered, said = memory.remembered, memory.correction
     answer = _answer(remembered.tried)
+    when = "" if remembered.run else f", {remembered.outcome.ended_at:%d %b %H:%M} UTC"
     return MemoryRow(
         incident=remembered.id,
+        title=f"{some_of(remembered.outcome.services, 3) or 'No service'}{when}",
         cause=cause_text(remembered.leading) if remembered.leading else "No cause was found",
         answer=f"{answer}: {PROOF_WORDS[remembered.proof]}" if remembered.tried else answer,
         correction=f"{cause_text(said.cause)}, says {said.by}: {said.reason}" if said else "",
@@ -140,4 +146,4 @@ def cause_text(cause: Cause | None) -> str:
 
 
 def _answer(tried: Tried | None) -> str:
-    return text.action_text(Action(name=tried.action, target=tried.target) if tried else None)
+    return text.action_text(Action(name=tried.action, target=tried.target)) if tried else "No action was taken"

@@ -51,7 +51,7 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     expect(page.locator("[data-agent=diagnosis]")).to_contain_text("Root cause")
     expect(page.locator("[data-agent=resolution]")).to_contain_text("Applied")
     expect(page.locator("#vote[data-state=reached]")).to_contain_text("Practice")
-    expect(page.locator("[data-figure=mttr]")).to_contain_text("Practice: ")
+    expect(page.locator("[data-figure=handled]")).to_contain_text("Practice1")
     expect(page.locator("#tiles .chip")).to_have_text(["Local"] * 4)
 
     # A busy machine may put several steps into one update, so not every step has to be seen.

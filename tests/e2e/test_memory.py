@@ -37,7 +37,7 @@ def test_what_an_incident_taught_is_shown_corrected_and_forgotten(server: Server
         expect(shown).to_contain_text("Practice")
         expect(shown.locator(f"[data-incident='{incident}']")).to_be_visible()
         expect(shown).to_contain_text("worked in")
-    expect(watching.locator(f"#memory [data-incident='{incident}']")).to_contain_text("Sign in")
+    expect(watching.locator("#memory")).to_contain_text("Sign in")
     sign_in(acting)
     row = acting.locator(f"#memory [data-incident='{incident}']")
     row.get_by_text("Correct or remove", exact=True).click()

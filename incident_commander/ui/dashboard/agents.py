@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ...domain.ballot import AgentName
-from ...views.board import AGENT_RUNS, AgentRow
+from ...views.board import AgentRow
 from ...views.dashboard.cards import AgentCard, IncidentLink
 from ...views.pages.address import INCIDENTS
 from ..components.badges import chip
@@ -43,7 +43,8 @@ def agents_tab() -> rx.Component:
             "Recent runs",
             rx.el.p(
                 "Five of the six agents vote. Verification does not, because it judges the result of their decision. "
-                f"The table covers the last {AGENT_RUNS} analyses and votes, in real and practice incidents.",
+                "The table covers recent analyses and votes of ",
+                rx.cond(LiveState.only_practice, "practice incidents.", "real incidents."),
                 class_name="muted",
             ),
             scrollable(table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"),
@@ -86,12 +87,13 @@ def _card(card: AgentCard) -> rx.Component:
             rx.el.p(
                 rx.el.span(card.state_text, class_name="agent-status"),
                 rx.cond(card.confidence != "", rx.el.span(card.confidence, " confidence", class_name="confidence")),
+                rx.cond(card.setup != "", rx.el.span(rx.el.a("Set up ", card.setup, href=f"/ops/setup#{card.setup}"))),
                 rx.cond(card.faulty, rx.el.span("Fault injected", class_name="agent-fault")),
             ),
             class_name="agent-head",
         ),
         rx.el.div(
-            rx.el.p(card.finding, title=card.finding, class_name="agent-finding"),
+            rx.el.p(card.finding, title=card.finding, data_of=card.name, class_name="agent-finding"),
             incident_link(card.incident),
             class_name="agent-body",
         ),

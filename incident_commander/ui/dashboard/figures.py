@@ -11,7 +11,7 @@ _RESULTS = f"{PATHS['automation']}?tab=results&window={WINDOW}"
 
 
 def figures_strip() -> rx.Component:
-    """The figures of real incidents. Those of practice incidents are on a line of their own."""
+    """The figures of real incidents. Until there is one, those of practice incidents, labelled as such."""
     health = LiveState.health_summary
     return rx.el.section(
         rx.el.ul(
@@ -34,16 +34,16 @@ def figures_strip() -> rx.Component:
 
 def _figure(figure: KeyFigure) -> rx.Component:
     known = figure.value != ""
-    label = (figure.label, rx.el.span(f"{DAYS} days", class_name="key-period"))
+    label = (figure.label, rx.el.span(rx.cond(figure.practice, "Practice", f"{DAYS} days"), class_name="key-period"))
     return rx.el.li(
         # Viewers who are limited to some services get no health, and cannot open the results either.
         rx.el.h3(rx.cond(LiveState.health_summary.state != "", rx.el.a(*label, href=_RESULTS), rx.el.span(*label))),
         rx.el.p(rx.cond(known, figure.value, "No data yet"), class_name="key-value", data_known=known),
         rx.el.span(rx.foreach(figure.days, _bar), class_name="key-days", aria_hidden="true"),
         rx.el.p(figure.note, class_name="key-change", data_tone=figure.tone),
-        rx.el.p(rx.cond(figure.practice != "", f"Practice: {figure.practice}", ""), class_name="key-practice"),
         title=figure.meaning,
         data_figure=figure.key,
+        data_practice=figure.practice,
         key=figure.key,
     )
 

@@ -14,18 +14,25 @@ from .vote import vote
 
 
 def dashboard() -> rx.Component:
-    """The incidents with the demo below them, the agents with their vote, the key figures, and the tiles."""
+    """The incidents, the agents with their vote, the demo, the key figures, and the tiles."""
     return rx.el.div(
-        rx.el.div(
-            incident_list(PATHS["list"], _first_choices()),
-            rx.el.div(demo_panel(), class_name="dashboard-demo"),
-            rx.cond(LiveState.only_practice, _next_step()),
-            class_name="dashboard-main",
-        ),
+        incident_list(PATHS["list"], _first_choices()),
         rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
+        rx.el.div(demo_panel(), class_name="dashboard-demo"),
         figures_strip(),
         tiles(),
         class_name="dashboard",
+        data_new=LiveState.only_practice,
+    )
+
+
+def dashboard_buttons() -> rx.Component:
+    """The buttons next to the page's title."""
+    return rx.el.div(
+        rx.el.button(icon("bell"), "Notify me here", type="button", class_name="quiet-button", data_notify=""),
+        rx.cond(LiveState.only_practice, _connect()),
+        rx.cond(LiveState.tiles, demo_button("secondary")),
+        class_name="buttons",
     )
 
 
@@ -42,21 +49,17 @@ def _first_choices() -> rx.Component:
             "plug",
             "Bring your own incidents",
             "Send alerts from Alertmanager, Prometheus, CloudWatch or Grafana. Related alerts become one incident.",
-            rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+            _connect(),
         ),
         id="first-choices",
         aria_label="There are no incidents yet",
     )
     own = rx.el.p("Your services have had no incidents.", class_name="panel empty")
-    return rx.cond(LiveState.health_summary.state != "", choices, own)
+    return rx.cond(LiveState.tiles, choices, own)
 
 
-def _next_step() -> rx.Component:
-    return rx.el.div(
-        rx.el.p("No real alert has arrived yet."),
-        rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
-        class_name="dashboard-next",
-    )
+def _connect() -> rx.Component:
+    return rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary")
 
 
 def _choice(sign: str, title: str, explanation: str, button: rx.Component) -> rx.Component:

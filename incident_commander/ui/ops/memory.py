@@ -9,7 +9,7 @@ from ...domain.texts.wording import sentence
 from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
 from ...views.pages.address import INCIDENTS
 from ..components.badges import chip
-from ..components.operator import choice, control_form, for_operators, hidden, outcome, reason, submit
+from ..components.operator import choice, control_form, for_operators, hidden, may, outcome, reason, submit
 from ..components.panels import placeholder, table
 from .ai import memory_of_aws
 from .memory_state import NOTHING, MemoryState
@@ -27,6 +27,7 @@ def memory() -> rx.Component:
             class_name="muted",
         ),
         rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), placeholder(4)),
+        for_operators(to="correct or remove incidents", right="administer"),
         outcome("memory"),
         memory_of_aws(),
         id="memory",
@@ -86,7 +87,8 @@ def _part(title: str, meaning: str, shown: rx.Var[list[object]] | object, conten
 
 def _pattern(row: PatternRow) -> rx.Component:
     return rx.el.li(
-        rx.el.strong(row.cause, " (", row.count, ")"), rx.el.p(row.answer, ": ", row.success, class_name="muted")
+        rx.el.strong(row.cause, " (", row.count, ")"),
+        rx.el.p(row.answer, rx.cond(row.acted, f": {row.success}", ""), class_name="muted"),
     )
 
 
@@ -102,10 +104,11 @@ def _calibration(row: CalibrationRow) -> rx.Component:
 
 def _incident(row: MemoryRow) -> rx.Component:
     return rx.el.li(
-        rx.el.p(rx.el.a(row.cause, href=f"{INCIDENTS}{row.incident}")),
-        rx.el.p(row.answer, class_name="muted"),
+        rx.el.p(rx.el.a(row.title, href=f"{INCIDENTS}{row.incident}")),
+        rx.el.p(row.cause, ". ", row.answer, ".", class_name="muted"),
         rx.cond(row.correction != "", rx.el.p("Corrected: ", row.correction, class_name="memory-correction")),
-        for_operators(
+        rx.cond(
+            may("administer"),
             rx.el.details(
                 rx.el.summary("Correct or remove"),
                 control_form(
@@ -125,8 +128,6 @@ def _incident(row: MemoryRow) -> rx.Component:
                     on_submit=MemoryState.forget,
                 ),
             ),
-            to="correct or remove it",
-            right="administer",
         ),
         key=row.incident,
         data_incident=row.incident,

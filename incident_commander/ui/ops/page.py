@@ -4,14 +4,12 @@ import reflex as rx
 
 from ...views.pages.address import PATHS, TABS
 from ..components.badges import chip
-from ..components.icons import icon
 from ..components.panels import empty, tabs
 from ..dashboard.agents import agents_tab
-from ..dashboard.layout import dashboard
+from ..dashboard.layout import dashboard, dashboard_buttons
 from . import board, controls
 from .ai import ai
 from .backtest import backtest, shadow
-from .demo import demo_button
 from .frame import live_page, page_title
 from .incident_list import incident_list
 from .memory import memory
@@ -22,15 +20,17 @@ from .state import LiveState
 
 def ops() -> rx.Component:
     """The dashboard: the incidents, and the agents at work."""
-    notify = rx.el.button(icon("bell"), "Notify me here", type="button", class_name="quiet-button", data_notify="")
-    buttons = rx.el.div(notify, rx.cond(LiveState.tiles, demo_button("secondary")), class_name="buttons")
-    return live_page(PATHS["list"], page_title("Operations", buttons), dashboard())
+    return live_page(PATHS["list"], page_title("Operations", dashboard_buttons()), dashboard())
 
 
 def automation() -> rx.Component:
     """How far the agents may go, and how well they do."""
     real = LiveState.real_actions
-    blocked = rx.el.p(chip("No actions on real systems"), rx.el.a(real.blocked, href=real.href), class_name="row-line")
+    blocked = rx.el.p(
+        chip("No actions on real systems"),
+        rx.el.span(real.blocked, " ", rx.el.a("Change this", href=real.href), class_name="muted"),
+        class_name="row-line",
+    )
     state = rx.cond(
         LiveState.kill_switch.on,
         chip("Actions stopped", "unmet", "status"),

@@ -11,7 +11,7 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from .findings import Finding, finding_of
 
-CardState = Literal["idle", "waiting", "working", "done", "failed", "quarantined"]
+CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined"]
 
 OWN_STAGES: dict[AgentName, tuple[Stage, ...]] = {
     "detection": ("detect",),
@@ -57,6 +57,7 @@ class AgentCard(Value):
     Attributes:
         finding: What it found or is doing; its job if there is neither.
         confidence: In the finding, as a percentage; empty if it is not known.
+        setup: The step of the set-up that the agent lacked; empty if none.
         shown: Whether this is the card that a phone has room for: the one that works, or else the diagnosis.
         faulty: Whether a fault is injected into it for real incidents.
     """
@@ -66,6 +67,7 @@ class AgentCard(Value):
     state_text: str
     finding: str
     confidence: str = ""
+    setup: str = ""
     incident: IncidentLink = IncidentLink()
     shown: bool = False
     faulty: bool = False
@@ -107,7 +109,7 @@ def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[
         return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."), running[0])
     for record in (*running[:1], *records):
         if found := finding_of(name, record.newest_investigation):
-            return _with(name, "failed" if found.failed else "done", found, record)
+            return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)
     return _with(name, "idle", Finding(f"{text.AGENT_WORK[name]}."))
 
 
@@ -120,7 +122,8 @@ def _with(name: AgentName, state: CardState, found: Finding, record: IncidentRec
     return AgentCard(
         name=name,
         state=state,
-        state_text=text.sentence(state),
+        state_text=found.shortfall or text.sentence(state),
+        setup=found.setup,
         finding=shorten(found.text, FINDING_LENGTH, placeholder="…"),
         confidence="" if found.confidence is None else text.share(found.confidence),
         incident=IncidentLink.to(record.incident) if record else IncidentLink(),

@@ -12,10 +12,18 @@ from ...domain.texts.messages import some_of
 
 
 class Finding(NamedTuple):
-    """A sentence, and the agent's confidence in it in [0, 1]; None if the agent had nothing to go on."""
+    """What an agent found, in a sentence.
+
+    Attributes:
+        confidence: In [0, 1]; None if the agent had nothing to go on.
+        shortfall: In a word or two, why its work did not help; empty if it did.
+        setup: The step of the set-up that would change that; empty if none would.
+    """
 
     text: str
     confidence: float | None = None
+    shortfall: str = ""
+    setup: str = ""
     failed: bool = False
 
 
@@ -24,7 +32,10 @@ def finding_of(name: AgentName, record: IncidentRecord) -> Finding | None:
     runs = _runs(name, record)
     if runs and runs[-1].error:
         return Finding(f"Its last run failed: {runs[-1].error}", failed=True)
-    return _READERS[name](record)
+    found = _READERS[name](record)
+    if found and found.confidence is None and name in _BLIND and runs and not runs[0].inputs.get("metric series"):
+        return Finding(_BLIND[name], shortfall="No data", setup="metrics")
+    return found
 
 
 def _detection(record: IncidentRecord) -> Finding | None:
@@ -42,9 +53,7 @@ def _diagnosis(record: IncidentRecord) -> Finding | None:
         return None
     if cause := diagnosis.cause:
         return Finding(f"Root cause: {cause_words(cause)}.", cause.probability)
-    if any(run.inputs.get("metric series") for run in _runs("diagnosis", record)):
-        return Finding("The evidence does not identify a root cause.")
-    return Finding("No metrics were available, so no cause was found.")
+    return Finding("The evidence does not identify a root cause.", shortfall="Not sure")
 
 
 def _prediction(record: IncidentRecord) -> Finding | None:
@@ -61,21 +70,21 @@ def _resolution(record: IncidentRecord) -> Finding | None:
     if record.latest("plans.proposed") is None:
         return None
     if record.latest("rollback.received"):
-        return Finding("The fix did not work, so a rollback was run.")
-    confidence = None if record.order else _confidence("resolution", record)
+        return Finding("The fix did not work, so a rollback was run.", shortfall="No fix")
     if (receipt := record.receipt) and receipt.applied:
-        return Finding(f"Applied: {text.action_text(receipt.action)}.", confidence)
+        return Finding(f"Applied: {text.action_text(receipt.action)}.")
     if not (fixes := [plan for plan in record.plans if plan.action]):
-        return Finding("No available action would help.")
-    chosen = record.chosen
-    return Finding(f"Proposed: {text.plan_text(chosen if chosen and chosen.action else fixes[0])}.", confidence)
+        return Finding("No available action would help.", shortfall="No fix")
+    proposed = f"Proposed: {text.plan_text(fixes[0])}." if len(fixes) == 1 else f"Proposed {len(fixes)} possible fixes."
+    return Finding(proposed, _confidence("resolution", record))
 
 
 def _verification(record: IncidentRecord) -> Finding | None:
     if not (outcomes := record.check_outcomes):
         return None
     passed = sum(each.met for each in outcomes)
-    return Finding(f"{passed} of {text.counted(len(record.checks) or len(outcomes), 'check')} passed.")
+    checks = text.counted(len(record.checks) or len(outcomes), "check")
+    return Finding(f"{passed} of {checks} passed.", shortfall="Not met" if passed < len(outcomes) else "")
 
 
 def _communication(record: IncidentRecord) -> Finding | None:
@@ -88,7 +97,11 @@ def _communication(record: IncidentRecord) -> Finding | None:
         return Finding(f"Sent an update to {text.counted(len(update.delivered_to), 'channel')}.")
     if update.failures:
         return Finding("The last update could not be delivered.", failed=True)
-    return Finding("Added an update to the timeline. Nobody was notified.")
+    if record.incident.practice_run:
+        return Finding("Added an update to the timeline.")
+    return Finding(
+        "No channel received the update, so nobody was notified.", shortfall="Not sent", setup="notifications"
+    )
 
 
 def _runs(name: AgentName, record: IncidentRecord) -> list[AgentRun]:
@@ -100,6 +113,11 @@ def _confidence(name: AgentName, record: IncidentRecord) -> float | None:
     return next((run.confidence for run in reversed(_runs(name, record)) if run.stage != "deliberate"), None)
 
 
+_BLIND: dict[AgentName, str] = {
+    "detection": "There were no metrics to examine.",
+    "diagnosis": "There were no metrics, so no cause could be found.",
+    "prediction": "There were no metrics to predict from.",
+}
 _READERS: dict[AgentName, Callable[[IncidentRecord], Finding | None]] = {
     "detection": _detection,
     "diagnosis": _diagnosis,

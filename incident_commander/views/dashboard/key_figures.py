@@ -11,26 +11,26 @@ from ..results import trend_rows
 DAYS = 7
 WINDOW = f"{DAYS}d"
 LABELS = {
-    "mttr": "MTTR",
-    "handled": "Incidents handled",
-    "prevented": "Prevented",
-    "cost_avoided": "Cost saved",
-    "efficiency": "Fixed automatically",
+    "mttr": ("MTTR", "Mean time to resolve"),
+    "handled": ("Incidents handled", "Resolved or closed"),
+    "prevented": ("Prevented", "Predicted problems avoided"),
+    "cost_avoided": ("Cost saved", "Compared with an engineer"),
+    "efficiency": ("Fixed automatically", "Without a person's help"),
 }
-"""By the keys of business/figures.py."""
-_WITHOUT_DATA = {"prevented": "Measured only in practice", "handled": "No real incidents"}
+"""The name and the short definition of each figure, by the keys of business/figures.py."""
+_WITHOUT_DATA = {"prevented": "Measured only in practice"}
 """Shorter than the figure's own note."""
 
 
 class KeyFigure(Value):
-    """One figure of the real incidents.
+    """One figure, of real incidents unless `practice` is set.
 
     Attributes:
         value: Empty without data.
-        note: The change against the period before, or why there is no data.
+        note: The change against the period before, why there is no data, or else the short definition.
+        meaning: The full definition.
         tone: That of a `TrendRow`.
         days: The value of each day as a percentage of the highest, oldest first; 0 for a day without data.
-        practice: The same figure of the practice incidents; empty without data.
     """
 
     key: str
@@ -40,29 +40,25 @@ class KeyFigure(Value):
     meaning: str = ""
     tone: str = "neutral"
     days: tuple[int, ...] = ()
-    practice: str = ""
+    practice: bool = False
 
 
 async def key_figures(
-    results: LedgerResults, now: datetime, within: tuple[str, ...] | None = None
+    results: LedgerResults, now: datetime, within: tuple[str, ...] | None = None, *, practice: bool = False
 ) -> tuple[KeyFigure, ...]:
-    """The key figures of all incidents, or of the real incidents of some services."""
+    """The key figures of the real incidents of some or all services, or those of the practice incidents."""
     trend = await results.trend(period_of(WINDOW, now), now, within=within)
-    real, practice = trend_rows(trend), trend_rows(trend, practice=True)
-    practised = within is None and trend.results.practice.incidents > trend.results.practice.open
+    rows, counted = trend_rows(trend, practice=practice), trend.results.practice if practice else trend.results.live
+    has_data = counted.incidents > (counted.open if practice else 0)
     found = []
-    for key, label in LABELS.items():
-        row = real[key]
-        figure = KeyFigure(
-            key=key,
-            label=label,
-            note=_WITHOUT_DATA.get(key, row.note.removesuffix(".")),
-            meaning=row.note,
-            practice=practice[key].text if practised and practice[key].known else "",
-        )
-        if row.known and trend.results.live.incidents:
-            change = f"{row.change} from the week before" if row.change else "No earlier week to compare"
-            figure = figure.updated({"value": row.text, "note": change, "tone": row.tone, "days": _bars(row.history)})
+    for key, (label, definition) in LABELS.items():
+        row = rows[key]
+        figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
+        if has_data and row.known:
+            note = f"{row.change} from the prior week" if row.change else definition
+            figure = figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})
+        elif has_data and not practice:
+            figure = figure.updated({"note": _WITHOUT_DATA.get(key, row.note.removesuffix("."))})
         found.append(figure)
     return tuple(found)
 

@@ -124,7 +124,7 @@ class Dashboard:
         usage, learned = await operations.usage.report(), await operations.memory.learned()
         work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
         return OpsView(
-            key_figures=await key_figures(operations.results, now),
+            key_figures=await key_figures(operations.results, now, practice=not real),
             only_practice=not real,
             tiles=ai_tiles(work),
             health_summary=health_summary(await operations.health()),

@@ -9,11 +9,9 @@ from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ..decision import QuorumView, VoteRow, count_view, quorum_view
-from .cards import FINDING_LENGTH, IncidentLink, is_running
+from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
 
-_BALLOTS = {
-    "for": "Agrees", "other": "Disagrees", "abstained": "Abstained", "rejected": "Not counted", "missing": "No vote",
-}  # fmt: skip
+_BALLOTS = {"for": "Agrees", "abstained": "Abstained", "rejected": "Not counted", "missing": "No vote"}
 
 
 class BallotCell(Value):
@@ -42,7 +40,7 @@ def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
     if not voted:
         return VoteView(
             plan="The agents have not voted yet.",
-            outcome=f"A fix needs {rule.required} of {rule.n} votes.",
+            outcome=f"A fix needs {rule.required} of {rule.n} votes",
             ballots=tuple(BallotCell(voter=voter, state="none", text="") for voter in VOTERS),
         )
     record = max(voted, key=_recency)
@@ -82,4 +80,5 @@ def _cell(row: VoteRow, quorum: QuorumView, confidence: float | None) -> BallotC
     if row.state == "missing" and quorum.state == "voting":
         return BallotCell(voter=row.voter, state="pending", text="Voting")
     known = text.share(confidence) if confidence is not None and row.state in ("for", "other") else ""
-    return BallotCell(voter=row.voter, state=row.state, text=_BALLOTS[row.state], confidence=known)
+    said = f"Prefers: {shorten(row.choice, TITLE_LENGTH)}" if row.state == "other" else _BALLOTS[row.state]
+    return BallotCell(voter=row.voter, state=row.state, text=said, confidence=known)

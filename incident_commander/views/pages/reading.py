@@ -167,9 +167,11 @@ class Pages:
             case "agents":
                 async with operations.database.read() as unit:
                     events = await unit.ledger.recent("agent.ran", AGENT_RUNS)
-                runs = [AgentRun.model_validate(event.payload) for event in events]
-                cards = (await self.dashboard()).cards
-                return OpsView(cards=cards, agents=tuple(agent_row(card.name, runs) for card in cards))
+                shown = await self.dashboard()
+                own = (event for event in events if (event.clock == "simulated") == shown.only_practice)
+                runs = [AgentRun.model_validate(event.payload) for event in own]
+                agents = tuple(agent_row(card.name, runs) for card in shown.cards)
+                return OpsView(cards=shown.cards, only_practice=shown.only_practice, agents=agents)
             case "memory":
                 return OpsView(memory=memory_views(await operations.memory.learned())) | await self._automation("ai")
             case "ai":

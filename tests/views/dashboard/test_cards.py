@@ -87,7 +87,7 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
     ]
     detection, diagnosis, prediction, *_ = cards = agent_cards([record(happened)], quarantined=["prediction"])
     assert (detection.state, detection.finding) == ("failed", "Its last run failed: out of memory")
-    assert diagnosis.finding == "No metrics were available, so no cause was found."
+    assert (diagnosis.state, diagnosis.state_text, diagnosis.setup) == ("incomplete", "No data", "metrics")
     assert prediction.state == "quarantined"
     assert {card.confidence for card in cards} == {""}
 

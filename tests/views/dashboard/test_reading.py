@@ -1,7 +1,7 @@
 """The dashboard over a real database: who sees what, what it costs, and Reset agents."""
 
 from dataclasses import replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from unittest.mock import AsyncMock, Mock, patch
 
 import pytest
@@ -90,7 +90,7 @@ async def test_alerts_cost_few_queries_and_totals_are_read_when_an_incident_ends
 async def test_key_figures_are_those_of_the_results_with_their_trend_and_without_practice(team):
     database, now = team.commander.database, ledgers.START + timedelta(hours=5)
     assert {(each.value, each.practice, each.days) for each in await key_figures(LedgerResults(database), now)} == {
-        ("", "", ())
+        ("", False, ())
     }
     await ledgers.write(
         database,
@@ -103,7 +103,9 @@ async def test_key_figures_are_those_of_the_results_with_their_trend_and_without
     found = {each.key: each for each in await key_figures(results, now)}
     mttr = found["mttr"]
     assert (await results.of(period_of("7d", now))).live.figures["mttr"].value == 15 * 60
-    assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "Down 50% from the week before", "better")
+    assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "Down 50% from the prior week", "better")
+    practice = await key_figures(results, datetime.now(UTC), practice=True)
+    assert [(each.value, each.practice) for each in practice[:2]] == [("7 min", True), ("1", True)]
     assert mttr.days == (0, 0, 0, 0, 0, 100, 50)
     assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "neutral", "")
 
