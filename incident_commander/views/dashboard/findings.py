@@ -99,9 +99,7 @@ def _communication(record: IncidentRecord) -> Finding | None:
         return Finding("The last update could not be delivered.", failed=True)
     if record.incident.practice_run:
         return Finding("Added an update to the timeline.")
-    return Finding(
-        "No channel received the update, so nobody was notified.", shortfall="Not sent", setup="notifications"
-    )
+    return Finding("Nobody was notified of the last update.", shortfall="Not sent", setup="notifications")
 
 
 def _runs(name: AgentName, record: IncidentRecord) -> list[AgentRun]:

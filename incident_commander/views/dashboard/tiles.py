@@ -144,7 +144,7 @@ def _memory(work: AiWork) -> Tile:
     aws, world, rows = _of_aws("memory", work, "Agent memory")
     tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
     if (learned := _learned(work)) is None:
-        return tile.updated({"note": "It fills as incidents end."})
+        return tile.updated({"note": "Ended incidents are stored here."})
     worked = sum(each.proven for each in learned.patterns)
     tried = worked + sum(each.refuted for each in learned.patterns)
     stored = sum(row.calls - row.failed for row in rows if row.task == "remember")

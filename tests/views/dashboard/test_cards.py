@@ -50,7 +50,7 @@ def moments():
 
 def test_before_any_incident_six_agents_are_idle_and_have_no_confidence():
     assert [(card.state, card.confidence, card.incident.id) for card in agent_cards([])] == [("idle", "", "")] * 6
-    assert vote_view([], story.RULE).outcome == "A fix needs 4 of 5 votes."
+    assert vote_view([], story.RULE).outcome == "A fix needs 4 of 5 votes"
 
 
 def test_the_agents_work_one_after_another_and_wait_for_their_turn():
