@@ -8,7 +8,8 @@ const COPIED_MS = 3000;
 export function Sharing({ ready, query, seconds, playing, presenting, onPresent }) {
   const [copied, setCopied] = useState(false);
   const written = useRef(0);
-  const path = `${PAGE}?${query}${seconds ? `&at=${Math.ceil(seconds)}` : ""}${presenting ? "&present=1" : ""}`;
+  const at = seconds === null ? "" : `&at=${Math.ceil(seconds)}`;
+  const path = `${PAGE}?${query}${at}${presenting ? "&present=1" : ""}`;
 
   useEffect(() => {
     if (!ready || !query) return undefined;

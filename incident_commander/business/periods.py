@@ -7,6 +7,8 @@ from ..domain.base import UtcDatetime, Value
 
 ALL = "all"
 EXAMPLES = "all, 7d, week, last-month, 2026-W47, 2026-11, 2026-Q4, 2026-11-23 or 2026-11-01..2026-11-15"
+NAMED_KINDS = {"week": r"\d+-W\d+", "month": r"\d+-\d+", "quarter": r"\d+-Q\d"}
+"""The form of the name of each kind of calendar period."""
 _DAY = timedelta(days=1)
 _YEARS = range(1970, 2200)
 
@@ -39,13 +41,13 @@ class Period(Value):
         if self.start.time() != time.min or self.end.time() != time.min:
             return f"{self.start:%Y-%m-%d %H:%M:%S} to {self.end:%Y-%m-%d %H:%M:%S} UTC"
         days = (f"{day.day} {day:%b %Y}" for day in (self.start, self.end - _DAY))
-        return f"{' to '.join(dict.fromkeys(days))}, UTC"
+        return f"{' to '.join(dict.fromkeys(days))} (UTC)"
 
     def before(self) -> "Period | None":
         """The week, month or quarter before it, or else the same length of time; None for `all`."""
         if self.start is None or (self.start - (self.end - self.start)).year <= _YEARS.start:
             return None
-        for kind, form in (("week", r"\d+-W\d+"), ("month", r"\d+-\d+"), ("quarter", r"\d+-Q\d")):
+        for kind, form in NAMED_KINDS.items():
             if re.fullmatch(form, self.name):
                 return period_of(kind, self.start - _DAY)
         return _between(self.start - (self.end - self.start), self.start)

@@ -60,6 +60,7 @@ def app_of(
             "/memory.css",
             "/ai.css",
             "/charts.css",
+            "/results.css",
             "/demo.css",
             "/practice.css",
             "/transparency.css",

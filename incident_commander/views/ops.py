@@ -10,7 +10,7 @@ from ..response.people.action_items import ActionItem
 from .ai import AiView
 from .alerts import AlertRow, AlertsView, RuleRow
 from .backtest import BacktestView, ReportView
-from .board import AgentRow, FigureRow
+from .board import AgentRow
 from .charts import ChartView
 from .dashboard.cards import AgentCard
 from .dashboard.health import HealthSummary
@@ -43,8 +43,9 @@ from .pages.now import AnswersView
 from .pages.topology import TopologyView
 from .real_actions import RealActions
 from .reports.figure import Figure
-from .results import BudgetRow, ExecutiveView, PeriodView
+from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
 from .timeline import TimelineRow
+from .trend_plots import BarPlot
 
 
 class AboutView(Value):
@@ -157,8 +158,9 @@ class OpsView(Value):
 
     real_actions: RealActions = RealActions()
     agents: tuple[AgentRow, ...] = ()
-    figures: tuple[FigureRow, ...] = ()
-    practice_figures: tuple[FigureRow, ...] = ()
+    figures: tuple[TrendRow, ...] = ()
+    practice_figures: tuple[TrendRow, ...] = ()
+    trend_plots: tuple[BarPlot, ...] = ()
     budgets: tuple[BudgetRow, ...] = ()
     period: PeriodView = PeriodView()
     executive: ExecutiveView = ExecutiveView()

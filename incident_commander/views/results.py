@@ -1,12 +1,15 @@
 """The figures of a period with their trends, its error budgets, and the choice of the period, as rows."""
 
+import re
 from typing import Literal
 
+from ..business.periods import NAMED_KINDS
 from ..business.results import ErrorBudget, Trend
 from ..domain.base import Value
 from ..domain.provenance import Figure
 from ..domain.texts import wording as text
 from .board import FigureRow, figure_row
+from .trend_plots import BarPlot
 
 ARCHIVED = "Archived incidents are not included."
 BUDGETS_COUNT = "Budgets are in minutes of total outage. Open incidents are not included."
@@ -50,6 +53,8 @@ class PeriodView(Value):
         name: The same period on any day.
         problem: Why the address names no period; then nothing else is shown.
         note: What the reader must know about its figures.
+        estimate: `1` if the reader asked for amounts from default prices; else empty.
+        estimate_href: The same page with the other choice; empty if that would change nothing.
     """
 
     written: str = ""
@@ -57,6 +62,8 @@ class PeriodView(Value):
     text: str = ""
     problem: str = ""
     note: str = ""
+    estimate: str = ""
+    estimate_href: str = ""
 
 
 class VersionLink(Value):
@@ -68,13 +75,29 @@ class VersionLink(Value):
 
 
 class ExecutiveView(Value):
-    """A report as HTML, in which all outside text is escaped, and as Markdown to edit. `revision` counts its edits."""
+    """A report as HTML, in which all outside text is escaped, and as Markdown to edit. `revision` counts its edits.
+
+    The plots stand between `html` and `html_below`.
+    """
 
     markdown: str = ""
     html: str = ""
+    plots: tuple[BarPlot, ...] = ()
+    html_below: str = ""
     query: str = ""
     revision: int = 0
+    is_edited: bool = False
     versions: tuple[VersionLink, ...] = ()
+
+
+def period_text(trend: Trend) -> str:
+    """Return what the reader must know about a period: whether it is over, and what it is compared with."""
+    period = trend.results.period
+    kind = next((kind for kind, form in NAMED_KINDS.items() if re.fullmatch(form, period.name)), None)
+    said = f"{text.sentence(kind)} to date." if kind and trend.to_date else ""
+    if trend.before and trend.before.live.incidents:
+        said += f" Changes are compared with {trend.before.period.text}."
+    return f"{said} {ARCHIVED if trend.results.archived else ''}".strip()
 
 
 def trend_rows(trend: Trend, *, practice: bool = False) -> dict[str, TrendRow]:
@@ -102,7 +125,7 @@ def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
         return row.updated({"change": "No change"})
     if figure.unit == "ratio":
         size = text.counted(max(1, round(abs(difference) * 100)), "point")
-    elif figure.unit == "count" or earlier.value <= 0:
+    elif figure.unit == "count" or earlier.value <= 0 or difference > 3 * earlier.value:  # 2,000% is hard to read
         size = text.whole_usd(abs(difference)) if figure.unit == "USD" else text.quantity(abs(difference), figure.unit)
     else:
         size = f"{max(0.01, abs(difference) / earlier.value):,.0%}"

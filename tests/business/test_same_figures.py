@@ -7,7 +7,6 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from incident_commander.agents.communication import postmortem
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults, Results
 from incident_commander.domain.event import NewEvent
@@ -56,7 +55,7 @@ async def tab(served: Served, name: str, window: str, **more: str) -> OpsView:
 def reported(markdown: str, section: str) -> dict[str, str]:
     """The first table of a section, as its first two columns."""
     table = re.search(r"(\|.*\n)+", markdown.split(f"## {section}\n")[1])[0]
-    return dict(line.split(" | ")[:2] for line in table.replace("\n| ", "\n").splitlines()[2:])
+    return dict(line.removesuffix(" |").split(" | ")[:2] for line in table.replace("\n| ", "\n").splitlines()[2:])
 
 
 @pytest.mark.parametrize("window", ["all", "2026-11", "2026-W44"])
@@ -71,7 +70,10 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
     assert api.live.incidents
     assert (await tab(served, "report", window)).executive.markdown == report
 
-    for name, section, rows in (("live", "Figures", page.figures), ("practice", "Practice", page.practice_figures)):
+    in_report = reported(report, "Key figures")
+    assert set(in_report.values()) <= {row.text for row in page.figures if row.known}
+    assert in_report["Mean time to resolve (MTTR)"] == next(row.text for row in page.figures if row.key == "mttr")
+    for name, rows in (("live", page.figures), ("practice", page.practice_figures)):
         found = getattr(api, name)
         if not found.incidents:
             continue
@@ -79,7 +81,6 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
         assert [row.text for row in rows if row.known] == [
             whole_usd(f.value, f.high) if f.unit == "USD" else between(f.value, f.high, f.unit) for f in known.values()
         ]
-        assert reported(report, section) == {row.name: row.text for row in rows}
         gauges = [each.value for each in samples if each.labels.get("environment") == name]
         assert sorted(gauges) == sorted(v for each in known.values() for v in (each.value, each.high) if v is not None)
 
@@ -103,29 +104,65 @@ async def test_cloudwatch_has_the_figures_of_all_time(served: Served) -> None:
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
-async def test_ops_and_the_report_have_the_figures_that_demo_shows_of_a_run(served: Served, file: Path) -> None:
+async def test_results_have_the_figures_that_demo_shows_of_a_run(served: Served, file: Path) -> None:
     recording = kept(file.name)
     fields = set(NewEvent.model_fields)
     await write(served.database, *(NewEvent(**each.model_dump(include=fields)) for each in recording.events))
     played = Played(recording, in_force(recording.assumptions, {}))
     end = played.frame(played.seconds)
-    demo = {"MTTD": end.ours.mttd, "MTTR": end.ours.mttr}
-    ops = {row.name: row.text for row in (await tab(served, "results", "all")).practice_figures}
+    demo = {"mttd": end.ours.mttd, "mttr": end.ours.mttr, "cost": end.ours.usd}
+    if recording.courses.ours.handover is None:  # else /demo adds the simulated engineer
+        demo["mtta"] = end.ours.mtta
+    ops = {row.key: row.text for row in (await tab(served, "results", "all")).practice_figures}
 
-    assert {name: ops[name] for name in demo} == {
-        name: cell.text if cell.state == "reached" else "No data" for name, cell in demo.items()
+    assert {key: ops[key] for key in demo} == {
+        key: cell.text if cell.state == "reached" else "No data" for key, cell in demo.items()
     }
-    assert ops["Cost saved"] == whole_usd(played.saved_usd_at(played.seconds))
-    assert reported((await served.client.get(REPORT, params={"window": "all"})).text, "Practice") == ops
-    if end.ours.mttr.state == "reached":
-        assert f"Time to resolve: {ops['MTTR']}" in postmortem(recording.incident, recording.events)
+    assert ops["cost_avoided"] == end.saved
+
+
+async def test_default_prices_are_shown_only_on_request_and_unmeasured_costs_never(served: Served) -> None:
+    await write(
+        served.database,
+        *incident("measured", 0, 10),
+        priced("measured", 0, 137, 427, source="industry default"),
+        *incident("unmeasured", 0, 10),
+        priced("unmeasured", 0, 0, 548_671, source="industry default", measured=0),
+    )
+    for asked in ({}, {"estimate": "1"}):
+        report = (await served.client.get(REPORT, params={"window": "2026-11", **asked})).text
+        page = await tab(served, "results", "2026-11", **asked)
+        assert (await tab(served, "report", "2026-11", **asked)).executive.markdown == report
+        assert ("an estimated **$137 to $427**" in report, "$137" in report) == (bool(asked), bool(asked))
+        assert next(row.text for row in page.figures if row.key == "cost") == ("$137 to $427" if asked else "No data")
+        assert ("estimate=1" in page.period.estimate_href) != bool(asked)
+    assert (await served.client.get("/api/results")).json()["live"]["figures"]["cost"]["high"] == 549_098
+
+
+async def test_the_report_draws_its_trend_table_also_after_an_edit(served: Served) -> None:
+    await write(served.database, *month())
+    generated = (await tab(served, "report", "2026-11")).executive
+    counts, mttr = generated.plots
+    assert (len(counts.bars), counts.bars[1].text, mttr.bars[1].text) == (
+        30,
+        "3 incidents, including 3 outages",
+        "22 min",
+    )
+    assert "MTTR (min)" not in generated.html + generated.html_below
+
+    for revision, (old, new, plots) in enumerate(
+        (("Summary", "Overview", generated.plots), ("| 0 | - |", "| x |", ()))
+    ):
+        edit = {"markdown": generated.markdown.replace(old, new), "revision": revision}
+        await served.client.post(REPORT, params={"window": "2026-11"}, json=edit, headers=ACTING)
+        assert (await tab(served, "report", "2026-11")).executive.plots == plots
 
 
 async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served) -> None:
     await write(served.database, *month())
     report = (await served.client.get(REPORT, params={"window": "2026-11"})).text
     assert "**1 incident is still open.**" in report
-    assert reported(report, "Figures")["Cost of incidents"] == "$1,235 to $5,012"
+    assert reported(report, "Key figures")["Cost of incidents"] == "$1,235 to $5,012"
     assert "| MTTR of outages | 22 min | 45 min |" in report
     html = as_html(report)
     assert html.count("&lt;img src=x&gt; | **bold** [a](https://example.com) `x` # big") == 2

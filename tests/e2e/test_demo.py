@@ -27,17 +27,20 @@ REST_SECONDS = 180.0
 WIDTHS = (390, 768, 1440, 2560)
 
 
-def test_the_page_opens_with_a_recorded_run_that_can_be_played(viewer: Viewer) -> None:
+def test_the_page_opens_with_a_finished_comparison_that_can_be_played(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    expect(page.locator("#saved")).to_have_text(re.compile(r"^-?\$[\d,.]+$"))
+    expect(page.locator("#saved")).to_have_text(re.compile(r"^\$[\d,]+$"))
     expect(page.locator(".demo-eyebrow")).to_contain_text("recorded")
-    expect(page.locator("#clock")).to_have_text("0:00")
-    expect(page.locator("#many-cases")).to_contain_text(re.compile(r"Of \d+ cases: \d+ fixed alone.*computed \d{4}-"))
-    page.get_by_role("button", name="To the end").click()
-    expect(page.locator("#ending")).not_to_contain_text("Shown at the end")
+    expect(page.locator("#comparison [data-state=running], .demo-story li:not(:visible)")).to_have_count(0)
+    expect(page.locator("#result")).to_contain_text(page.locator("#mttr-ours").inner_text())
+    expect(page.locator("main .primary")).to_have_count(1)
+    expect(page.locator("#many-cases")).to_contain_text(
+        re.compile(r"Of \d+ cases: \d+ fixed automatically.*computed \d{4}-")
+    )
+    expect(page.locator("#ending")).not_to_contain_text("shown at the end")
     page.get_by_role("button", name="Replay").click()
-    expect(page.locator("#ending")).to_contain_text("Shown at the end")
-    expect(page.locator("#clock")).not_to_have_text("0:00")
+    expect(page.locator("#ending")).to_contain_text("shown at the end")
+    expect(page.locator("#clock")).not_to_have_text("0 s")
     assert viewer.errors == []
 
 
@@ -58,15 +61,14 @@ def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
     outcomes = page.locator("#demo-predictions li")
     expect(outcomes).to_have_count(report.predictions.made)
     expect(page.locator("#demo-predictions li[data-state=hit]")).to_have_count(report.predictions.hits)
-    expect(page.locator("#ending")).to_contain_text("What was really wrong")
+    expect(page.locator("#ending")).to_contain_text("The actual root cause")
     assert viewer.errors == []
 
 
 def test_every_figure_says_where_it_comes_from(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_be_visible()
-    for cell in page.locator("#comparison tbody td").all():
-        expect(cell.locator(".provenance-kind").first).to_have_text(re.compile("simulated|assumed"))
+    expect(page.locator("#comparison")).to_contain_text("All figures are simulated")
     expect(page.locator(".demo-headline .provenance[data-kind=assumed]")).to_be_visible()
 
 
@@ -93,14 +95,14 @@ def test_the_player_pauses_steps_and_plays_again(viewer: Viewer) -> None:
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
     page.get_by_role("slider", name="Position in simulated time").fill("0")
-    expect(clock).to_have_text("0:00")
+    expect(clock).to_have_text("0 s")
     page.get_by_role("button", name="1x", exact=True).click()
     expect(page.get_by_role("button", name="1x", exact=True)).to_have_attribute("aria-pressed", "true")
-    assert clock.inner_text() == "0:00"  # nothing else that the slider sent moved it away again
-    told = page.locator("#side-ours li")
+    assert clock.inner_text() == "0 s"  # nothing else that the slider sent moved it away again
+    told = page.locator("#side-ours li:visible")
     expect(told).to_have_count(1)
     page.get_by_role("button", name="Next event").click()
-    expect(told.filter(has_text="An alarm fires")).to_be_visible()
+    expect(told.filter(has_text="An alert fires")).to_be_visible()
     stood = clock.inner_text()
     page.get_by_role("button", name="Replay").click()
     page.get_by_role("button", name="16x").click()
@@ -112,7 +114,7 @@ def test_the_player_pauses_steps_and_plays_again(viewer: Viewer) -> None:
     slider.fill(str(near_the_end))
     expect(page).to_have_url(re.compile(f"at={near_the_end}$"))
     page.get_by_role("button", name="Play", exact=True).click()
-    expect(page.locator("#player-status")).to_contain_text("The end", timeout=300_000)
+    expect(page.locator("#player-status")).to_contain_text("Finished", timeout=300_000)
     assert clock.inner_text() != stood
     expect(told.last).to_contain_text(re.compile("Resolved|person is needed|Closed|no longer affected"))
     assert viewer.errors == []
@@ -125,7 +127,7 @@ def test_a_player_that_was_clicked_many_times_pauses_at_one_click(viewer: Viewer
     replay = page.get_by_role("button", name="Replay")
     for _ in range(5):
         replay.click()
-    expect(page.locator("#clock")).not_to_have_text("0:00")
+    expect(page.locator("#clock")).not_to_have_text("0 s")
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
     stood = page.locator("#clock").inner_text()
@@ -164,9 +166,9 @@ def test_a_price_changes_what_was_saved_at_once_and_can_be_put_back(viewer: View
     page.get_by_text("Change", exact=True).click()
     page.get_by_role("button", name="To the end").click()
     saved = page.locator("#saved")
-    expect(page.locator("#player-status")).to_contain_text("The end")
+    expect(page.locator("#player-status")).to_contain_text("Finished")
     before = saved.inner_text()
-    price = page.get_by_label("A failed request costs")
+    price = page.get_by_label("Cost of a failed request")
     price.fill("2")
     expect(saved).not_to_have_text(before)
     field = page.locator("li[data-name=usd_per_failed_request]")
@@ -184,7 +186,7 @@ def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer) -> None:
     before = page.locator("#saved").inner_text()
     page.get_by_text("Change", exact=True).click()
     for wrote, why in (("-1", "negative"), ("two", "not a number"), ("", "empty"), ("1e309", "too large")):
-        page.get_by_label("A failed request costs").fill(wrote)
+        page.get_by_label("Cost of a failed request").fill(wrote)
         expect(page.locator("li[data-name=usd_per_failed_request] .problem")).to_contain_text(why)
         assert page.locator("#saved").inner_text() == before
 
@@ -194,25 +196,25 @@ def test_what_changes_the_run_is_run_again(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     page.get_by_text("Change", exact=True).click()
     page.get_by_role("button", name="To the end").click()
-    expect(page.locator("#player-status")).to_contain_text("The end")
+    expect(page.locator("#player-status")).to_contain_text("Finished")
     before = page.locator("#mtta-human").inner_text()
-    page.get_by_label("The engineer acknowledges it after another").fill("30")
+    page.get_by_label("Time to acknowledge the page").fill("30")
     expect(page.locator("#untried")).to_contain_text("does not yet use one of your changes")
     page.get_by_role("button", name="Run again with these").click()
     expect(page.locator("#demo-progress")).to_be_visible()
     expect(page.locator("#untried")).to_have_text("", timeout=RUN_MS)
     page.get_by_role("button", name="To the end").click()
-    expect(page.locator("#player-status")).to_contain_text("The end")
+    expect(page.locator("#player-status")).to_contain_text("Finished")
     expect(page.locator("#mtta-human")).not_to_have_text(before)
     assert viewer.errors == []
 
 
 def test_a_copied_link_and_a_reload_keep_the_run_the_figures_and_the_moment(viewer: Viewer) -> None:
     mine = viewer.open(f"/demo?scenario={SCENARIO}&case={SEED}&at=90&incidents=many")
-    expect(mine.locator("#clock")).to_have_text("1:30", timeout=RUN_MS)
+    expect(mine.locator("#clock")).to_have_text("1 min 30 s", timeout=RUN_MS)
     expect(mine.locator("#demo-address-problem")).to_contain_text("'many' is not a number")
-    mine.get_by_label("Your revenue an hour").fill("50,000")
-    mine.get_by_label("Your incidents a year").fill("12")
+    mine.get_by_label("Your revenue per hour").fill("50,000")
+    mine.get_by_label("Your incidents per year").fill("12")
     path = f"/demo?scenario={SCENARIO}&case={SEED}&incidents=12&revenue=50000&at=90"
     expect(mine).to_have_url(re.compile(re.escape(path) + "$"))
     mine.context.grant_permissions(["clipboard-read", "clipboard-write"])
@@ -221,14 +223,14 @@ def test_a_copied_link_and_a_reload_keep_the_run_the_figures_and_the_moment(view
     assert mine.evaluate("navigator.clipboard.readText()") == mine.url
     page = viewer.open(path)
     expect(page.locator("#yearly")).to_have_text(mine.locator("#yearly").inner_text())
-    expect(page.get_by_label("Your revenue an hour")).to_have_value("50000")
+    expect(page.get_by_label("Your revenue per hour")).to_have_value("50000")
     expect(page.get_by_label("Case number")).to_have_value(str(SEED))
     page.reload()
-    expect(page.locator("#clock")).to_have_text("1:30")
+    expect(page.locator("#clock")).to_have_text("1 min 30 s")
     expect(page.locator(".demo-eyebrow")).to_contain_text(f"case {SEED}")
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
     page.get_by_role("button", name="To the end").click()
-    expect(page.locator("#player-status")).to_contain_text("The end")
+    expect(page.locator("#player-status")).to_contain_text("Finished")
 
 
 def test_closing_the_page_ends_its_run(viewer: Viewer) -> None:

@@ -22,7 +22,7 @@ def test_the_period_is_in_the_address_and_its_report_keeps_every_version(viewer:
 
     page = viewer.open("/ops/automation?tab=report&window=2020-q1")
     report = page.locator("#report .prose")
-    expect(report).to_contain_text("There was no real incident.")
+    expect(report).to_contain_text("No incident was opened in this period.")
     sign_in(page)
     expect(press(page, "Edit").get_by_label("Markdown")).to_have_value(re.compile("^# Executive report: 1 Jan 2020"))
     press(page, "Cancel")
@@ -31,7 +31,7 @@ def test_the_period_is_in_the_address_and_its_report_keeps_every_version(viewer:
     assert axe(page) == []
 
     page.get_by_role("link", name="Generated").click()
-    expect(report).to_contain_text("There was no real incident.")
+    expect(report).to_contain_text("No incident was opened in this period.")
     with page.expect_download() as download:
         page.get_by_role("link", name="PDF").click()
     assert download.value.suggested_filename == "executive-report-2020-Q1.pdf"

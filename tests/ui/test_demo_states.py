@@ -80,12 +80,12 @@ async def run(viewer: Viewer, seed: str = "7") -> None:
     await handler(viewer.demo, "run", {"seed": seed})
 
 
-async def test_the_page_opens_with_a_recorded_run_at_its_beginning(viewer: Viewer) -> None:
+async def test_the_page_opens_with_a_finished_recorded_run(viewer: Viewer) -> None:
     assert (viewer.demo.view.origin, viewer.demo.view.seed, viewer.demo.seed) == ("recorded", "3", "3")
-    assert (viewer.player.position, viewer.demo.view.saved) == (0.0, "$120.00")
-    await handler(viewer.player, "to_the_end")
+    assert (viewer.player.position, viewer.demo.view.saved) == (1500.0, "$120")
+    assert (await opened("at=0"))[1].position == 0
     assert viewer.player.frame.ended
-    assert viewer.player.frame.saved == "$120.00"
+    assert viewer.player.frame.saved == "$120"
 
 
 async def opened(query: str) -> tuple[DemoState, PlayerState]:
@@ -100,7 +100,10 @@ async def test_a_link_to_a_recorded_case_restores_prices_and_moment_without_a_ru
     await handler(viewer.demo, "assume", "usd_per_failed_request", "0.04")
     await handler(viewer.demo, "assume", "incidents", "12")
     demo, player = await opened(f"{viewer.demo.query}&at=90&present=1")
-    assert (demo.view.saved, demo.view.yearly) == ("$240.00", "$2,880 a year, with 12 like this case")
+    assert (demo.view.saved, demo.view.yearly) == (
+        "$240",
+        "With 12 such incidents a year, that is $2,880 saved a year.",
+    )
     assert (player.position, demo.presenting, demo.address_problems, viewer.runs.asked) == (90, True, [], [])
 
 
@@ -125,7 +128,7 @@ async def test_a_link_to_another_case_or_engineer_is_run_once(
     [
         ("scenario=nope&case=9", "no scenario 'nope'"),
         ("case=-1", "'-1' is not a whole number"),
-        ("at=nan", "'nan' is not a moment"),
+        ("at=nan", "'nan' is not a time"),
         ("at=9999", "ends after 1500 seconds"),
         ("revenue=1,5", "not a number"),
         ("human_notice_seconds=7201", "too large"),
@@ -142,11 +145,11 @@ async def test_a_bad_value_in_the_address_gets_a_message(viewer: Viewer, query: 
 
 async def test_revenue_sets_the_price_of_a_request_unless_the_viewer_gave_one(viewer: Viewer) -> None:
     await handler(viewer.demo, "assume", "revenue", "36,000")  # 100 requests a second, so 0.10 USD each
-    assert viewer.demo.view.saved == "$600.00"
+    assert viewer.demo.view.saved == "$600"
     await handler(viewer.demo, "assume", "revenue", "")
-    assert viewer.demo.view.saved == "$120.00"
+    assert viewer.demo.view.saved == "$120"
     demo, _ = await opened("revenue=36000&usd_per_failed_request=0.04")
-    assert demo.view.saved == "$240.00"
+    assert demo.view.saved == "$240"
 
 
 async def test_another_page_is_not_filled(viewer: Viewer) -> None:
@@ -199,7 +202,7 @@ async def test_without_a_scenario_nothing_starts(viewer: Viewer) -> None:
     new = await entered(DemoState, "/demo")
     await handler(new, "run", {"seed": "7"})
     assert viewer.runs.asked == []
-    assert "choose one from the list" in new.seed_problem
+    assert "Choose one from the list" in new.seed_problem
 
 
 async def test_an_empty_seed_is_drawn(viewer: Viewer) -> None:
@@ -239,7 +242,7 @@ async def test_a_viewer_who_has_left_ends_their_run(viewer: Viewer) -> None:
 async def test_a_price_counts_at_once_and_needs_no_run(viewer: Viewer) -> None:
     await handler(viewer.player, "to_the_end")
     await handler(viewer.demo, "assume", "usd_per_failed_request", "0.04")
-    assert viewer.player.frame.saved == "$240.00"
+    assert viewer.player.frame.saved == "$240"
     assert viewer.runs.asked == []
     assert viewer.demo.untried == 0
     (row,) = (row for row in viewer.demo.assumptions if row.name == "usd_per_failed_request")
@@ -260,7 +263,7 @@ async def test_one_call_puts_every_assumption_back(viewer: Viewer) -> None:
     before = viewer.demo.written_anew
     await handler(viewer.demo, "assume_as_shipped")
     assert not any(row.yours or row.problem for row in viewer.demo.assumptions)
-    assert viewer.player.frame.saved == "$120.00"
+    assert viewer.player.frame.saved == "$120"
     assert viewer.demo.written_anew == before + 1
     assert viewer.demo.edited == 0
 
@@ -276,7 +279,7 @@ async def test_a_figure_that_is_none_is_refused_at_its_field_and_changes_nothing
     await handler(viewer.demo, "assume", "usd_per_failed_request", wrote)
     (row,) = (row for row in viewer.demo.assumptions if row.name == "usd_per_failed_request")
     assert "give a number from 0 to 1,000,000 (USD)" in row.problem
-    assert (row.yours, viewer.player.frame.saved) == (False, "$120.00")
+    assert (row.yours, viewer.player.frame.saved) == (False, "$120")
     await handler(viewer.demo, "assume", "usd_per_failed_request", "0.02")
     assert not any(row.problem for row in viewer.demo.assumptions)
 
@@ -329,7 +332,7 @@ async def test_a_viewer_who_has_left_stops_their_player(viewer: Viewer) -> None:
 async def test_a_step_goes_to_what_happens_next_and_stays(viewer: Viewer) -> None:
     await run(viewer)
     await handler(viewer.player, "step")
-    assert (viewer.player.position, viewer.player.frame.clock) == (65.0, "1:05")
+    assert (viewer.player.position, viewer.player.frame.clock) == (65.0, "1 min 5 s")
     await handler(viewer.player, "to_the_end")
     await handler(viewer.player, "step")
     assert viewer.player.at == 1.0

@@ -18,7 +18,7 @@ from incident_commander.ui.demo.assumptions import (
 )
 from incident_commander.ui.demo.frames import Played
 from incident_commander.ui.demo.many_cases import many_cases
-from incident_commander.ui.demo.narration import human_side, our_side, predictions, stopwatch
+from incident_commander.ui.demo.narration import clock_text, human_side, our_side, predictions
 from incident_commander.ui.demo.view import demo_view, label
 from tests.ui.recorded import FIGURES, FILES, courses, kept, recording
 
@@ -36,15 +36,16 @@ def test_at_the_end_the_figures_are_the_reports(file: Path) -> None:
         (clock.mttd_seconds, end.ours.mttd),
         (clock.mttr_seconds, end.ours.mttr),
         (clock.baseline_mttr_seconds, end.human.mttr),
-        (of.baseline.acknowledged_seconds, end.human.mtta),
     ):
         assert cell.text == text.duration(seconds) if seconds is not None else cell.state == "never"
+    if clock.mttd_seconds is not None:
+        assert end.human.mtta.text == text.duration(round(of.baseline.acknowledged_seconds - clock.mttd_seconds))
     comparison = of.record.comparison if of.record else None
     if comparison is not None:
-        assert end.ours.usd.text == text.usd(comparison.ours_usd)
-        assert end.human.usd.text == text.usd(comparison.human_usd)
-        assert end.nobody.usd.text == text.usd(comparison.nobody_usd)
-        assert end.saved == text.usd(round(comparison.human_usd - comparison.ours_usd, 2))
+        assert end.ours.usd.text == text.whole_usd(comparison.ours_usd)
+        assert end.human.usd.text == text.whole_usd(comparison.human_usd)
+        assert end.nobody.usd.text == text.whole_usd(comparison.nobody_usd)
+        assert end.saved == text.whole_usd(round(comparison.human_usd - comparison.ours_usd, 2))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
@@ -64,25 +65,25 @@ def test_figures_run_with_the_clock_until_they_are_reached() -> None:
     assert (shown.frame(65).ours.mttd.text, shown.frame(65).ours.mttd.state) == ("1 min 5 s", "reached")
     assert shown.frame(200).ours.mttr.state == "running"
     assert shown.frame(300).ours.mttr.text == "5 min"
-    assert shown.frame(0).ours.usd.text == "$0.00"
+    assert shown.frame(0).ours.usd.text == "$0"
 
 
 def test_savings_are_counted_against_the_human_and_never_against_nobody() -> None:
     shown = played(recording())
     end = shown.frame(shown.seconds)
-    assert (end.ours.usd.text, end.human.usd.text, end.nobody.usd.text) == ("$48.00", "$168.00", "$288.00")
-    assert (end.saved, end.gain) == ("$120.00", "saved")
+    assert (end.ours.usd.text, end.human.usd.text, end.nobody.usd.text) == ("$48", "$168", "$288")
+    assert (end.saved, end.gain) == ("$120", "saved")
 
 
 def test_a_run_that_cost_customers_more_than_the_human_says_so() -> None:
     shown = played(recording(told=courses(ours=60, human=20)))
     end = shown.frame(shown.seconds)
-    assert (end.saved, end.gain) == ("-$120.00", "lost")
+    assert (end.saved, end.gain) == ("-$120", "lost")
 
 
 def test_another_price_costs_the_same_run_anew() -> None:
     shown = played(recording(), usd_per_failed_request=0.04)
-    assert shown.frame(shown.seconds).saved == "$240.00"
+    assert shown.frame(shown.seconds).saved == "$240"
 
 
 def test_the_next_moment_is_when_something_happens_on_either_side() -> None:
@@ -96,71 +97,75 @@ def test_the_next_moment_is_when_something_happens_on_either_side() -> None:
 
 def test_both_sides_are_told_in_the_order_of_time() -> None:
     of = recording()
-    ours, human = our_side(of), human_side(of.courses)
+    ours, human = our_side(of), human_side(of)
     for told in (ours, human):
         assert [sentence.at for sentence in told] == sorted(sentence.at for sentence in told)
     words = " ".join(sentence.text for sentence in ours)
-    assert "An alarm fires: checkout-api fails 12% of its requests." in words
+    assert "An alert fires: checkout-api fails 12% of its requests." in words
     assert "Root cause confirmed: connection pool exhaustion in orders-db (86%)." in words
     assert "4 of 5 agents agree, 4 needed." in words
     assert "Action applied: Raise the connection pool of orders-db (size 80)." in words
-    assert "1 of 1 checks met." in words
+    assert "1 of 1 check passed." in words
     assert words.endswith("Resolved.")
     assert [sentence.text for sentence in human][1:3] == [
-        "The same alarm fires.",
+        "The same alert fires.",
         "The engineer on call acknowledges the page and starts to investigate.",
     ]
 
 
 def test_customers_who_were_well_before_the_alarm_are_not_told_as_mended() -> None:
     of = recording(told=courses(ours=4, human=4), onset=False, executed=False, acceptable=True, status="closed")
-    told = [sentence.text for sentence in (*our_side(of), *human_side(of.courses))]
+    told = [sentence.text for sentence in (*our_side(of), *human_side(of))]
     assert "Customers are no longer affected." not in told
-    assert human_side(of.courses)[-1].text == "There was nothing for the engineer to fix."
+    assert human_side(of)[-1].text == "There was nothing for the engineer to fix."
 
 
 def test_a_run_without_an_alarm_is_told_too() -> None:
     of = recording(alarm=False, executed=False, acceptable=True, onset=False, mttr_seconds=None)
     view = demo_view(played(of), "run")
-    assert [sentence.text for sentence in view.ours][-1] == "No alarm fired, so nothing was investigated."
+    assert [sentence.text for sentence in view.ours][-1] == "No alert fired, so nothing was investigated."
     end = played(of).frame(1e9)
-    assert (end.ours.mttd.text, end.human.mtta.text) == ("no alarm", "no alarm")
+    assert (end.ours.mttd.text, end.human.mtta.text) == ("No alert", "No alert")
     assert view.predictions == ()
 
 
 def test_that_there_was_no_fault_is_not_told_before_the_end() -> None:
     shown = played(recording(onset=False, executed=False, acceptable=True, mttr_seconds=None, status="closed"))
     assert shown.frame(shown.seconds - 1).ours.mttd.state == "reached"
-    assert shown.frame(shown.seconds).ours.mttd.text == "no fault to detect"
+    assert shown.frame(shown.seconds).ours.mttd.text == "No fault to detect"
 
 
 @pytest.mark.parametrize(
     ("of", "tone", "title"),
     [
-        (recording(), "good", "Right cause, right action, verified"),
-        (recording(correct=False), "warn", "Fixed, but wrong cause"),
-        (recording(acceptable=False, status="escalated"), "bad", "It acted, and the action was wrong"),
-        (recording(status="escalated"), "warn", "Right action, but not verified in time"),
-        (recording(executed=False, acceptable=True, status="escalated"), "good", "Right not to act"),
+        (recording(), "good", "The agents found the root cause and fixed it"),
+        (recording(correct=False), "warn", "The fix worked, but the diagnosis was wrong"),
+        (recording(acceptable=False, status="escalated"), "bad", "The agents applied the wrong fix"),
+        (recording(status="escalated"), "warn", "The fix was right, but was not verified in time"),
+        (
+            recording(executed=False, acceptable=True, status="escalated"),
+            "good",
+            "The agents were right to take no action",
+        ),
         (
             recording(executed=False, acceptable=True, correct=False, status="escalated"),
             "warn",
-            "Right not to act, but wrong about the cause",
+            "Taking no action was right, but the diagnosis was wrong",
         ),
         (
             recording(executed=False, acceptable=False, named=False, correct=False, status="escalated"),
             "warn",
-            "It was not sure, said so and called a person",
+            "The agents were not sure and paged the engineer",
         ),
         (
             recording(executed=False, acceptable=False, correct=False, status="escalated"),
             "bad",
-            "It named the wrong cause",
+            "The diagnosis was wrong",
         ),
         (
             recording(executed=False, acceptable=False, status="escalated"),
             "warn",
-            "Right cause, but it did not act",
+            "The diagnosis was right, but no fix was applied",
         ),
     ],
 )
@@ -173,18 +178,20 @@ def test_the_end_says_honestly_how_it_came_out(of: Recording, tone: str, title: 
 def test_a_person_who_was_called_is_not_counted_as_a_repair() -> None:
     of = recording(status="escalated", mttr_seconds=None, executed=False, acceptable=False)
     shown = played(of)
-    assert shown.frame(shown.seconds).ours.mttr.text == "a person was called"
-    assert "What that person does is not simulated" in demo_view(shown, "run").result
+    assert shown.frame(shown.seconds).ours.mttr.state == "never"
+    assert "does not simulate the engineer's response" in demo_view(shown, "run").result
 
 
 def test_the_engineer_who_was_called_repairs_it_later_than_alone() -> None:
     shown = played(kept("ddos_attack-3.json"))
     view = demo_view(shown, "recorded")
     human, ours, nobody = (shown.usd_at(course, shown.seconds) for course in ("human", "ours", "nobody"))
+    end = shown.frame(shown.seconds).ours
     assert human < ours < nobody
-    assert "The same engineer took over: back to normal" in view.result
-    assert "The engineer knows the cause and acts." in [sentence.text for sentence in view.ours]
-    assert shown.frame(shown.seconds).ours.mttr.text.endswith("by the engineer")
+    assert (view.saved[0], view.compared[:9]) == ("$", "more than")
+    assert f"The shop recovered after {end.recovery.text} instead of" in view.result.replace("\xa0", " ")
+    assert "The engineer finds the root cause and applies the right fix." in [sentence.text for sentence in view.ours]
+    assert end.mttr.text.startswith("Handed over after")
 
 
 def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
@@ -193,29 +200,31 @@ def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
     cases = [CaseResult(scenario="a", seed=n, ending=end) for n, end in enumerate(("fixed", "fixed", "approved"))]
     file.write_text(CaseResults(computed_at=when, command="bench", cases=cases).model_dump_json())
     many = many_cases(file)
-    assert many.summary == "Of 3 cases: 2 fixed alone, 1 fixed after an approval, 0 handed to a person, 0 harm"
+    assert many.summary == (
+        "Of 3 cases: 2 fixed automatically, 1 fixed after an approval, 0 handed to a person, 0 got a wrong fix"
+    )
     assert many.date == when.date().isoformat()
 
 
 def test_a_prediction_says_how_likely_by_when_and_how_it_came_out() -> None:
     (line,) = predictions(recording())
-    assert (line.text, line.probability, line.by) == ("checkout-api error ratio above 5%", "78%", "4:00")
+    assert (line.text, line.probability, line.by) == ("checkout-api error ratio above 5%", "78%", "4 min")
     assert line.state == "hit"
-    assert line.outcome == "came true with nobody acting, and was prevented here"
+    assert line.outcome == "This happened without a response, and was prevented here."
 
 
 def test_the_chart_says_in_words_what_it_shows() -> None:
     chart = demo_view(played(recording()), "run").chart
     assert [curve.tone for curve in chart.curves] == ["nobody", "human", "ours"]
-    assert "Incident Commander: $48.00" in chart.summary
-    assert [mark.text for mark in chart.marks] == ["alarm", "Commander acts", "engineer acts"]
+    assert "Incident Commander: $48" in chart.summary
+    assert [mark.text for mark in chart.marks] == ["Alert", "Automatic fix", "Engineer's fix"]
 
 
 @pytest.mark.parametrize(
-    ("seconds", "shown"), [(0, "0:00"), (59.4, "0:59"), (65, "1:05"), (6450, "107:30"), (-3, "0:00")]
+    ("seconds", "shown"), [(0, "0 s"), (59.4, "59 s"), (65, "1 min 5 s"), (6450, "1 h 47 min"), (-3, "0 s")]
 )
-def test_a_stopwatch_counts_minutes_and_seconds(seconds: float, shown: str) -> None:
-    assert stopwatch(seconds) == shown
+def test_the_clock_is_written_like_every_duration(seconds: float, shown: str) -> None:
+    assert clock_text(seconds) == shown
 
 
 def test_a_scenario_has_a_name_that_a_person_reads() -> None:

@@ -16,15 +16,17 @@ from .downloads import FILES, FileFormat, download
 
 _PATH = "/api/reports/executive"
 _VersionQuery = Annotated[int | None, Query(ge=0, description="0 is the generated text; without it, the newest.")]
+_EstimateQuery = Annotated[bool, Query(description="Include costs that are estimated from industry default prices.")]
 
 
 def executive_router(services: ApiServices) -> APIRouter:
     """`GET` and `POST /api/reports/executive`, and its `/versions`."""
     router = APIRouter(tags=["results"], responses={status: {"model": Problem} for status in (409, 422, 503)})
 
-    async def report(window: str, version: int | None = None) -> ExecutiveReport:
+    async def report(window: str, version: int | None = None, estimate: bool = False) -> ExecutiveReport:
+        results = services.operations.results
         try:
-            return await executive_report(services.database, services.operations.results, period(window), version)
+            return await executive_report(services.database, results, period(window), version, estimate=estimate)
         except NotPossible as error:
             raise Refused(404, "version", version, str(error), f"GET {_PATH}/versions lists them") from error
 
@@ -35,9 +37,12 @@ def executive_router(services: ApiServices) -> APIRouter:
         summary="The executive report of a week, month or quarter, as Markdown or PDF",
     )
     async def executive(
-        window: WindowQuery = "month", version: _VersionQuery = None, format: FileFormat = "md"
+        window: WindowQuery = "month",
+        version: _VersionQuery = None,
+        format: FileFormat = "md",
+        estimate: _EstimateQuery = False,
     ) -> Response:
-        found = await report(window, version)
+        found = await report(window, version, estimate)
         return await download(found.markdown, f"executive-report-{found.period.name}", format)
 
     @router.get(f"{_PATH}/versions", summary="The newest version of the executive report, and all its edits")

@@ -19,13 +19,16 @@ def executive(
     ] = "month",
     out: Out = None,
     version: VersionNumber = None,
+    estimate: Annotated[
+        bool, typer.Option("--estimate", help="Include costs that are estimated from industry default prices.")
+    ] = False,
 ) -> None:
     """Write the executive report of a week, a month or a quarter."""
     try:
         chosen = period_of(period, datetime.now(UTC))
         report = on_database(
             "no report was written",
-            lambda database: executive_report(database, LedgerResults(database), chosen, version),
+            lambda database: executive_report(database, LedgerResults(database), chosen, version, estimate=estimate),
         )
     except (BadPeriod, NotPossible) as error:
         typer.echo(str(error), err=True)

@@ -19,13 +19,14 @@ class Address:
 
     Attributes:
         figures: The viewer's figures and assumptions, by name.
+        at_seconds: Where the player stands; None for the end.
         problems: One message for each part that was not used.
     """
 
     scenario: str = ""
     case: int | None = None
     figures: dict[str, float] = field(default_factory=dict)
-    at_seconds: int = 0
+    at_seconds: int | None = None
     present: bool = False
     problems: list[str] = field(default_factory=list)
 
@@ -45,7 +46,7 @@ def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> Add
         except ValueError as error:
             address.problems.append(f"{name[:40]}: {error}")
     if "scenario" in parameters and not address.scenario:
-        address.case, address.at_seconds = None, 0  # they belong to the unknown scenario
+        address.case, address.at_seconds = None, None  # they belong to the unknown scenario
     del address.problems[_MOST_PROBLEMS:]
     return address
 
@@ -73,7 +74,7 @@ def _read_parameter(address: Address, name: str, value: str, scenarios: Sequence
         address.case = parse_case(value)
     elif name == "at":
         if not _WHOLE_NUMBER.fullmatch(value):
-            raise ValueError(f"{value[:40]!r} is not a moment; give whole seconds since the incident began.")
+            raise ValueError(f"{value[:40]!r} is not a time. Give whole seconds since the start of the incident.")
         address.at_seconds = int(value)
     elif name == "present":
         if value not in ("0", "1"):

@@ -3,7 +3,7 @@
 import reflex as rx
 from reflex_base.event import EventSpec
 
-from ..components.badges import chip, provenance
+from ..components.badges import chip
 from .assumptions import INCIDENTS, REVENUE, AssumptionRow, OwnFigure
 from .state import DemoState
 
@@ -11,8 +11,8 @@ from .state import DemoState
 def own_figures() -> rx.Component:
     """The fields for the viewer's revenue and number of incidents."""
     return rx.el.div(
-        _own_field(REVENUE, "Your revenue an hour, USD", "such as 50,000", DemoState.revenue),
-        _own_field(INCIDENTS, "Your incidents a year", "such as 12", DemoState.incidents),
+        _own_field(REVENUE, "Your revenue per hour (USD)", "such as 50,000", DemoState.revenue),
+        _own_field(INCIDENTS, "Your incidents per year", "such as 12", DemoState.incidents),
         class_name="demo-own",
     )
 
@@ -21,13 +21,12 @@ def assumptions() -> rx.Component:
     """The form. Changed prices apply at once, other assumptions with the next run."""
     return rx.el.details(
         rx.el.summary(
-            "A simulated shop. Prices and the engineer's times are assumed. ",
+            "The shop is simulated. Prices and the engineer's times are assumptions. ",
             rx.el.span("Change", class_name="demo-change"),
         ),
         rx.el.p(
-            "Prices apply at once; times need a new run. Your revenue sets the prices of failed and slow requests, "
-            "unless you change them here. ",
-            provenance("assumed", "sandbox/assumptions.toml"),
+            "Changed prices apply immediately. Changed times need a new run. Your revenue sets the cost of failed and "
+            "slow requests, unless you change those here.",
             class_name="muted",
         ),
         rx.el.h3("Prices"),
@@ -35,7 +34,7 @@ def assumptions() -> rx.Component:
         rx.el.h3("The engineer on call"),
         _fields("human"),
         rx.el.details(
-            rx.el.summary("Fixed assumptions: alarms, actions, stages"),
+            rx.el.summary("Assumptions that cannot be changed"),
             _fields("other"),
             class_name="demo-others",
         ),
@@ -45,7 +44,7 @@ def assumptions() -> rx.Component:
                 rx.el.button(
                     "Run again with these",
                     type="button",
-                    class_name="primary",
+                    class_name="secondary",
                     on_click=DemoState.run_again,
                     disabled=DemoState.running,
                 ),

@@ -15,15 +15,15 @@ from ...sandbox.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
 Group = Literal["price", "human", "other"]
 
 LABELS = {
-    "usd_per_failed_request": "A failed request costs",
-    "usd_per_slow_request": "A slow request costs",
-    "usd_per_exposed_record": "An exposed record costs",
-    "usd_per_stolen_instance_second": "A stolen second of an instance costs",
-    "human_notice_seconds": "The engineer's phone rings after",
-    "human_acknowledge_seconds": "The engineer acknowledges it after another",
-    "human_diagnose_seconds": "The engineer finds the cause in",
-    "human_repair_seconds": "The engineer starts the fix after another",
-    "operator_answer_seconds": "A person asked for approval answers in",
+    "usd_per_failed_request": "Cost of a failed request",
+    "usd_per_slow_request": "Cost of a slow request",
+    "usd_per_exposed_record": "Cost of an exposed record",
+    "usd_per_stolen_instance_second": "Cost of a hijacked instance per second",
+    "human_notice_seconds": "Time until the engineer is paged",
+    "human_acknowledge_seconds": "Time to acknowledge the page",
+    "human_diagnose_seconds": "Time to find the root cause",
+    "human_repair_seconds": "Time to start the fix",
+    "operator_answer_seconds": "Time to answer an approval request",
 }
 MOST_USD = 1_000_000.0
 REVENUE, INCIDENTS = "revenue", "incidents"

@@ -10,7 +10,7 @@ def chooser() -> rx.Component:
     """The form that starts a run."""
     return rx.el.form(
         rx.el.div(
-            rx.el.label("Incident", html_for="demo-scenario"),
+            rx.el.label("Scenario", html_for="demo-scenario"),
             rx.el.select(
                 rx.foreach(DemoState.scenarios, lambda each: rx.el.option(each.label, value=each.name)),
                 id="demo-scenario",
@@ -50,7 +50,7 @@ def progress() -> rx.Component:
             DemoState.running,
             rx.el.section(
                 rx.el.h2("Running ", DemoState.scenario_label, ", case ", DemoState.seed),
-                rx.el.progress(value=DemoState.share, max=100, aria_label="How much of the run is computed"),
+                rx.el.progress(value=DemoState.share, max=100, aria_label="Progress of the run"),
                 rx.el.p(DemoState.step, role="status", class_name="demo-step"),
                 rx.el.ul(rx.foreach(DemoState.lines, lambda line: rx.el.li(line)), class_name="demo-lines"),
                 class_name="panel demo-progress",
@@ -60,8 +60,8 @@ def progress() -> rx.Component:
         rx.cond(
             DemoState.problem != "",
             rx.el.section(
-                rx.el.p(rx.el.strong("No new run. "), DemoState.problem),
-                rx.el.p("Press Run to try again.", class_name="muted"),
+                rx.el.p(rx.el.strong("The run did not finish. "), DemoState.problem),
+                rx.el.p("Select Run to try again.", class_name="muted"),
                 class_name="panel demo-problem",
                 role="alert",
                 id="demo-problem",

@@ -11,12 +11,22 @@ from ...business.cost import cumulative_failed, cumulative_usd, reached
 from ...domain.base import Value
 from ...domain.practice import Course
 from ...domain.texts import wording as text
+from ...domain.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
 from ...replay.recording import Recording
-from .narration import Sentence, handover_mttr_seconds, human_side, length_seconds, our_side, since, stopwatch
+from .narration import Sentence, clock_text, human_side, length_seconds, our_side, since, start_of_run
 
 CourseName = Literal["ours", "human", "nobody"]
 
-_UNRESOLVED = {"escalated": "a person was called", "closed": "closed without action"}
+ROWS = {
+    "usd": "Cost to customers",
+    "failed": "Failed requests",
+    "mttd": TO_DETECT,
+    "mtta": TO_ACKNOWLEDGE,
+    "recovery": TO_RECOVER,
+    "mttr": TO_RESOLVE,
+}
+"""The label of each field of a Side."""
+_NO_ALERT = "No alert"
 
 
 class Cell(Value):
@@ -27,10 +37,11 @@ class Cell(Value):
 
 
 class Side(Value):
-    """The figures of one responder at one moment. Durations are counted from the onset of the fault."""
+    """The figures of one responder at one moment. `domain/times.py` defines the durations."""
 
     mttd: Cell = Cell()
     mtta: Cell = Cell()
+    recovery: Cell = Cell()
     mttr: Cell = Cell()
     usd: Cell = Cell()
     failed: Cell = Cell()
@@ -66,10 +77,13 @@ class Played:
         """
         courses = recording.courses
         self.recording = recording
+        self.start = start_of_run(recording)
+        self._times = recording.times
+        self._lead_seconds = since(courses.start, self.start)  # the fault begins within the first scrape
         self.seconds = length_seconds(courses)
         self.interval_seconds = courses.interval_seconds
         self.ours: tuple[Sentence, ...] = our_side(recording)
-        self.human: tuple[Sentence, ...] = human_side(courses)
+        self.human: tuple[Sentence, ...] = human_side(recording)
         self._courses: dict[CourseName, Course] = {
             "ours": courses.ours,
             "human": courses.human,
@@ -83,12 +97,12 @@ class Played:
         }
 
     def usd(self, course: CourseName) -> tuple[float, ...]:
-        """The total cost with one responder at the end of each scrape, float[n_scrapes + 1] in USD."""
-        return self._usd[course]
+        """The total cost with one responder at each multiple of the scrape interval, float[n_scrapes + 1] in USD."""
+        return tuple(self.usd_at(course, step * self.interval_seconds) for step in range(len(self._usd[course])))
 
     def usd_at(self, course: CourseName, seconds: float) -> float:
         """The total cost with one responder, `seconds` of simulated time after the start, in USD, rounded to cents."""
-        return round(reached(self._usd[course], self.interval_seconds, seconds), 2)
+        return round(self._reached(self._usd[course], seconds), 2)
 
     def saved_usd_at(self, seconds: float) -> float:
         """The simulated engineer's cost minus ours at that time, in USD, rounded to cents."""
@@ -98,8 +112,8 @@ class Played:
         """The figures at `seconds` of simulated time after the start."""
         saved = self.saved_usd_at(seconds)
         return Frame(
-            clock=stopwatch(seconds),
-            saved=text.usd(saved),
+            clock=clock_text(seconds),
+            saved=text.whole_usd(saved),
             gain="saved" if saved > 0 else "lost" if saved < 0 else "even",
             ended=seconds >= self.seconds,
             ours=self._side("ours", seconds),
@@ -112,47 +126,65 @@ class Played:
         later = [sentence.at for sentence in (*self.ours, *self.human) if sentence.at > seconds]
         return min([self.seconds, *later])
 
+    def _reached(self, totals: tuple[float, ...], seconds: float) -> float:
+        return reached(totals, self.interval_seconds, seconds + self._lead_seconds) if seconds > 0 else 0.0
+
     def _side(self, name: CourseName, now: float) -> Side:
         counted: Literal["running", "reached"] = "reached" if now >= self.seconds else "running"
-        failed = reached(self._failed[name], self.interval_seconds, now)
+        failed = self._reached(self._failed[name], now)
         return Side(
-            mttd=self._detected(name, now),
+            mttd=self._detected(now),
             mtta=self._acknowledged(name, now),
-            mttr=self._repaired(name, now),
-            usd=Cell(text=text.usd(self.usd_at(name, now)), state=counted),
+            recovery=self._recovered(name, now),
+            mttr=self._resolved(name, now),
+            usd=Cell(text=text.whole_usd(self.usd_at(name, now)), state=counted),
             failed=Cell(text=f"{failed:,.0f}", state=counted),
         )
 
-    def _detected(self, name: CourseName, now: float) -> Cell:
-        alarm = self._since_onset(self.recording.courses.alerted_at)
+    @property
+    def _alerted(self) -> float | None:
+        """Seconds until the detection, which is the same for all responders."""
         measured = self.recording.report.clock.mttd_seconds
-        if name != "ours" or measured is not None:
-            return self._duration(now, measured if name == "ours" else alarm, "no alarm")
-        if alarm is None or now < self.seconds:
-            return self._duration(now, alarm, "no alarm")
-        return Cell(text="no fault to detect", state="never")  # only shown at the end, since it reveals the answer
+        return self._since_start(self.recording.courses.alerted_at) if measured is None else measured
+
+    def _detected(self, now: float) -> Cell:
+        if self.recording.answer.onset is None and self._alerted is not None and now >= self.seconds:
+            return Cell(text="No fault to detect", state="never")  # only shown at the end, since it reveals the answer
+        return self._duration(now, self._alerted, _NO_ALERT)
 
     def _acknowledged(self, name: CourseName, now: float) -> Cell:
+        courses, alerted = self.recording.courses, self._alerted
         if name == "nobody":
-            return Cell(text="never", state="never")
-        if name == "human":
-            return self._duration(now, self.recording.baseline.acknowledged_seconds, "no alarm")
-        if self.recording.answer.onset is None and self.recording.incident and now >= self.seconds:
-            return Cell(text="no fault to work on", state="never")  # as for the time to detect, and as on /ops
-        return self._duration(now, self._since_onset(self.recording.courses.ours.acknowledged_at), "no alarm")
+            return Cell(text="Never", state="never")
+        if alerted is None or now < alerted:
+            return Cell(text=_NO_ALERT, state="never") if now >= self.seconds else Cell()
+        at = courses.human.acknowledged_at
+        if name == "ours":
+            called = courses.ours.handover.acknowledged_at if courses.ours.handover else None
+            at = (self._times.acknowledged_at if self._times else None) or called
+        if at is None:
+            needed = name == "ours" and self.recording.report.status == "escalated"
+            return Cell(text="Not simulated" if needed else "Not needed", state="never")
+        seconds = since(self.start, at)
+        state: Literal["running", "reached"] = "reached" if now >= min(seconds, self.seconds) else "running"
+        return Cell(text=clock_text((seconds if state == "reached" else now) - alerted), state=state)
 
-    def _repaired(self, name: CourseName, now: float) -> Cell:
-        report, incident = self.recording.report, self.recording.incident
+    def _recovered(self, name: CourseName, now: float) -> Cell:
+        if self.recording.answer.onset is None:
+            return self._duration(now, None, "No fault to fix")
+        return self._duration(now, self._since_start(self._courses[name].well_at), "Did not recover")
+
+    def _resolved(self, name: CourseName, now: float) -> Cell:
+        report, times = self.recording.report, self._times
         if name == "nobody":
-            return self._duration(now, self._since_onset(self.recording.courses.nobody.well_at), "not fixed")
+            return Cell(text="Never", state="never")
         if name == "human":
-            return self._duration(now, report.clock.baseline_mttr_seconds, "not fixed")
-        by_engineer = handover_mttr_seconds(self.recording)
-        if by_engineer is not None:
-            # Not a repair by Incident Commander, so it is not shown as reached.
-            return self._duration(now, None, f"{text.duration(by_engineer)}, by the engineer", by_engineer)
-        given_up = self._since_onset(incident.ended_at) if incident else None
-        return self._duration(now, report.clock.mttr_seconds, _UNRESOLVED.get(report.status, "not resolved"), given_up)
+            return self._duration(now, report.clock.baseline_mttr_seconds, "Not resolved")
+        if times is not None and (handed_over := times.seconds(TO_HAND_OVER)) is not None:
+            known = self._since_start(times.handed_over_at)
+            return self._duration(now, None, f"Handed over after {text.duration(handed_over)}", known)
+        seconds = times.seconds(TO_RESOLVE) if times and report.status == "closed" else report.clock.mttr_seconds
+        return self._duration(now, seconds, "Not resolved")
 
     def _duration(
         self, now: float, reached_seconds: float | None, never: str, known_seconds: float | None = None
@@ -169,8 +201,7 @@ class Played:
             self.seconds, self.seconds if known_seconds is None else known_seconds
         ):
             return Cell(text=never, state="never")
-        return Cell(text=text.duration(round(now)), state="running")
+        return Cell(text=clock_text(now), state="running")
 
-    def _since_onset(self, moment: datetime | None) -> float | None:
-        onset = self.recording.answer.onset or self.recording.courses.start
-        return None if moment is None else since(onset, moment)
+    def _since_start(self, moment: datetime | None) -> float | None:
+        return None if moment is None else since(self.start, moment)

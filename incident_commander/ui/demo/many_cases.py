@@ -12,12 +12,12 @@ from ...replay.case_results import RESULTS_FILE, CaseEnding, CaseResult, CaseRes
 from .view import label
 
 _WORDS: dict[CaseEnding, str] = {
-    "fixed": "fixed alone",
+    "fixed": "fixed automatically",
     "approved": "fixed after an approval",
     "handed_over": "handed to a person",
     "passed": "ended without an action",
-    "no_alarm": "raised no alarm",
-    "harm": "harm",
+    "no_alarm": "raised no alert",
+    "harm": "got a wrong fix",
 }
 _ALSO_WHEN_ZERO = ("fixed", "handed_over", "harm")
 
@@ -53,7 +53,9 @@ def many_cases(path: Path = RESULTS_FILE) -> ManyCases:
     try:
         results = CaseResults.model_validate_json(path.read_bytes())
     except (OSError, ValidationError):
-        return ManyCases(summary=f"{path.name} cannot be read; run `incident-commander bench scenarios --save`.")
+        return ManyCases(
+            summary=f"{path.name} cannot be read. To write it, run: incident-commander bench scenarios --save"
+        )
     names = sorted({case.scenario for case in results.cases})
     return ManyCases(
         summary=_summary(results.cases),

@@ -1,6 +1,6 @@
 """Describes a run in plain sentences, each with its time.
 
-Times are simulated seconds since the start of the comparison. Names of services and alerts are untrusted text: the page
+Times are simulated seconds since the start of the incident. Names of services and alerts are untrusted text: the page
 shows them as text, never as markup.
 """
 
@@ -27,14 +27,14 @@ _SHOWN: tuple[EventKind, ...] = (
 """The events that the page shows one by one."""
 _NOT_SHOWN = ("open", "awaiting_approval")
 """Changes of status that another event on the page explains: an approval, or a new round."""
-_BEGINS = EventText("It begins. No alarm has fired yet.")
+_BEGINS = EventText("The problem starts. No alert has fired yet.")
 _WELL = EventText("Customers are no longer affected", tone="good")
 
 Told = tuple[datetime, EventText]
 
 
 class Sentence(Value):
-    """An event, `at` seconds after the start; `time` is the same as minutes and seconds."""
+    """An event, `at` seconds after the start; `time` is the same as text."""
 
     at: float
     time: str
@@ -51,15 +51,18 @@ class PredictionLine(Value):
     by: str
     by_seconds: float
     made_seconds: float
-    basis: str
     state: Literal["hit", "miss", "unscored"]
     outcome: str
 
 
-def stopwatch(seconds: float) -> str:
-    """`0:00`, `16:45`, `107:30`: minutes and seconds."""
-    whole = max(0, round(seconds))
-    return f"{whole // 60}:{whole % 60:02d}"
+def start_of_run(recording: Recording) -> datetime:
+    """When the fault began or, in a run without a fault, the comparison."""
+    return recording.answer.onset or recording.courses.start
+
+
+def clock_text(seconds: float) -> str:
+    """A time since the start, written like every duration: `0 s`, `16 min 45 s`, `1 h 47 min`."""
+    return text.duration(round(max(0.0, seconds)))
 
 
 def length_seconds(courses: Courses) -> float:
@@ -77,50 +80,51 @@ def handover_mttr_seconds(recording: Recording) -> float | None:
     ours = recording.courses.ours
     if ours.handover is None or ours.handover.acted_at is None or ours.well_at is None:
         return None
-    return since(recording.answer.onset or recording.courses.start, ours.well_at)
+    return since(start_of_run(recording), ours.well_at)
 
 
 def our_side(recording: Recording) -> tuple[Sentence, ...]:
     """What Incident Commander detected, decided and did."""
     courses, record = recording.courses, recording.record
-    well_at = courses.ours.well_at
-    told = [(courses.start, _BEGINS)]
+    well_at, start = courses.ours.well_at, start_of_run(recording)
+    told = [(start, _BEGINS)]
     if record is None:
-        told.append((_end(courses), EventText("No alarm fired, so nothing was investigated")))
+        told.append((_end(courses), EventText("No alert fired, so nothing was investigated")))
     else:
         told += [*_alarm(record), *_checks(record), *_events(record), *_handover(courses)]
         if well_at is not None and _after_alarm(courses, well_at):
             told.append((well_at, _WELL))
-    return _sentences(courses, told)
+    return _sentences(start, courses, told)
 
 
-def human_side(courses: Courses) -> tuple[Sentence, ...]:
+def human_side(recording: Recording) -> tuple[Sentence, ...]:
     """What the simulated engineer did."""
+    courses, start = recording.courses, start_of_run(recording)
     human = courses.human
-    told = [(courses.start, _BEGINS)]
+    told = [(start, _BEGINS)]
     if courses.alerted_at is not None:
-        told.append((courses.alerted_at, EventText("The same alarm fires")))
+        told.append((courses.alerted_at, EventText("The same alert fires")))
     if human.acknowledged_at is not None:
         words = "The engineer on call acknowledges the page and starts to investigate"
         told.append((human.acknowledged_at, EventText(words)))
     if human.acted_at is not None:
-        words = "The engineer knows the cause and acts. In the simulation, the action is always right."
+        words = "The engineer finds the root cause and applies the right fix"
         told.append((human.acted_at, EventText(words, tone="mark")))
     if human.well_at is not None and not _after_alarm(courses, human.well_at):
         told.append((_end(courses), EventText("There was nothing for the engineer to fix")))
     elif human.well_at is not None:
         told.append((human.well_at, _WELL))
     elif human.acted_at is None and human.acknowledged_at is not None:
-        told.append((_end(courses), EventText("No action of the engineer would have fixed this")))
+        told.append((_end(courses), EventText("None of the available actions would have fixed the problem")))
     else:
         words = "Customers are still affected at the end of the comparison"
         told.append((_end(courses), EventText(words, tone="warn")))
-    return _sentences(courses, told)
+    return _sentences(start, courses, told)
 
 
 def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
     """The predictions, in the order in which they are due."""
-    record, start = recording.record, recording.courses.start
+    record, start = recording.record, start_of_run(recording)
     made = record.latest("predictions.made") if record else None
     if record is None or made is None:
         return ()
@@ -135,10 +139,9 @@ def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
             PredictionLine(
                 text=prediction_words(prediction),
                 probability=text.share(prediction.probability),
-                by=stopwatch(due),
+                by=clock_text(due),
                 by_seconds=due,
                 made_seconds=since(start, made.occurred_at),
-                basis=prediction.basis,
                 state=outcome.outcome if outcome else "unscored",
                 outcome=_came_out(outcome, prediction.reference() in scores.happened),
             )
@@ -152,13 +155,13 @@ def _after_alarm(courses: Courses, moment: datetime) -> bool:
 
 
 def _came_out(outcome: PredictionOutcome | None, happened_here: bool) -> str:
-    if outcome is None:
-        return "not scored"
-    if outcome.outcome == "unscored":
-        return outcome.reason
+    if outcome is None or outcome.outcome == "unscored":
+        return ""
     if outcome.outcome == "miss":
-        return "did not happen by then, with nobody acting"
-    return "came true with nobody acting, " + ("and here too" if happened_here else "and was prevented here")
+        return "This did not happen in time, even without a response."
+    if happened_here:
+        return "This happened both with and without a response."
+    return "This happened without a response, and was prevented here."
 
 
 def _handover(courses: Courses) -> list[Told]:
@@ -166,9 +169,13 @@ def _handover(courses: Courses) -> list[Told]:
     handover = courses.ours.handover
     if handover is None:
         return []
-    told = [(handover.acknowledged_at, EventText("The same engineer acknowledges the call and starts to investigate"))]
+    told = [
+        (handover.acknowledged_at, EventText("The engineer on call acknowledges the page and starts to investigate"))
+    ]
     if handover.acted_at is not None:
-        told.append((handover.acted_at, EventText("The engineer knows the cause and acts", tone="mark")))
+        told.append(
+            (handover.acted_at, EventText("The engineer finds the root cause and applies the right fix", tone="mark"))
+        )
     return told
 
 
@@ -180,7 +187,8 @@ def _alarm(record: IncidentRecord) -> list[Told]:
     at, first = grouped[0].occurred_at, Alert.model_validate(grouped[0].payload["alert"])
     others = sum(event.occurred_at == at for event in grouped) - 1
     words = first.annotations.get("summary") or f"{first.name} on {first.service or 'an unnamed service'}"
-    return [(at, EventText(f"An alarm fires: {words}", f"{others} more with it" if others else "", "mark"))]
+    more = f"It arrives together with {text.counted(others, 'other alert')}"
+    return [(at, EventText(f"An alert fires: {words}", more if others else "", "mark"))]
 
 
 def _events(record: IncidentRecord) -> list[Told]:
@@ -194,7 +202,7 @@ def _checks(record: IncidentRecord) -> list[Told]:
     if not outcomes:
         return []
     unmet = [text.check_text(outcome.check) for outcome in outcomes if not outcome.met]
-    title = f"{len(outcomes) - len(unmet)} of {len(outcomes)} checks met"
+    title = f"{len(outcomes) - len(unmet)} of {text.counted(len(outcomes), 'check')} passed"
     last = max(outcome.judged_at for outcome in outcomes)
     return [(last, EventText(title, "; ".join(unmet), "warn" if unmet else "good"))]
 
@@ -203,17 +211,21 @@ def _end(courses: Courses) -> datetime:
     return courses.start + timedelta(seconds=length_seconds(courses))
 
 
-def _sentences(courses: Courses, told: list[Told]) -> tuple[Sentence, ...]:
+def _sentences(start: datetime, courses: Courses, told: list[Told]) -> tuple[Sentence, ...]:
     """The events in the order of time, as sentences."""
+
+    def seconds(moment: datetime) -> float:
+        return length_seconds(courses) if moment >= _end(courses) else since(start, moment)
+
     return tuple(
         Sentence(
-            at=since(courses.start, moment),
-            time=stopwatch(since(courses.start, moment)),
+            at=seconds(moment),
+            time=clock_text(seconds(moment)),
             text=_as_sentence(words.title),
             detail=_as_sentence(words.detail),
             tone=words.tone,
         )
-        for moment, words in sorted(told, key=lambda each: max(courses.start, each[0]))
+        for moment, words in sorted(told, key=lambda each: seconds(each[0]))
     )
 
 

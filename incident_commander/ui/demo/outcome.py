@@ -2,12 +2,18 @@
 
 import reflex as rx
 
-from ..components.badges import chip, empty, panel, provenance
-from .frames import Cell
+from ...domain.times import MEANINGS
+from ..components.badges import chip, provenance
+from ..components.panels import empty, panel, placeholder
+from .frames import ROWS, Cell
 from .many_cases import ScenarioCases
 from .narration import PredictionLine
 from .player import PlayerState
 from .state import DemoState
+from .view import COMMANDER, ENGINEER, NOBODY
+
+_COLUMNS = {"ours": COMMANDER, "human": ENGINEER, "nobody": NOBODY}
+_NOTES = {label: meaning[:1].upper() + meaning[1:] for label, meaning in MEANINGS.items()}
 
 
 def headline() -> rx.Component:
@@ -26,22 +32,13 @@ def headline() -> rx.Component:
             rx.el.span(
                 view.saved, class_name="demo-figure", id="saved", data_gain=view.gain, data_long=view.long_figure
             ),
-            rx.el.span(
-                rx.match(
-                    view.gain,
-                    ("saved", "saved compared with"),
-                    ("lost", "saved: it cost more than"),
-                    "saved: the same as",
-                ),
-                " an engineer, same case",
-                class_name="demo-figure-note",
-            ),
+            rx.el.span(view.compared, class_name="demo-figure-note"),
         ),
         rx.el.p(view.result, class_name="demo-result", id="result"),
         rx.cond(view.yearly != "", rx.el.p(view.yearly, class_name="demo-result", id="yearly")),
         rx.el.p(
             provenance("simulated", "shop"),
-            provenance("assumed", "prices, engineer's times"),
+            provenance("assumed", "prices and the engineer's times"),
             class_name="demo-sources",
         ),
         class_name="demo-headline",
@@ -55,7 +52,7 @@ def many_cases() -> rx.Component:
     return rx.el.section(
         rx.el.p(
             rx.el.strong(many.summary),
-            rx.cond(many.scenarios, provenance("simulated", f"all kinds of incident, computed {many.date}")),
+            rx.cond(many.scenarios, provenance("simulated", f"all scenarios, computed {many.date}")),
             class_name="demo-sources",
         ),
         rx.cond(
@@ -64,7 +61,7 @@ def many_cases() -> rx.Component:
                 rx.el.summary("All ", many.count, " cases"),
                 rx.el.ul(rx.foreach(many.scenarios, _scenario_cases), class_name="demo-cases"),
                 rx.el.p(
-                    "Harm: it ran an action that does not fix the fault. Computed with the default assumptions by ",
+                    "These results use the default assumptions. To reproduce them, run ",
                     rx.el.code(many.command),
                     class_name="demo-note",
                 ),
@@ -98,99 +95,44 @@ def _scenario_cases(group: ScenarioCases) -> rx.Component:
 def comparison() -> rx.Component:
     """The figures of all three responders. Savings are always relative to the engineer, never to nobody."""
     frame = PlayerState.frame
-    ours, human, nobody = frame.ours, frame.human, frame.nobody
-    simulated, modelled = ("simulated",), ("simulated", "assumed")
+    sides = {"ours": frame.ours, "human": frame.human, "nobody": frame.nobody}
     return rx.el.section(
         rx.el.table(
-            rx.el.thead(
-                rx.el.tr(
-                    rx.el.td(),
-                    _head("Incident Commander", "ours"),
-                    _head("Engineer on call", "human", "simulated: always right in the end"),
-                    _head("Nobody", "nobody"),
+            rx.el.thead(rx.el.tr(rx.el.td(), *(_head(name, course) for course, name in _COLUMNS.items()))),
+            rx.el.tbody(
+                *(
+                    rx.el.tr(
+                        rx.el.th(label, rx.el.span(_NOTES.get(label, ""), class_name="muted"), scope="row"),
+                        *(_cell(getattr(side, figure), f"{figure}-{course}") for course, side in sides.items()),
+                    )
+                    for figure, label in ROWS.items()
                 )
             ),
-            rx.el.tbody(
-                _row(
-                    "Cost to customers", "", "usd", (ours.usd, modelled), (human.usd, modelled), (nobody.usd, modelled)
-                ),
-                _row(
-                    "Failed requests",
-                    "",
-                    "failed",
-                    (ours.failed, simulated),
-                    (human.failed, modelled),
-                    (nobody.failed, simulated),
-                ),
-                _row(
-                    "Time to detect",
-                    "MTTD: until the alarm, which is the same for all",
-                    "mttd",
-                    (ours.mttd, simulated),
-                    (human.mttd, simulated),
-                    (nobody.mttd, simulated),
-                ),
-                _row(
-                    "Time to acknowledge",
-                    "MTTA: until somebody works on it",
-                    "mtta",
-                    (ours.mtta, simulated),
-                    (human.mtta, modelled),
-                    (nobody.mtta, simulated),
-                ),
-                _row(
-                    "Time to repair",
-                    "MTTR: for Incident Commander until verified, for others until customers are not affected",
-                    "mttr",
-                    (ours.mttr, modelled),
-                    (human.mttr, modelled),
-                    (nobody.mttr, simulated),
-                ),
-            ),
         ),
-        class_name="panel demo-comparison",
+        rx.el.p(
+            "All figures are simulated, and amounts are rounded. The engineer always picks the right fix, and is "
+            "assumed to resolve the incident as soon as the shop recovers.",
+            class_name="demo-note",
+        ),
+        class_name="demo-comparison",
         id="comparison",
         aria_label="The same incident with three responders",
     )
 
 
-def _head(name: str, course: str, note: str = "") -> rx.Component:
-    return rx.el.th(
-        rx.el.span(class_name="chart-key", data_tone=course, aria_hidden="true"),
-        name,
-        rx.el.span(note, class_name="muted") if note else rx.fragment(),
-        scope="col",
-    )
+def _head(name: str, course: str) -> rx.Component:
+    return rx.el.th(rx.el.span(class_name="chart-key", data_tone=course, aria_hidden="true"), name, scope="col")
 
 
-def _row(name: str, note: str, figure: str, *cells: tuple[Cell, tuple[str, ...]]) -> rx.Component:
-    return rx.el.tr(
-        rx.el.th(name, rx.el.span(note, class_name="muted") if note else rx.fragment(), scope="row"),
-        *(
-            _cell(cell, kinds, f"{figure}-{course}", column)
-            for (cell, kinds), course, column in zip(
-                cells,
-                ("ours", "human", "nobody"),
-                ("Commander", "Engineer", "Nobody"),
-                strict=True,
-            )
-        ),
-    )
-
-
-def _cell(cell: Cell, kinds: tuple[str, ...], name: str, column: str) -> rx.Component:
-    return rx.el.td(
-        rx.el.span(column, class_name="demo-column", aria_hidden="true"),
-        rx.el.span(cell.text, class_name="demo-value", data_state=cell.state, id=name),
-        rx.el.span(*(provenance(kind, "") for kind in kinds), class_name="demo-kinds"),
-    )
+def _cell(cell: Cell, name: str) -> rx.Component:
+    return rx.el.td(rx.el.span(cell.text, class_name="demo-value", data_state=cell.state, id=name))
 
 
 def ending() -> rx.Component:
     """The true cause, and whether the response was right. Only shown at the end."""
     end = DemoState.view.ending
     return panel(
-        "What was really wrong",
+        "The actual root cause",
         rx.cond(
             PlayerState.frame.ended,
             rx.el.div(
@@ -200,28 +142,28 @@ def ending() -> rx.Component:
                 rx.el.p(end.did),
                 class_name="demo-ending",
             ),
-            empty("Shown at the end. Incident Commander and its agents do not see it either."),
+            empty("This is shown at the end. The agents cannot see which fault was injected."),
         ),
         name="ending",
-        aside=provenance("simulated", "the practice company's true cause"),
+        aside=provenance("simulated", ""),
     )
 
 
 def predictions() -> rx.Component:
     """The predictions with their probability and time, and whether they came true."""
     return panel(
-        "What it predicted, if nobody acts",
+        "What the agents predicted",
         rx.cond(
             DemoState.view.predictions,
             rx.cond(
                 DemoState.view.predictions[0].made_seconds <= PlayerState.position,
                 rx.el.ul(rx.foreach(DemoState.view.predictions, _prediction), class_name="rows"),
-                empty("Nothing yet at this moment."),
+                empty("No prediction has been made yet."),
             ),
-            empty("It predicted nothing in this run."),
+            empty("The agents made no prediction in this run."),
         ),
         name="demo-predictions",
-        aside=provenance("simulated", "scored in the same run with nobody acting"),
+        aside=provenance("simulated", "checked against a run without a response"),
     )
 
 
@@ -233,20 +175,19 @@ def _prediction(line: PredictionLine) -> rx.Component:
                 rx.cond(
                     line.by_seconds <= PlayerState.position,
                     chip(
-                        rx.match(line.state, ("hit", "came true"), ("miss", "did not"), "not scored"),
+                        rx.match(line.state, ("hit", "Correct"), ("miss", "Wrong"), "Not checked"),
                         line.state,
                         "status",
                     ),
-                    chip("not due yet", "pending", "status"),
+                    chip("Not due yet", "pending", "status"),
                 ),
                 rx.el.strong(line.text),
-                rx.el.span(line.probability, " likely, by ", line.by),
+                rx.el.span(line.probability, " likely within ", line.by, " of the start"),
                 class_name="row-line",
             ),
-            rx.el.p(line.basis, class_name="muted"),
             rx.cond(
                 (line.by_seconds <= PlayerState.position) & (line.outcome != ""),
-                rx.el.p("It ", line.outcome, ".", class_name="muted"),
+                rx.el.p(line.outcome, class_name="muted"),
             ),
             data_state=line.state,
         ),
@@ -254,14 +195,12 @@ def _prediction(line: PredictionLine) -> rx.Component:
 
 
 def nothing() -> rx.Component:
-    """The text shown while there is no run."""
-    return rx.cond(
-        DemoState.running | (DemoState.scenario == ""),
-        rx.fragment(),
-        rx.el.section(
-            rx.el.h2("No run yet"),
-            empty("Press Run. The figures, the chart and the events appear here after about 10 seconds."),
-            class_name="panel nothing",
-            id="demo-nothing",
-        ),
+    """What is shown while there is no run: a placeholder until the page has loaded, then how to start one."""
+    loading = rx.el.div(placeholder(5), placeholder(8), class_name="panel demo-shown", id="demo-loading")
+    none = rx.el.section(
+        rx.el.h2("This case has not been run yet"),
+        empty("Select Run. The comparison appears here after about 10 seconds."),
+        class_name="panel nothing",
+        id="demo-nothing",
     )
+    return rx.cond(DemoState.scenario == "", loading, rx.cond(~DemoState.running, none))

@@ -1,4 +1,4 @@
-"""Builds the page /demo: the form, the amount saved with the player, and the details below."""
+"""Builds the page /demo: the form, the finished comparison with its player, and the details below."""
 
 import reflex as rx
 
@@ -18,20 +18,17 @@ def demo() -> rx.Component:
             choosing.progress(),
             rx.cond(
                 shown,
-                rx.el.div(outcome.headline(), playing.player(), class_name="panel demo-shown", id="outcome"),
+                rx.el.div(
+                    rx.el.div(outcome.headline(), outcome.comparison(), class_name="panel demo-shown", id="outcome"),
+                    playing.both_sides(),
+                    playing.plot(),
+                    playing.player(),
+                    class_name="demo-run",
+                ),
                 outcome.nothing(),
             ),
-            rx.cond(shown, playing.both_sides()),
-            outcome.many_cases(),
-            assumed.assumptions(),
-            rx.cond(
-                shown,
-                rx.el.div(
-                    outcome.comparison(),
-                    rx.el.div(outcome.ending(), outcome.predictions(), class_name="demo-pair"),
-                    class_name="demo-told",
-                ),
-            ),
+            rx.cond(shown, rx.el.div(outcome.ending(), outcome.predictions(), class_name="demo-pair demo-told")),
+            rx.cond(DemoState.scenario != "", rx.fragment(outcome.many_cases(), assumed.assumptions())),
             class_name="demo",
             data_running=DemoState.running,
             data_present=DemoState.presenting,

@@ -5,81 +5,75 @@ from reflex_base.event import EventSpec
 
 from ..components.badges import provenance
 from ..components.charts import chart
+from ..components.icons import icon
 from .narration import Sentence
 from .player import SPEEDS, PlayerState
 from .state import DemoState
 
 
-def player() -> rx.Component:
-    """The chart with the playback controls."""
+def plot() -> rx.Component:
+    """The cost over time, with the finer playback controls."""
     return rx.el.section(
         chart(DemoState.view.chart, PlayerState.at),
         rx.el.div(
-            # One button for both, so that it keeps the keyboard focus.
-            rx.el.button(
-                rx.cond(PlayerState.playing, "Pause", "Play"),
-                type="button",
-                class_name="primary",
-                id="play",
-                on_click=rx.cond(PlayerState.playing, PlayerState.pause(), PlayerState.play()),  # type: ignore[misc]
-            ),
-            _control("Next event", PlayerState.step),
             _control("Replay", [_seek(0), PlayerState.play]),
+            _control("Next event", PlayerState.step),
             _control("To the end", PlayerState.to_the_end),
             rx.el.div(
                 *(_speed(speed) for speed in SPEEDS),
                 role="group",
-                aria_label="Speed, in simulated minutes a second",
+                aria_label="Speed, in simulated minutes per second",
                 class_name="demo-speeds",
             ),
             class_name="demo-controls",
         ),
-        rx.el.div(
-            # A plain input goes back to its old value until the server answers, which triggers a second change event.
-            rx.debounce_input(
-                rx.el.input(
-                    type="range",
-                    id="position",
-                    min=0,
-                    max=DemoState.view.seconds,
-                    step=15,
-                    value=PlayerState.position,
-                    on_change=PlayerState.seek,
-                    aria_label="Position in simulated time",
-                    custom_attrs={"aria-valuetext": PlayerState.frame.clock},
-                ),
-                debounce_timeout=100,
-            ),
-            rx.el.output(
-                rx.el.strong(PlayerState.frame.clock, id="clock"),
-                " of ",
-                DemoState.view.lasts,
-                html_for="position",
-            ),
-            class_name="demo-position",
-        ),
         rx.el.p(
-            rx.el.span(
-                rx.cond(
-                    PlayerState.playing,
-                    "Playing.",
-                    rx.cond(
-                        PlayerState.frame.ended,
-                        f"The end: {PlayerState.frame.saved} saved.",
-                        f"Paused at {PlayerState.frame.clock}.",
-                    ),
-                ),
-                role="status",
-                id="player-status",
-            ),
-            rx.el.span("Saved so far: ", PlayerState.frame.saved, "."),
-            rx.el.span("At 1x a simulated minute passes in a second. This case was ", DemoState.view.when, "."),
-            class_name="demo-note demo-sources",
+            "At 1x, a simulated minute takes one second. This case was ",
+            DemoState.view.when,
+            ".",
+            class_name="demo-note",
         ),
+        class_name="panel demo-curves",
+        aria_label="Cost over time",
+    )
+
+
+def player() -> rx.Component:
+    """Play and the position. The bar stays on the screen, because playing changes everything above it."""
+    frame = PlayerState.frame
+    status = rx.cond(PlayerState.playing, "Playing.", rx.cond(frame.ended, "Finished.", f"Paused at {frame.clock}."))
+    return rx.el.section(
+        # One button for both, so that it keeps the keyboard focus.
+        rx.el.button(
+            rx.cond(PlayerState.playing, icon("pause"), icon("play")),
+            rx.cond(PlayerState.playing, "Pause", "Play"),
+            type="button",
+            class_name="primary",
+            id="play",
+            on_click=rx.cond(PlayerState.playing, PlayerState.pause(), PlayerState.play()),  # type: ignore[misc]
+        ),
+        # A plain input goes back to its old value until the server answers, which triggers a second change event.
+        rx.debounce_input(
+            rx.el.input(
+                type="range",
+                id="position",
+                min=0,
+                max=DemoState.view.seconds,
+                step=15,
+                value=PlayerState.position,
+                on_change=PlayerState.seek,
+                aria_label="Position in simulated time",
+                custom_attrs={"aria-valuetext": frame.clock},
+            ),
+            debounce_timeout=100,
+        ),
+        rx.el.output(
+            rx.el.strong(frame.clock, id="clock"), rx.el.span(" of ", DemoState.view.lasts), html_for="position"
+        ),
+        rx.el.span(status, role="status", id="player-status"),
         class_name="demo-player",
         id="player",
-        data_begun=PlayerState.position > 0,
-        aria_label="Minute by minute",
+        aria_label="Playback",
     )
 
 
@@ -96,7 +90,7 @@ def _speed(speed: int) -> rx.Component:
         f"{speed}x",
         type="button",
         aria_pressed=rx.cond(PlayerState.speed == speed, "true", "false"),
-        title=f"{speed} simulated minutes a second",
+        title=f"{speed} simulated minutes per second",
         on_click=PlayerState.choose_speed(speed),  # type: ignore[misc]
     )
 
@@ -104,10 +98,8 @@ def _speed(speed: int) -> rx.Component:
 def both_sides() -> rx.Component:
     """The events so far, with Incident Commander and with the engineer."""
     return rx.el.div(
-        _side("With Incident Commander", "ours", DemoState.view.ours, provenance("simulated", "practice run")),
-        _side(
-            "With an engineer, same case", "human", DemoState.view.human, provenance("assumed", "a simulated person")
-        ),
+        _side("With Incident Commander", "ours", DemoState.view.ours, provenance("simulated", "")),
+        _side("With an engineer on call", "human", DemoState.view.human, provenance("assumed", "response times")),
         class_name="demo-pair demo-sides",
     )
 
@@ -127,14 +119,10 @@ def _side(title: str, course: str, sentences: tuple[Sentence, ...], source: rx.C
 
 
 def _sentence(sentence: Sentence) -> rx.Component:
-    return rx.cond(
-        sentence.at <= PlayerState.position,
-        rx.el.li(
-            rx.el.span(sentence.time, class_name="demo-time"),
-            rx.el.div(
-                rx.el.p(sentence.text),
-                rx.cond(sentence.detail != "", rx.el.p(sentence.detail, class_name="muted")),
-            ),
-            data_tone=sentence.tone,
-        ),
+    """An event. One that is still ahead is hidden but keeps its place, so that the page does not move."""
+    return rx.el.li(
+        rx.el.span(sentence.time, class_name="demo-time"),
+        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", rx.el.p(sentence.detail, class_name="muted"))),
+        data_tone=sentence.tone,
+        data_ahead=sentence.at > PlayerState.position,
     )

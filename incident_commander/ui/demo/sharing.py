@@ -14,6 +14,7 @@ class Sharing(rx.Component):
 
     Attributes:
         ready: Whether the server has read the address; until then it is not overwritten.
+        seconds: The position of the player; None at the end, where an address without one opens.
     """
 
     library = "$/public/demo.js"
@@ -21,7 +22,7 @@ class Sharing(rx.Component):
 
     ready: rx.Var[bool]
     query: rx.Var[str]
-    seconds: rx.Var[float]
+    seconds: rx.Var[float | None]
     playing: rx.Var[bool]
     presenting: rx.Var[bool]
 
@@ -36,7 +37,9 @@ def sharing() -> rx.Component:
     return Sharing.create(
         ready=rx.State.is_hydrated,
         query=DemoState.query,
-        seconds=rx.cond(DemoState.running, DemoState.opens_at, PlayerState.position),
+        seconds=rx.cond(
+            DemoState.running, DemoState.opens_at, rx.cond(PlayerState.frame.ended, None, PlayerState.position)
+        ),
         playing=PlayerState.playing,
         presenting=DemoState.presenting,
         on_present=DemoState.present,

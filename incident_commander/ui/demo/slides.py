@@ -10,7 +10,7 @@ from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ...views.charts import HEIGHT, WIDTH
 from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows
-from .frames import Played
+from .frames import ROWS, Played
 from .many_cases import many_cases
 from .narration import Sentence
 from .view import COMMANDER, ENGINEER, NOBODY, demo_view
@@ -46,7 +46,7 @@ class Deck:
         title, *others = self._stills()
         story: Slide = {
             "kind": "story",
-            "title": "The same incident, answered twice",
+            "title": "The same incident with two responders",
             "ours": [each.model_dump() for each in self._played.ours],
             "human": [each.model_dump() for each in self._played.human],
             "basis": _MODELLED,
@@ -107,14 +107,10 @@ class Deck:
 
     def _stills(self) -> list[Slide]:
         view, record = self._view, self._played.recording.record
-        compared = {"saved": "saved compared with", "lost": "saved: it cost more than"}.get(
-            view.gain, "saved: the same as"
-        )
         result: Slide = {
             "kind": "result",
             "title": view.ending.title,
-            **view.model_dump(include={"saved", "gain", "result", "yearly", "ending"}),
-            "compared": f"{compared} an engineer, same case",
+            **view.model_dump(include={"saved", "gain", "compared", "result", "yearly", "ending"}),
             "basis": _MODELLED,
         }
         title: Slide = {
@@ -128,18 +124,11 @@ class Deck:
 
     def _comparison(self) -> Slide:
         end = self._played.frame(self._played.seconds)
-        names = {
-            "usd": "Cost to customers",
-            "failed": "Failed requests",
-            "mttd": "Time to detect",
-            "mtta": "Time to acknowledge",
-            "mttr": "Time to repair",
-        }
         sides = (end.ours, end.human, end.nobody)
         return {
             "kind": "comparison",
             "title": f"Three responders, over the same {self._view.lasts}",
-            "rows": [[name, *(getattr(side, figure).text for side in sides)] for figure, name in names.items()],
+            "rows": [[name, *(getattr(side, figure).text for side in sides)] for figure, name in ROWS.items()],
             "basis": _MODELLED,
         }
 
@@ -152,7 +141,7 @@ class Deck:
                 [row.label, f"${row.value}" if row.group == "price" else text.duration(float(row.value))]
                 for row in shown
             ],
-            "basis": "Assumed. /demo names the source of each figure, and takes your own.",
+            "basis": "Assumed. The demo page lists the source of each figure, and lets you enter your own.",
         }
 
 
@@ -165,7 +154,7 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
     if diagnosis is None or not diagnosis.hypotheses:
         return None
     lead = diagnosis.cause or diagnosis.hypotheses[0]
-    verdict = f"Cause {diagnosis.verdict}" if diagnosis.cause else "No cause found; the best guess"
+    verdict = f"Root cause ({diagnosis.verdict})" if diagnosis.cause else "No root cause found; the most likely one"
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {
         "kind": "cause",

@@ -1,6 +1,7 @@
 """The state of /demo: a viewer's own choice, run and assumptions."""
 
 import logging
+import math
 from collections.abc import Sequence
 
 import reflex as rx
@@ -61,7 +62,7 @@ class DemoState(SeedState, rx.State):
         untried: How many of the viewer's assumptions the run shown does not use.
         written_anew: Counts how often the server filled the fields, so that the browser shows the new values.
         query: The address of the run that is shown or being computed, with the viewer's figures (`figures_query`).
-        opens_at: Where the player starts in the run being computed, in simulated seconds.
+        opens_at: Where the player starts in the run being computed, in simulated seconds; None for the end.
     """
 
     scenarios: list[ScenarioCard] = []
@@ -82,7 +83,7 @@ class DemoState(SeedState, rx.State):
     query: str = ""
     figures_query: str = ""
     address_problems: list[str] = []
-    opens_at: float = 0.0
+    opens_at: float | None = None
     presenting: bool = False
     _played: Played | None = None
     _chosen: dict[str, float] = {}
@@ -146,7 +147,7 @@ class DemoState(SeedState, rx.State):
             scenario = self.scenario
             try:
                 if not scenario:
-                    raise ValueError("No scenario is chosen; choose one from the list.")
+                    raise ValueError("No scenario is chosen. Choose one from the list.")
                 seed = parse_case(written)
             except ValueError as error:
                 self.seed_problem = str(error)
@@ -226,21 +227,21 @@ class DemoState(SeedState, rx.State):
         await self._show(recording, "recorded")
 
     async def _show(self, recording: Recording | None, origin: Origin) -> None:
-        """Show a run, paused at its beginning."""
+        """Show a run, paused at its end."""
         if recording is None:
             self._played, self.view = None, DemoView()
         else:
             self.seed = str(recording.run.seed)
             self._price(recording, origin)
-        load(await self.get_state(PlayerState), self._played, seconds=0.0)
+        load(await self.get_state(PlayerState), self._played, seconds=math.inf)
         self._update_assumptions()
 
-    async def _go_to(self, seconds: float) -> None:
-        """Move the player to the moment in the address."""
-        if self._played is not None and seconds > self._played.seconds:
-            late = f"at: This case ends after {self._played.seconds:.0f} seconds, not {seconds:.0f}; its end is shown."
+    async def _go_to(self, seconds: float | None) -> None:
+        """Move the player to the moment in the address, or to the end if it has none."""
+        if self._played is not None and seconds is not None and seconds > self._played.seconds:
+            late = f"at: This case ends after {self._played.seconds:.0f} seconds, so its end is shown."
             self.address_problems = [*self.address_problems, late]
-        move(await self.get_state(PlayerState), seconds)
+        move(await self.get_state(PlayerState), math.inf if seconds is None else seconds)
 
     async def _recompute_cost(self) -> None:
         """Compute the cost of the run again with the current prices, without moving the player."""
@@ -275,7 +276,7 @@ class DemoState(SeedState, rx.State):
         case = self.seed if self.running else self.view.seed
         self.query = Address(self.scenario, parse_case(case), {**self._chosen}).query()
 
-    def _begin(self, scenario: str, seed: int, seconds: float) -> None:
+    def _begin(self, scenario: str, seed: int, seconds: float | None) -> None:
         """Show that a run is being computed, and stop any other."""
         self._turn += 1
         self.scenario, self.scenario_label, self.seed = scenario, label(scenario), str(seed)
@@ -283,7 +284,7 @@ class DemoState(SeedState, rx.State):
         self.step, self.opens_at = "Starting the run", seconds
         self._update_assumptions()
 
-    async def _follow(self, scenario: str, seed: int, seconds: float = 0.0) -> Shows | None:
+    async def _follow(self, scenario: str, seed: int, seconds: float | None = 0.0) -> Shows | None:
         """Compute a run, show its progress to this viewer, and open it at `seconds`."""
         async with self:
             self._begin(scenario, seed, seconds)

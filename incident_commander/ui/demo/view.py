@@ -12,9 +12,14 @@ from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played
 from .narration import PredictionLine, Sentence, handover_mttr_seconds, predictions, since
 
-COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "Nobody"
+COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "No response"
 Origin = Literal["none", "recorded", "run"]
 
+_COMPARED = {
+    "saved": "saved compared with an engineer on call",
+    "lost": "more than it would have cost with an engineer on call",
+    "even": "saved: the cost is the same as with an engineer on call",
+}
 _ACRONYMS = {"api": "API", "ddos": "DDoS"}
 _DRAWN: tuple[tuple[CourseName, str, Tone], ...] = (
     ("nobody", NOBODY, "nobody"),
@@ -39,11 +44,12 @@ class DemoView(Value):
 
     Attributes:
         origin: `none` if there is no run to show.
-        when: When and how fast it was computed, as text.
+        when: When it was computed, as text.
         seconds: The length of the comparison, in simulated time.
         lasts: The same as text.
-        result: The time to repair of this system and of the engineer, in a sentence.
-        saved: The engineer's total cost minus ours; `gain` says whether that is positive.
+        result: The time to resolve of this system and of the engineer, in a sentence.
+        saved: The difference between the engineer's total cost and ours; `gain` says whose is lower.
+        compared: The words that follow `saved`.
         yearly: The same for the viewer's incidents a year, in a sentence; empty without that figure.
     """
 
@@ -58,6 +64,7 @@ class DemoView(Value):
     description: str = ""
     saved: str = ""
     gain: str = "even"
+    compared: str = ""
     long_figure: bool = False
     yearly: str = ""
     chart: ChartView = ChartView()
@@ -76,12 +83,13 @@ def demo_view(played: Played, origin: Origin, incidents_a_year: float | None = N
         scenario=recording.run.scenario,
         title=label(recording.run.scenario),
         seed=str(recording.run.seed),
-        when=f"computed {text.date_time(recording.recorded_at)} UTC in {text.duration(recording.report.wall_seconds)}",
+        when=f"computed on {recording.recorded_at.day} {recording.recorded_at:%b %Y}",
         seconds=played.seconds,
         lasts=text.duration(played.seconds),
         result=_result(recording),
         description=recording.title,
-        saved=end.saved,
+        saved=text.whole_usd(abs(played.saved_usd_at(played.seconds))),
+        compared=_COMPARED[end.gain],
         gain=end.gain,
         long_figure=len(end.saved) > len("$999,999"),
         yearly="" if incidents_a_year is None else _yearly(played, incidents_a_year),
@@ -101,27 +109,28 @@ def label(scenario: str) -> str:
 
 def _yearly(played: Played, incidents: float) -> str:
     total = played.saved_usd_at(played.seconds) * incidents
-    return f"{text.usd(total)} a year, with {incidents:,g} like this case"
+    amount = f"{text.whole_usd(abs(total))} {'saved' if total >= 0 else 'more'}"
+    return f"With {incidents:,g} such {'incident' if incidents == 1 else 'incidents'} a year, that is {amount} a year."
 
 
 def _chart(played: Played) -> ChartView:
     courses = played.recording.courses
     moments: tuple[tuple[datetime | None, str, Tone], ...] = (
-        (courses.alerted_at, "alarm", "plain"),
-        (courses.ours.acted_at, "Commander acts", "ours"),
-        (courses.human.acted_at, "engineer acts", "human"),
-        (courses.ours.handover.acted_at if courses.ours.handover else None, "called engineer acts", "ours"),
+        (courses.alerted_at, "Alert", "plain"),
+        (courses.ours.acted_at, "Automatic fix", "ours"),
+        (courses.human.acted_at, "Engineer's fix", "human"),
+        (courses.ours.handover.acted_at if courses.ours.handover else None, "Fix after handover", "ours"),
     )
-    ends = ", ".join(f"{name}: {text.usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN)
+    ends = ", ".join(f"{name}: {text.whole_usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN)
     return draw(
         "cost",
-        "Cost to customers since it began, in USD",
+        "Total cost to customers since the start",
         f"Three rising curves. Their values after {text.duration(played.seconds)}: {ends}.",
         [Series(name=name, tone=tone, values=played.usd(course)) for course, name, tone in _DRAWN],
         interval_seconds=played.interval_seconds,
         unit="USD",
         least_top=1.0,
-        marks=[(since(courses.start, moment), words, tone) for moment, words, tone in moments if moment is not None],
+        marks=[(since(played.start, moment), words, tone) for moment, words, tone in moments if moment is not None],
     )
 
 
@@ -129,18 +138,18 @@ def _result(recording: Recording) -> str:
     report = recording.report
     ours, human = report.clock.mttr_seconds, report.clock.baseline_mttr_seconds
     if ours is not None and human is not None:
-        difference = f"{_unbroken(abs(human - ours))} {'sooner' if ours <= human else 'later'}"
-        return f"Back to normal {difference}: in {_unbroken(ours)} instead of {_unbroken(human)}."
+        difference = f"{_unbroken(abs(round(human) - round(ours)))} {'sooner' if ours <= human else 'later'}"
+        return f"The incident was resolved {difference}: in {_unbroken(ours)} instead of {_unbroken(human)}."
     if ours is not None:
-        return f"Back to normal in {text.duration(ours)}; the engineer would not have fixed it in this time."
+        return f"The incident was resolved in {_unbroken(ours)}. The engineer did not fix it during the comparison."
     if report.status == "closed":
-        return "It ended by itself, without an action."
+        return "The problem ended without any action."
     if report.plan.executed:
-        said = "It acted, could not verify that this worked, and called a person."
+        said = "The agents applied a fix but could not verify it, so they paged the engineer."
     elif not recording.answer.acceptable:
-        said = "It called a person instead of acting: no action available to it would have fixed this."
+        said = "None of the available actions would have fixed the problem, so the agents paged the engineer."
     else:
-        said = "It did not act, and called a person."
+        said = "The agents took no action and paged the engineer."
     return f"{said} {_after_the_call(recording)}"
 
 
@@ -149,12 +158,12 @@ def _after_the_call(recording: Recording) -> str:
     if seconds is not None:
         alone = recording.report.clock.baseline_mttr_seconds
         compared = "" if alone is None else f" instead of {_unbroken(alone)}"
-        return f"The same engineer took over: back to normal in {_unbroken(seconds)}{compared}."
+        return f"The shop recovered after {_unbroken(seconds)}{compared}."
     if not recording.answer.acceptable:
-        return "The engineer has no action that fixes it either."
+        return "The engineer could not fix it either."
     if handover is not None:
-        return "The same engineer took over, and did not fix it in this time."
-    return "What that person does is not simulated in this older recording; press Run to include it."
+        return "The engineer did not fix it during the comparison."
+    return "This older recording does not simulate the engineer's response. Select Run to include it."
 
 
 def _unbroken(seconds: float) -> str:
@@ -167,20 +176,18 @@ def _ending(recording: Recording) -> Ending:
     tone, title = _judgement(recording)
     cause = report.root_cause
     if cause.service is None:
-        named = "It named no cause" + (", and said that it was not sure." if report.verdict else ".")
+        named = "The agents did not identify a root cause."
     else:
-        right = "which is right" if cause.correct else "which is wrong"
-        named = f"It named {text.words(cause.fault or 'unknown')} of {cause.service} ({report.verdict}), {right}."
+        found = f"{text.words(cause.fault or 'an unknown fault')} in {cause.service}"
+        named = f"The agents' diagnosis was {'correct' if cause.correct else 'wrong'}: {found}."
     chosen = recording.record.chosen if recording.record else None
     if report.plan.executed and chosen is not None:
-        fixes = "which fixes this" if report.plan.acceptable else "which does not fix this"
-        did = f"Its action was to {_without_arguments(chosen.action)}, {fixes}."
+        fixes = "fixes" if report.plan.acceptable else "does not fix"
+        did = f"They decided to {_without_arguments(chosen.action)}, which {fixes} this fault."
+    elif report.plan.acceptable:
+        did = "They changed nothing, which was correct, because no available action would have helped."
     else:
-        did = "It changed nothing, " + (
-            "which is right: no action available to it fixes this."
-            if report.plan.acceptable
-            else "though acting would have helped."
-        )
+        did = "They changed nothing, although an available action would have helped."
     return Ending(tone=tone, title=title, really=_really(answer), named=named, did=did)
 
 
@@ -197,20 +204,30 @@ def _judgement(recording: Recording) -> tuple[Literal["good", "warn", "bad"], st
     report = recording.report
     cause, plan = report.root_cause, report.plan
     if plan.executed and not plan.acceptable:
-        return "bad", "It acted, and the action was wrong"
+        return "bad", "The agents applied the wrong fix"
     if plan.executed and report.status != "resolved":
-        return "warn", "Right action, but not verified in time"
+        return "warn", "The fix was right, but was not verified in time"
     if plan.executed:
-        return ("good", "Right cause, right action, verified") if cause.correct else ("warn", "Fixed, but wrong cause")
+        return (
+            ("good", "The agents found the root cause and fixed it")
+            if cause.correct
+            else ("warn", "The fix worked, but the diagnosis was wrong")
+        )
     if not plan.acceptable:
         if cause.service is None:
-            return "warn", "It was not sure, said so and called a person"
-        return ("warn", "Right cause, but it did not act") if cause.correct else ("bad", "It named the wrong cause")
+            return "warn", "The agents were not sure and paged the engineer"
+        return (
+            ("warn", "The diagnosis was right, but no fix was applied")
+            if cause.correct
+            else ("bad", "The diagnosis was wrong")
+        )
     if cause.correct:
-        return "good", "Right not to act"
-    return "warn", "Right not to act, but " + ("no cause named" if cause.service is None else "wrong about the cause")
+        return "good", "The agents were right to take no action"
+    return "warn", "Taking no action was right, but " + (
+        "no cause was found" if cause.service is None else "the diagnosis was wrong"
+    )
 
 
 def _really(answer: Answer) -> str:
-    fault = f" The fault: {text.words(answer.fault)} of {answer.service}." if answer.service and answer.fault else ""
+    fault = f" The fault was {text.words(answer.fault)} in {answer.service}." if answer.service and answer.fault else ""
     return f"{answer.explanation}{fault}"

@@ -7,15 +7,16 @@ import reflex as rx
 
 from ...business.periods import period_of
 from ...response.people.requests import LONGEST_POSTMORTEM, PostmortemAsked
-from ...views.board import FigureRow
 from ...views.operations import Operations
 from ...views.pages.address import LONGEST
 from ...views.reports.executive import edit_executive_report
-from ...views.results import BUDGETS_COUNT, BudgetRow, VersionLink
+from ...views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
 from ..components.badges import chip, provenance
+from ..components.bars import bar_plots
 from ..components.dialogs import dialog, opener
+from ..components.icons import icon
 from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import empty, panel, scrollable, table
+from ..components.panels import empty, expandable, panel, scrollable, table
 from ..hosting.links import server_link
 from ..operator import TOAST, OperatorState, act
 from .state import LiveState, OpsState
@@ -47,17 +48,34 @@ def results() -> rx.Component:
     return _of_period(
         "results",
         choices,
-        _figures("Real incidents", "figures", LiveState.figures),
+        _figures(
+            "Real incidents",
+            "figures",
+            LiveState.figures,
+            empty("No incident was opened in this period. ", rx.el.a("Connect your alerts", href="/ops/setup#alerts")),
+        ),
+        rx.cond(LiveState.trend_plots, panel("Trend", bar_plots(LiveState.trend_plots), name="trend")),
         panel(
             "Error budgets",
             rx.cond(
                 LiveState.budgets,
                 rx.fragment(scrollable(budgets, panel_name="budgets"), rx.el.p(BUDGETS_COUNT, class_name="row-meta")),
-                empty("No service has an objective in this period. Give one an slo in the cost file: docs/impact.md."),
+                empty(
+                    "No service has a service level objective (SLO). To add one, set ",
+                    rx.el.code("IC_COST_FILE"),
+                    " to a cost file with an ",
+                    rx.el.code("slo"),
+                    " row for the service.",
+                ),
             ),
             name="budgets",
         ),
-        _figures("Practice", "practice-figures", LiveState.practice_figures),
+        _figures(
+            "Practice incidents",
+            "practice-figures",
+            LiveState.practice_figures,
+            empty("No practice incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")),
+        ),
     )
 
 
@@ -76,15 +94,21 @@ def report() -> rx.Component:
             markdown=shown.markdown,
         ),
         server_link("Markdown", f"{download}md", "quiet-button"),
-        server_link("PDF", f"{download}pdf", "quiet-button"),
+        server_link("Download PDF", f"{download}pdf", "primary"),
         class_name="buttons",
+    )
+    text = rx.el.div(
+        rx.html(shown.html),
+        rx.cond(shown.plots, bar_plots(shown.plots)),
+        rx.html(shown.html_below),
+        class_name="prose report",
     )
     versions = rx.el.nav(rx.foreach(shown.versions, _version), class_name="statuses", aria_label="Versions")
     return _of_period(
         "report",
         choices,
         rx.cond(shown.versions, versions),
-        panel("Report", rx.el.div(rx.html(shown.html), class_name="prose report"), name="report", aside=buttons),
+        panel("Report", text, name="report", aside=buttons),
         _editor(),
     )
 
@@ -92,12 +116,19 @@ def report() -> rx.Component:
 def _of_period(tab: str, choices: Mapping[str, str], *content: rx.Component) -> rx.Component:
     """The choice of a period, and below it the content or why there is none."""
     period = LiveState.period
+    kept = rx.cond(period.estimate != "", "&estimate=1", "")
     links = (
-        rx.el.a(label, href=f"?tab={tab}&window={name}", aria_current=period.written == name, prevent_scroll_reset=True)
+        rx.el.a(
+            label,
+            href=f"?tab={tab}&window={name}{kept}",
+            aria_current=period.written == name,
+            prevent_scroll_reset=True,
+        )
         for name, label in choices.items()
     )
     other = rx.el.form(
         hidden("tab", tab),
+        hidden("estimate", period.estimate),
         rx.el.input(
             name="window",
             placeholder="2026-11-01..2026-11-15",
@@ -114,24 +145,49 @@ def _of_period(tab: str, choices: Mapping[str, str], *content: rx.Component) -> 
         rx.cond(
             period.problem != "",
             rx.el.p(period.problem, class_name="problem", role="alert"),
-            rx.fragment(rx.el.p(period.text, ". ", period.note, id="period", class_name="muted"), *content),
+            rx.fragment(
+                rx.el.p(period.text, ". ", period.note, id="period", class_name="muted"), _estimate(), *content
+            ),
         ),
         class_name="column",
     )
 
 
-def _figures(title: str, name: str, shown: tuple[FigureRow, ...]) -> rx.Component:
-    listed = rx.el.dl(rx.foreach(shown, _figure), class_name="figures results")
-    return panel(title, rx.cond(shown, listed, empty("None in this period.")), name=name)
+def _estimate() -> rx.Component:
+    """The choice to show amounts from default prices, if there are any."""
+    period = LiveState.period
+    asked = period.estimate != ""
+    note = rx.cond(
+        asked,
+        "Costs are estimated from industry default prices, which may be far from yours.",
+        "Some costs are not shown, because no prices were set for those incidents.",
+    )
+    link = rx.el.a(
+        rx.cond(asked, "Hide the estimate", "Show an estimate"), href=period.estimate_href, prevent_scroll_reset=True
+    )
+    return rx.cond(period.estimate_href != "", rx.el.p(icon("info"), note, " ", link, id="estimate"))
 
 
-def _figure(row: FigureRow) -> rx.Component:
+def _figures(title: str, name: str, shown: tuple[TrendRow, ...], otherwise: rx.Component) -> rx.Component:
+    """The figures that are known, and in a fold those that are not."""
+    known = rx.el.dl(rx.foreach(shown, lambda row: rx.cond(row.known, _figure(row))), class_name="figures results")
+    unknown = rx.el.dl(rx.foreach(shown, lambda row: rx.cond(~row.known, _unknown(row))), class_name="unknown-figures")
+    listed = rx.fragment(known, expandable("Figures without data", unknown))
+    return panel(title, rx.cond(shown, listed, otherwise), name=name)
+
+
+def _figure(row: TrendRow) -> rx.Component:
+    change = rx.el.dd(rx.el.strong(row.change), " from ", row.before, class_name="figure-change", data_tone=row.tone)
     return rx.el.div(
-        rx.el.dt(row.name),
-        rx.el.dd(row.text, class_name="figure-value", data_known=row.known),
-        rx.el.dd(provenance(row.kind, row.source)),
+        rx.el.dt(row.name, rx.cond(row.kind != "live", provenance(row.kind, ""))),
+        rx.el.dd(row.text, class_name="figure-value"),
+        rx.cond(row.change != "", change),
         rx.el.dd(row.note, class_name="figure-note"),
     )
+
+
+def _unknown(row: TrendRow) -> rx.Component:
+    return rx.el.div(rx.el.dt(row.name), rx.el.dd(row.note))
 
 
 def _budget(row: BudgetRow) -> rx.Component:
@@ -150,11 +206,11 @@ def _editor() -> rx.Component:
     form = control_form(
         *(rx.el.input(name=name, hidden=True, read_only=True) for name in ("window", "revision")),
         rx.el.label(
-            rx.el.span("Markdown (empty: return to the generated report)"),
+            rx.el.span("Markdown (leave it empty to restore the generated report)"),
             rx.el.textarea(name="markdown", rows=22, max_length=LONGEST_POSTMORTEM),
             class_name="wide",
         ),
-        rx.el.p("An edited version keeps the figures that it has now.", class_name="muted"),
+        rx.el.p("Figures are not updated after an edit. The plots are drawn from the Trend table.", class_name="muted"),
         for_operators(submit("Save the report", _SAVING), to="do this"),
         on_submit=ReportState.save,
         reset=False,

@@ -117,6 +117,7 @@ def _version(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 def _period(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     version = dict(_version(query)).get("version", "") if tab == "report" else ""
     found = {"tab": tab, "window": _printable(query.get("window", "")), "version": version}
+    found["estimate"] = "1" if query.get("estimate") == "1" else ""
     return tuple((name, value) for name, value in found.items() if value)
 
 

@@ -6,12 +6,12 @@ from urllib.parse import urlencode
 from ...business.periods import ALL, BadPeriod, Period, period_of
 from ...domain.texts import wording as text
 from ...response.people.events import NotPossible
-from ..board import figure_row
 from ..markdown import as_html
 from ..operations import Operations
 from ..ops import OpsView
 from ..reports.executive import executive_report
-from ..results import ARCHIVED, ExecutiveView, PeriodView, VersionLink, budget_row
+from ..results import ExecutiveView, PeriodView, VersionLink, budget_row, period_text, trend_rows
+from ..trend_plots import split_after_summary, split_trend, trend_plots
 from .address import Address
 
 DEFAULT_PERIODS = {"results": ALL, "report": "month"}
@@ -20,40 +20,58 @@ DEFAULT_PERIODS = {"results": ALL, "report": "month"}
 
 async def period_tab(operations: Operations, address: Address) -> OpsView:
     """What one of the two tabs shows for the period in the address."""
-    written = address.get("window") or DEFAULT_PERIODS[address.tab]
+    written, estimate = address.get("window") or DEFAULT_PERIODS[address.tab], address.get("estimate")
+    now = datetime.now(UTC)
     try:
-        period = period_of(written, datetime.now(UTC))
-        shown = PeriodView(written=written, name=period.name, text=text.sentence(period.text))
-        if address.tab == "report":
-            return OpsView(period=shown, executive=await _report(operations, address, period))
+        period = period_of(written, now)
+        report = await _report(operations, address, period) if address.tab == "report" else None
     except (BadPeriod, NotPossible) as error:
         return OpsView(period=PeriodView(written=written, problem=f"{text.sentence(str(error))}."))
-    results = await operations.results.of(period)
+    trend = await operations.results.trend(period, now, amounts="estimated" if estimate else "measured")
+    results = trend.results
+    other = _query(tab=address.tab, window=written, version=address.get("version"), estimate="" if estimate else "1")
+    shown = PeriodView(
+        written=written,
+        name=period.name,
+        text=text.sentence(period.text),
+        estimate=estimate,
+        estimate_href=f"?{other}" if results.live.estimable and not (report and report.is_edited) else "",
+    )
+    if report:
+        return OpsView(period=shown, executive=report)
     return OpsView(
-        period=shown.updated({"note": ARCHIVED if results.archived else ""}),
-        figures=tuple(map(figure_row, results.live.figures.values())),
-        practice_figures=tuple(map(figure_row, results.practice.figures.values()))
-        if results.practice.incidents
-        else (),
+        period=shown.updated({"note": period_text(trend)}),
+        figures=tuple(trend_rows(trend).values()) if results.live.incidents else (),
+        practice_figures=tuple(trend_rows(trend, practice=True).values()) if results.practice.incidents else (),
+        trend_plots=trend_plots(trend.live),
         budgets=tuple(map(budget_row, results.error_budgets)),
     )
 
 
 async def _report(operations: Operations, address: Address, period: Period) -> ExecutiveView:
-    asked = int(number) if (number := address.get("version")) else None
-    report = await executive_report(operations.database, operations.results, period, asked)
+    asked, estimate = int(number) if (number := address.get("version")) else None, address.get("estimate")
+    report = await executive_report(operations.database, operations.results, period, asked, estimate=bool(estimate))
     labels = ["Generated", *(f"{each.number}: {each.by}, {each.at:%d %b %H:%M} UTC" for each in report.edits)]
 
     def query(version: int) -> str:
-        return urlencode({"window": period.name, "version": version})
+        return _query(window=period.name, version=str(version), estimate=estimate)
 
+    markdown, plots = split_trend(report.markdown)
+    above, below = split_after_summary(markdown) if plots else (markdown, "")
     return ExecutiveView(
         markdown=report.markdown,
-        html=as_html(report.markdown),
+        html=as_html(above),
+        plots=plots,
+        html_below=as_html(below),
         query=query(report.version),
         revision=len(report.edits),
+        is_edited=report.version > 0 and bool(report.edits[report.version - 1].markdown),
         versions=tuple(
             VersionLink(label=label, href=f"?tab=report&{query(number)}", shown=number == report.version)
             for number, label in enumerate(labels if report.edits else ())
         ),
     )
+
+
+def _query(**parameters: str) -> str:
+    return urlencode({name: value for name, value in parameters.items() if value})

@@ -1,18 +1,46 @@
-"""The executive report of a period in Markdown. It depends on nothing but the ledger."""
+"""The executive report of a period in Markdown. That of a past period depends on nothing but the ledger."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
 
 from ...agents.postmortem import plain
 from ...business.periods import Period
-from ...business.results import EnvironmentResults, ErrorBudget, LedgerResults, ListedIncident, Results
+from ...business.results import EnvironmentResults, ErrorBudget, LedgerResults, ListedIncident, Trend
 from ...domain.base import Value
-from ...domain.provenance import Figure
+from ...domain.impact import DEFAULT_SOURCE
 from ...domain.texts import wording as text
+from ...domain.times import TO_RESOLVE
 from ...response.people.requests import PostmortemAsked
 from ...response.people.versions import Version, save_version, text_of, versions_of
 from ...store import Database
-from ..board import figure_row
-from ..results import ARCHIVED, BUDGETS_COUNT, budget_row
+from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, trend_rows
+from ..trend_plots import TREND_HEADING, trend_table
+
+_LABELS = {
+    "handled": "Incidents handled",
+    "mttr": "Mean time to resolve (MTTR)",
+    "mttr_all": "MTTR of outages",
+    "mttd": "Mean time to detect (MTTD)",
+    "mtta": "Mean time to acknowledge (MTTA)",
+    "mtbf": "Mean time between outages (MTBF)",
+    "efficiency": "Fixed automatically",
+    "noise_reduction": "Alert noise reduction",
+    "cost": "Cost of incidents",
+    "cost_avoided": "Cost saved (estimated)",
+    "ai_spend": "AI spend",
+    "infrastructure_spend": "Infrastructure spend",
+}
+"""The figures of the report, in its order."""
+_LISTED = 5
+_DEFINITIONS = (
+    "An outage is an incident of high or critical severity. An incident belongs to the period in which it was opened. "
+    "It starts with the first measured failures, or else with its first alert. The time to detect and the time to "
+    "resolve count from that start, and the time to acknowledge counts from detection."
+)
+_COST_DEFINITIONS = (
+    "Costs cover only measured impact. A range runs from the failed requests at the low prices to all requests that "
+    "may have been lost at the high prices."
+)
 
 
 class ExecutiveReport(Value):
@@ -25,13 +53,16 @@ class ExecutiveReport(Value):
 
 
 async def executive_report(
-    database: Database, results: LedgerResults, period: Period, version: int | None = None
+    database: Database, results: LedgerResults, period: Period, version: int | None = None, *, estimate: bool = False
 ) -> ExecutiveReport:
-    """Return a version of a period's report, by default the newest. Raises NotPossible if there is none such."""
+    """Return a version of a period's report, by default the newest. Raises NotPossible if there is none such.
+
+    With `estimate`, the generated text includes costs at default prices.
+    """
     async with database.read() as unit:
         edits = await versions_of(unit, _name(period))
-    earlier = period.before()
-    generated = executive_markdown(await results.of(period), await results.of(earlier) if earlier else None)
+    trend = await results.trend(period, datetime.now(UTC), amounts="estimated" if estimate else "measured")
+    generated = executive_markdown(trend)
     markdown = text_of(generated, edits, version)
     return ExecutiveReport(
         period=period, markdown=markdown, version=len(edits) if version is None else version, edits=edits
@@ -44,75 +75,92 @@ async def edit_executive_report(database: Database, period: Period, by: str, ask
         await save_version(unit, _name(period), by, asked)
 
 
-def executive_markdown(results: Results, before: Results | None) -> str:
-    """Return the report of some results, next to those of the period before."""
-    live, period = results.live, results.period
-    parts = [f"# Executive report: {period.text}", *_caveats(results), "## Summary", " ".join(_summary(results))]
-    parts += ["## Figures", _figures(live, before.live if before else None)]
-    if results.error_budgets:
-        parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
+def executive_markdown(trend: Trend) -> str:
+    """Return the report of a period, with its changes against the period before."""
+    results, rows = trend.results, trend_rows(trend)
+    live = results.live
+    parts = [f"# Executive report: {results.period.text}", period_text(trend), "## Summary"]
+    if live.incidents:
+        parts += ["\n".join(f"- {each}" for each in _summary(trend, rows)), "## Key figures", _figures(rows)]
+    else:
+        parts.append("No incident was opened in this period.")
     if live.most_expensive:
         parts += ["## Most expensive incidents", _incidents(live.most_expensive)]
+    elif live.longest_outages:
+        parts += ["## Longest outages", _incidents(live.longest_outages)]
     if live.oldest_open:
         parts += ["## Still open", _open(live)]
+    if results.error_budgets:
+        parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
     if results.practice.incidents:
-        note = "These incidents were simulated. They are not part of any figure above."
-        parts += ["## Practice", note, _figures(results.practice, before.practice if before else None)]
-        parts += [_incidents(results.practice.most_expensive)] if results.practice.most_expensive else []
-    parts += [
-        "## How to read this",
-        "An incident belongs to the period in which it was opened. Its cost is the share of requests that were lost, "
-        "at the prices that applied when it ended. A range runs from the failures that were measured, at the low "
-        "prices, to all that may have been lost, at the high ones. Cost avoided is an estimate: what an engineer "
-        "would have done cannot be measured. Durations run from the onset of the trouble where that is known, which "
-        "can be long before the first alert.",
-    ]
-    return "\n\n".join(parts) + "\n"
+        parts += ["## Practice", " ".join(_practice(results.practice.incidents, trend_rows(trend, practice=True)))]
+    if live.incidents:
+        parts += ["## Definitions", f"{_DEFINITIONS} {_COST_DEFINITIONS if rows['cost'].known else ''}".strip()]
+        parts += [TREND_HEADING, _table(*trend_table(trend.live))]
+    return "\n\n".join(part for part in parts if part) + "\n"
 
 
 def _name(period: Period) -> str:
     return f"executive/{period.name}"
 
 
-def _caveats(results: Results) -> Iterator[str]:
-    if still := results.live.open:
-        are, they = ("is", "It has") if still == 1 else ("are", "They have")
-        yield f"**{text.counted(still, 'incident')} {are} still open.** {they} no duration and no cost here yet."
-    if not results.passed:
-        yield "The period may not be over: no incident has been recorded after it."
-    if results.archived:
-        yield ARCHIVED
+def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
+    live, before = trend.results.live, trend.before.live if trend.before else None
+    earlier = f" The period before had {_counts(before)}." if before and before.incidents else ""
+    yield f"There {'was' if live.incidents == 1 else 'were'} **{_counts(live)}**.{earlier}"
+    key, what = ("mttr_all", "Outages") if rows["mttr_all"].known else ("mttr", "Incidents")
+    if rows[key].known:
+        yield f"{what} were resolved in **{rows[key].text}** on average{_against(rows[key])}."
+    if rows["efficiency"].value:
+        yield f"The agents fixed **{rows['efficiency'].text}** of the handled incidents without a person."
+    yield _cost(live, rows["cost"], rows["cost_avoided"])
+    if missed := [plain(each.service) for each in trend.results.error_budgets if each.used.low > 1]:
+        yield f"The error budget is used up for **{', '.join(missed)}**."
+    if live.open:
+        are, they = ("is", "It has") if live.open == 1 else ("are", "They have")
+        yield f"**{text.counted(live.open, 'incident')} {are} still open.** {they} no time to resolve or cost yet."
 
 
-def _summary(results: Results) -> Iterator[str]:
-    live = results.live
-    shown = {key: figure_row(figure).text for key, figure in live.figures.items() if figure.value is not None}
-    if not live.incidents:
-        yield "There was no real incident."
-        return
-    yield live.figures["noise_reduction"].detail
-    sentences = {
-        "mttr_all": "An outage lasted {} on average.",
-        "cost": "Outages cost {}" + (", at an industry default." if _by_default(live.figures["cost"]) else "."),
-        "cost_avoided": "Automatic fixes avoided an estimated {}.",
+def _counts(found: EnvironmentResults) -> str:
+    outages = f"including {text.counted(found.outages, 'outage')}" if found.outages else "but no outage"
+    return f"{text.counted(found.incidents, 'incident')}, {outages}"
+
+
+def _against(row: TrendRow) -> str:
+    return f", {row.change.lower()} from {row.before}" if row.tone != "neutral" else ""
+
+
+def _cost(live: EnvironmentResults, cost: TrendRow, saved: TrendRow) -> str:
+    if not cost.known:
+        if live.estimable:
+            return "No cost is shown, because no prices are set."
+        return "No cost is shown, because no impact on customers was measured."
+    said = f"Incidents with measured impact cost **{cost.text}**."
+    if DEFAULT_SOURCE in cost.source:
+        said = f"Incidents with measured impact cost an estimated **{cost.text}**, using industry default prices."
+    return f"{said} Automatic fixes saved an estimated {saved.text}." if saved.known else said
+
+
+def _figures(rows: Mapping[str, TrendRow]) -> str:
+    """A table of the figures that are known. Spending is left out if there was none."""
+    known = {
+        label + " (estimated)" * (key == "cost" and DEFAULT_SOURCE in rows[key].source): rows[key]
+        for key, label in _LABELS.items()
+        if rows[key].known and (rows[key].value or not key.endswith("_spend"))
     }
-    yield from (sentence.format(shown[key]) for key, sentence in sentences.items() if key in shown)
-    if missed := sum(each.used.low > 1 for each in results.error_budgets):
-        yield f"{text.counted(missed, 'service')} used up the error budget."
+    if not any(row.before for row in known.values()):
+        return _table(["Figure", "This period"], ([label, row.text] for label, row in known.items()))
+    cells = (
+        [label, row.text, row.before or "-", f"{row.change or '-'}{'' if row.tone == 'neutral' else f' ({row.tone})'}"]
+        for label, row in known.items()
+    )
+    return _table(["Figure", "This period", "Period before", "Change"], cells)
 
 
-def _by_default(cost: Figure) -> bool:
-    return "cost file" not in cost.provenance.source
-
-
-def _figures(now: EnvironmentResults, before: EnvironmentResults | None) -> str:
-    compared = before if before and before.incidents else None
-    rows = []
-    for key, figure in now.figures.items():
-        row = figure_row(figure)
-        earlier = [figure_row(compared.figures[key]).text] if compared else []
-        rows.append([row.name, row.text, *earlier, f"{row.kind}: {row.note}"])
-    return _table(["Figure", "This period", *(["Period before"] if compared else []), "Basis"], rows)
+def _practice(count: int, rows: Mapping[str, TrendRow]) -> Iterator[str]:
+    yield f"The figures above do not include {text.counted(count, 'simulated practice incident')}."
+    if rows["mttr"].known:
+        yield f"In practice, the mean time to resolve was {rows['mttr'].text}."
 
 
 def _budgets(budgets: Iterable[ErrorBudget]) -> str:
@@ -120,23 +168,28 @@ def _budgets(budgets: Iterable[ErrorBudget]) -> str:
     return _table(["Service", "Objective", "Allowed", "Lost", "Used", "State"], rows)
 
 
-def _incidents(incidents: Iterable[ListedIncident]) -> str:
+def _incidents(incidents: Sequence[ListedIncident]) -> str:
+    priced = all(each.cost_usd for each in incidents)
     rows = (
         [
             f"{each.opened_at:%Y-%m-%d %H:%M}",
             plain(each.title, 120),
+            text.sentence(each.severity),
             text.duration(each.seconds or 0),
-            *(text.between(*amount, "USD") if amount else "-" for amount in (each.cost_usd, each.avoided_usd)),
+            *([text.whole_usd(*each.cost_usd)] if priced and each.cost_usd else []),
         ]
-        for each in incidents
+        for each in incidents[:_LISTED]
     )
-    return _table(["Opened (UTC)", "Incident", "Onset to end", "Cost", "Avoided"], rows)
+    return _table(["Detected (UTC)", "Incident", "Severity", TO_RESOLVE, *["Cost"] * priced], rows)
 
 
 def _open(live: EnvironmentResults) -> str:
-    lines = [f"- Since {each.opened_at:%Y-%m-%d %H:%M} UTC: {plain(each.title, 120)}" for each in live.oldest_open]
-    more = live.open - len(lines)
-    return "\n".join([*lines, f"- and {more:,} more"] if more else lines)
+    rows = [
+        [f"{each.opened_at:%Y-%m-%d %H:%M}", plain(each.title, 120), text.sentence(each.severity)]
+        for each in live.oldest_open[:_LISTED]
+    ]
+    more = f"\n\nOther open incidents: {live.open - len(rows):,}." if live.open > len(rows) else ""
+    return _table(["Detected (UTC)", "Incident", "Severity"], rows) + more
 
 
 def _table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> str:

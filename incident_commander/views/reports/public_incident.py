@@ -8,17 +8,19 @@ from ...business.facts import ending_of
 from ...domain.base import UtcDatetime, Value
 from ...domain.event import EventKind
 from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...domain.times import START_KINDS, incident_times
 
 Level = Literal["disrupted", "degraded"]
 Step = Literal["investigating", "monitoring", "continuing", "resolved", "recurred"]
 
-READ: tuple[EventKind, ...] = ("incident.status_changed", "action.received", "rollback.requested")
+READ: tuple[EventKind, ...] = ("incident.status_changed", "action.received", "rollback.requested", *START_KINDS)
 """The kinds of event that `public_incident` reads."""
 STEP_WORDS: dict[Step, tuple[str, str]] = {
     "investigating": ("Investigating", "Our monitoring reported a problem, and we began to investigate."),
-    "monitoring": ("Monitoring", "We applied a fix and watched its effect."),
+    "monitoring": ("Monitoring", "We applied a fix and began to monitor the result."),
     "continuing": ("Investigating", "The fix did not solve the problem, and we continued to investigate."),
-    "resolved": ("Resolved", "The incident ended."),
+    "resolved": ("Resolved", "The incident is resolved."),
     "recurred": ("Investigating", "The problem returned, and we began to investigate again."),
 }
 _ENDED = ("resolved", "closed")
@@ -75,12 +77,18 @@ class PublicIncident(Value):
         """The length of its ended spans."""
         return sum((span.end - span.start).total_seconds() for span in self.spans if span.end)
 
+    @property
+    def lasted(self) -> str:
+        """Its time to resolve; for a reopened one, the total of its spans and their number."""
+        periods = f" in total, over {len(self.spans)} periods" if len(self.spans) > 1 else ""
+        return f"{text.duration(self.seconds)}{periods}"
+
 
 def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> PublicIncident:
     """Reduce an incident to its times and level."""
     incident = record.incident
     spans: list[Span] = []
-    start: datetime | None = min(incident.began_at, incident.opened_at)
+    start: datetime | None = incident_times(record).started_at
     updates = [PublicUpdate(at=incident.opened_at, step="investigating")]
     for event in record.of_kind(*READ):
         if event.occurred_at < incident.opened_at:

@@ -116,6 +116,20 @@ async def test_false_alarms_and_merged_incidents_disappear(team):
     assert (status["state"], status["incidents"]) == ("operational", [])
 
 
+async def test_the_first_day_has_no_percentage_and_overlapping_incidents_share_a_card(team):
+    first, second = await opened(team), await opened(team, "secret-pay-1", env="staging")
+    await changed(team, second, environment="production")
+    for closing, card in ((None, "Investigating"), (first, "Investigating"), (second, "Resolved")):
+        if closing:
+            await do(team, closing, "close", reason="fixed", closure="fixed_by_hand")
+        page = (await team.visitor().get("/status/")).text
+        feed = fromstring((await team.visitor().get("/status/feed.atom")).content)
+        assert (page.count("Disruption of Checkout"), "incident-free" in page) == (1, False)
+        assert [each.text.split(":")[0] for each in feed.findall("{*}entry/{*}title")] == [card]
+    status = await summary(team)
+    assert (len(status["incidents"]), status["components"][0]["share_without_incident"]) == (2, None)
+
+
 async def test_days_before_the_ledger_have_no_data_and_an_incident_counts_on_each_of_its_days(team):
     await opened(team)
     now = datetime.now(UTC).replace(hour=6, minute=0, second=0, microsecond=0) + timedelta(3)

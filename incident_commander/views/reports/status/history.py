@@ -16,6 +16,8 @@ from ..public_incident import READ, Level, PublicIncident, public_incident, was_
 from .file import StatusFile
 
 DAYS = 90
+SHORTEST_RECORD_SECONDS = 24 * 3600
+"""A share of a few hours says nothing about a service: one incident would make it 0 %."""
 State = Level | Literal["operational", "unknown"]
 _BATCH = 500
 
@@ -32,7 +34,7 @@ class Component(Value):
     """A public name with its state now, and its days, oldest first.
 
     Attributes:
-        share_without_incident: Of the time that is on record; None if none is.
+        share_without_incident: Of the time that is on record; None if that is less than SHORTEST_RECORD_SECONDS.
     """
 
     name: str
@@ -145,7 +147,9 @@ def _component(name: str, incidents: Sequence[PublicIncident], known: Window) ->
     return Component(
         name=name,
         state=_worst(incident.level for incident in incidents if incident.ended_at is None),
-        share_without_incident=max(0.0, 1 - affected / known.seconds) if known.seconds > 0 else None,
+        share_without_incident=max(0.0, 1 - affected / known.seconds)
+        if known.seconds >= SHORTEST_RECORD_SECONDS
+        else None,
         days=days,
     )
 

@@ -15,6 +15,7 @@ from ....domain.texts import wording as text
 from ...markdown import as_html
 from ..postmortems import with_notice
 from ..public_incident import STEP_WORDS, PublicIncident
+from .cards import Card, cards_of
 from .history import DAYS, Component, Day, State, Status
 
 INDEX, FEED, SUMMARY = "index.html", "feed.atom", "status.json"
@@ -28,7 +29,7 @@ _STATES: dict[State, str] = {
     "unknown": "No data",
 }
 _HEADLINES: dict[State, str] = {
-    "operational": "No incident is open",
+    "operational": "All services are operational",
     "degraded": "Some services are degraded",
     "disrupted": "Some services are disrupted",
 }
@@ -54,15 +55,15 @@ def _postmortem_file(reference: str) -> str:
     return f"postmortem-{reference}.html"
 
 
-def _listed(status: Status) -> tuple[list[PublicIncident], list[PublicIncident]]:
-    """The open incidents, and the newest ended ones."""
-    ended = [each for each in status.incidents if each.ended_at]
-    return [each for each in status.incidents if not each.ended_at], ended[:LISTED]
+def _listed(status: Status) -> tuple[list[Card], list[Card], int]:
+    """The cards of the open incidents and of the newest ended ones, and how many cards are left out."""
+    cards = cards_of(status.incidents)
+    ended = [each for each in cards if each.incident.ended_at]
+    return [each for each in cards if not each.incident.ended_at], ended[:LISTED], len(ended[LISTED:])
 
 
 def _index(status: Status) -> str:
-    ongoing, ended = _listed(status)
-    unlisted = len(status.incidents) - len(ongoing) - len(ended)
+    ongoing, ended, unlisted = _listed(status)
     legend = "".join(f'<li><i class="{state}"></i>{words}</li>' for state, words in _STATES.items())
     return _page(
         status.title,
@@ -72,18 +73,19 @@ def _index(status: Status) -> str:
         + (f"<h2>Open incidents</h2>{_incidents(ongoing, status)}" if ongoing else "")
         + f'<h2>Services</h2><ul class="card components">{"".join(map(_component, status.components))}</ul>'
         f'<ul class="legend">{legend}</ul><h2>Past incidents</h2>'
-        + (_incidents(ended, status) or f'<p class="card">None are on record for the last {DAYS} days.</p>')
-        + (f"<p>{text.counted(unlisted, 'earlier incident')} not listed.</p>" if unlisted else "")
+        + (_incidents(ended, status) or '<p class="card">No past incident is on record.</p>')
+        + (f"<p>Earlier incidents that are not listed: {unlisted:,}.</p>" if unlisted else "")
         + f'</main><footer>Times are in UTC. <a href="{SUMMARY}">This page as JSON</a></footer>',
     )
 
 
 def _component(component: Component) -> str:
     share = component.share_without_incident
-    # Rounded down, so that a short incident does not disappear in 100 %.
-    figure = "" if share is None else f"{math.floor(share * 10_000) / 100:.2f} % without an incident"
     bad = sum(day.state in ("degraded", "disrupted") for day in component.days)
     known = sum(day.state != "unknown" for day in component.days)
+    figure = "Not enough history yet"
+    if share is not None:  # rounded down, so that a short incident does not disappear in 100 %
+        figure = f"{math.floor(share * 10_000) / 100:.2f}% incident-free over {text.counted(known, 'day')}"
     return (
         f'<li><div class="line"><h3>{escape(component.name)}</h3>'
         f'<span class="chip {component.state}">{_STATES[component.state]}</span></div>'
@@ -98,18 +100,23 @@ def _day(day: Day) -> str:
     return f'<i class="{day.state}" title="{day.date}: {_STATES[day.state]}{lasted}"></i>'
 
 
-def _incidents(incidents: Iterable[PublicIncident], status: Status) -> str:
-    return "".join(_incident(each, each.reference in status.postmortems) for each in incidents)
+def _incidents(cards: Iterable[Card], status: Status) -> str:
+    return "".join(_incident(each, status) for each in cards)
 
 
-def _incident(incident: PublicIncident, has_postmortem: bool) -> str:
-    lasted = f"lasted {text.duration(round(incident.seconds))}" if incident.ended_at else "still open"
-    link = f'<a href="{_postmortem_file(incident.reference)}">Read the postmortem</a>' if has_postmortem else ""
+def _incident(card: Card, status: Status) -> str:
+    incident = card.incident
+    lasted = f" and lasted {incident.lasted}" if incident.ended_at else ""
+    anchors = "".join(f'<span id="incident-{each}"></span>' for each in card.references[1:])
+    published = (each for each in card.references if each in status.postmortems)
+    links = " ".join(f'<a href="{_postmortem_file(each)}">Read the postmortem</a>' for each in published)
+    joined = f" This covers {len(card.references)} overlapping incidents." if card.references[1:] else ""
     state = ("operational", "Resolved") if incident.ended_at else (incident.level, _STATES[incident.level])
     return (
-        f'<article class="card" id="incident-{incident.reference}"><div class="line"><h3>{escape(incident.title)}</h3>'
-        f'<span class="chip {state[0]}">{state[1]}</span></div>'
-        f'<p class="note">Began {incident.began_at:%Y-%m-%d %H:%M}, {lasted}</p>{_updates(incident)}{link}</article>'
+        f'<article class="card" id="incident-{incident.reference}">{anchors}<div class="line">'
+        f'<h3>{escape(incident.title)}</h3><span class="chip {state[0]}">{state[1]}</span></div>'
+        f'<p class="note">Started {incident.began_at:%Y-%m-%d %H:%M} UTC{lasted}.{joined}</p>'
+        f"{_updates(incident)}{links}</article>"
     )
 
 
@@ -138,7 +145,7 @@ def _styles() -> str:
 
 
 def _feed(status: Status) -> str:
-    """An Atom feed with one entry for each incident, which changes with each of its updates."""
+    """An Atom feed with one entry for each card, which changes with each of its updates."""
 
     def add(parent: Element, **fields: str) -> None:
         for tag, content in fields.items():
@@ -151,10 +158,12 @@ def _feed(status: Status) -> str:
     add(SubElement(feed, "author"), name=status.title)
     SubElement(feed, "link", href=urljoin(base, INDEX))
     SubElement(feed, "link", rel="self", href=urljoin(base, FEED))
-    ongoing, ended = _listed(status)
-    for incident in (*ongoing, *ended):
-        last, published = incident.updates[-1], status.postmortems.get(incident.reference)
-        page = _postmortem_file(incident.reference) if published else f"{INDEX}#incident-{incident.reference}"
+    ongoing, ended, _ = _listed(status)
+    for incident, references in (*ongoing, *ended):
+        last = incident.updates[-1]
+        published = next((status.postmortems[each] for each in references if each in status.postmortems), None)
+        page = f"{INDEX}#incident-{incident.reference}"
+        page = _postmortem_file(published.incident.reference) if published else page
         entry = SubElement(feed, "entry")
         add(
             entry,

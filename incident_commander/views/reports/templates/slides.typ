@@ -38,7 +38,7 @@
 
 #let events(name, tone, sentences) = {
   block(below: 0.7em, text(weight: "bold", fill: tones.at(tone), size: 1.1em, name))
-  grid(columns: (2.7em, 1fr), column-gutter: 0.6em, row-gutter: 0.68em, ..sentences.map(each => (
+  grid(columns: (5.2em, 1fr), column-gutter: 0.6em, row-gutter: 0.68em, ..sentences.map(each => (
     align(right, text(fill: soft, each.time)), text(fill: moods.at(each.tone), each.text),
   )).flatten())
 }
@@ -68,14 +68,14 @@
       text(size: 24pt, fill: rgb("#8ab4ff"), data.columns.first())
       block(above: 30pt, below: 30pt, text(size: 66pt, weight: "semibold", slide.title))
       text(size: 28pt, slide.description)
-      block(above: 40pt, text(size: 22pt)[One incident with three responders: five agents, an engineer on call, and nobody.])
+      block(above: 40pt, text(size: 22pt)[One incident in three versions: with Incident Commander, with an engineer on call, and with no response.])
     }))
     place(bottom, pad(x: 80pt, bottom: 40pt, text(size: 16pt, fill: rgb("#c3cad6"))[
       Simulated shop, assumed prices. #data.name. \ #slide.basis
     ]))
   }),
   moment: slide => sheet(slide, {
-    place(top + right, dy: -50pt, text(size: 22pt)[#text(size: 15pt, fill: soft)[simulated time, min:s] #h(6pt) #slide.clock])
+    place(top + right, dy: -50pt, text(size: 22pt)[#text(size: 15pt, fill: soft)[simulated time] #h(6pt) #slide.clock])
     grid(
       columns: (520pt, 1fr), rows: 100%, column-gutter: 34pt,
       {
@@ -112,7 +112,7 @@
       text(size: 23pt, [#slide.result #parbreak() #slide.yearly])
     },
     fitted(20pt, block(width: 100%, fill: ground, inset: 24pt, radius: 8pt)[
-      #text(weight: "bold")[What was really wrong]
+      #text(weight: "bold")[The actual root cause]
 
       #slide.ending.really
 

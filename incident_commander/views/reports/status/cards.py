@@ -1,0 +1,53 @@
+"""Joins incidents that would look the same to the public, and that overlap in time, into one card."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from ..public_incident import PublicIncident, PublicUpdate, Span
+
+
+class Card(NamedTuple):
+    """What the page shows as one incident, and the references of those that it stands for, oldest first."""
+
+    incident: PublicIncident
+    references: tuple[str, ...]
+
+
+def cards_of(incidents: Iterable[PublicIncident]) -> list[Card]:
+    """Return the cards, the newest first."""
+    groups: list[list[PublicIncident]] = []
+    latest: dict[str, tuple[list[PublicIncident], Span]] = {}
+    for each in sorted(incidents, key=lambda each: (each.began_at, each.reference)):
+        whole = Span(start=each.began_at, end=each.ended_at)
+        group, covered = latest.get(each.title, ([], whole))
+        joined = _union((covered, whole))
+        if not group or len(joined) > 1:
+            groups.append(group := [])
+        group.append(each)
+        latest[each.title] = group, joined[-1]
+    return [Card(_joined(group), tuple(each.reference for each in group)) for group in reversed(groups)]
+
+
+def _joined(group: Sequence[PublicIncident]) -> PublicIncident:
+    """One incident that is resolved only while all of the group are."""
+    if len(group) == 1:
+        return group[0]
+    updates: list[PublicUpdate] = []
+    still_open = 0
+    for update in sorted((update for each in group for update in each.updates), key=lambda update: update.at):
+        was_open = still_open > 0
+        still_open += {"investigating": 1, "recurred": 1, "resolved": -1}.get(update.step, 0)
+        if was_open != (still_open > 0) or update.step in ("monitoring", "continuing"):
+            updates.append(update)
+    spans = _union(span for each in group for span in each.spans)
+    return group[0].updated({"spans": tuple(spans), "updates": tuple(updates)})
+
+
+def _union(spans: Iterable[Span]) -> list[Span]:
+    united: list[Span] = []
+    for span in sorted(spans, key=lambda span: span.start):
+        if not united or (united[-1].end is not None and united[-1].end < span.start):
+            united.append(span)
+        elif united[-1].end is not None:
+            united[-1] = Span(start=united[-1].start, end=span.end and max(span.end, united[-1].end))
+    return united

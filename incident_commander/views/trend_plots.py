@@ -1,0 +1,135 @@
+"""Draws the steps of a period as bar plots.
+
+A report holds the steps as a Markdown table, and its plots are drawn from that table. An edited version therefore keeps
+the plots that match its text.
+"""
+
+import re
+from collections.abc import Sequence
+
+from ..business.trends import Step
+from ..domain.base import Value
+from ..domain.texts import wording as text
+from .charts import Tick, value_ticks
+
+TREND_HEADING = "## Trend"
+_COLUMNS = ("Outages", "Other incidents", "MTTR (min)")
+_SECTION = re.compile(
+    rf"^{TREND_HEADING}\s+\| (?P<step>[\w ]{{1,20}}) \| {re.escape(' | '.join(_COLUMNS))} \|\n[-| ]+\n"
+    r"(?P<rows>(?:\| [\w :]{1,30} \| \d{1,9} \| \d{1,9} \| (?:\d{1,9}(?:\.\d{1,3})?|-) \|(?:\n|\Z)){1,400})(?!\|)",
+    re.MULTILINE,
+)
+_LABELS = {"hour": "%d %b %H:%M", "day": "%d %b", "week": "%d %b"}
+_MOST_LABELS = 4
+
+
+class Bar(Value):
+    """One step. `height` is in percent of the plot; `marked` is its lower part that stands out, in percent of it."""
+
+    label: str
+    text: str
+    height: float
+    marked: float = 0
+
+
+class BarPlot(Value):
+    """A plot with one bar for each step.
+
+    Attributes:
+        legend: The names of the marked part and of the rest; empty if no part is marked.
+        labels: Some of the steps, at the middle of their bars.
+    """
+
+    title: str
+    summary: str
+    legend: tuple[str, ...] = ()
+    bars: tuple[Bar, ...]
+    ticks: tuple[Tick, ...]
+    labels: tuple[Tick, ...]
+
+
+def trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
+    """Return the plots of the number of incidents and of the MTTR; none without an incident."""
+    if not any(step.incidents for step in steps):
+        return ()
+    headings, rows = trend_table(steps)
+    return _plots(headings[0], rows)
+
+
+def trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:
+    """Return the headings and rows of the table of at least one step."""
+    length = steps[0].length
+    rows = [
+        [
+            step.start.strftime(_LABELS.get(length, "%d %b %Y")).lstrip("0"),
+            str(step.outages),
+            str(step.incidents - step.outages),
+            "-" if (seconds := step.values["mttr"]) is None else f"{seconds / 60:.2f}",
+        ]
+        for step in steps
+    ]
+    return [text.sentence(length), *_COLUMNS], rows
+
+
+def split_trend(markdown: str) -> tuple[str, tuple[BarPlot, ...]]:
+    """Return a report without its trend table, and the plots of that table. A table of another form stays in it."""
+    markdown = markdown.replace("\r\n", "\n")
+    found = _SECTION.search(markdown)
+    if found is None:
+        return markdown, ()
+    rows = [line.strip("| ").split(" | ") for line in found["rows"].splitlines()]
+    return markdown[: found.start()] + markdown[found.end() :], _plots(found["step"], rows)
+
+
+def split_after_summary(markdown: str) -> tuple[str, str]:
+    """Return a report up to the end of its first section, where the plots go, and the rest."""
+    sections = [each.start() for each in re.finditer("^## ", markdown, re.MULTILINE)]
+    return (markdown[: sections[1]], markdown[sections[1] :]) if sections[1:] else (markdown, "")
+
+
+def _plots(step: str, rows: Sequence[Sequence[str]]) -> tuple[BarPlot, ...]:
+    names = [row[0] for row in rows]
+    counts = [(int(row[1]), int(row[1]) + int(row[2])) for row in rows]
+    ticks = [each for each in value_ticks(0, max(4, *(count for _, count in counts))) if each.is_integer()]
+    top = max(ticks[-1], *(count for _, count in counts))
+    bars = (
+        Bar(
+            label=name,
+            text=f"{text.counted(count, 'incident')}, including {text.counted(outages, 'outage')}",
+            height=round(100 * count / top, 2),
+            marked=round(100 * outages / max(1, count), 2),
+        )
+        for name, (outages, count) in zip(names, counts, strict=True)
+    )
+    axis = [Tick(at=100 * each / top, text=f"{each:,.0f}") for each in ticks]
+    plots = [_plot(f"Incidents per {step.lower()}", tuple(bars), axis, _COLUMNS[:2])]
+    minutes = [None if row[3] == "-" else float(row[3]) for row in rows]
+    if longest := max(each or 0 for each in minutes):
+        unit, size = ("h", 60) if longest > 180 else ("min", 1)
+        ticks = list(value_ticks(0, longest / size))
+        bars = (
+            Bar(
+                label=name,
+                text="" if value is None else text.duration(round(value * 60)),
+                height=round(100 * (value or 0) / size / ticks[-1], 2),
+            )
+            for name, value in zip(names, minutes, strict=True)
+        )
+        axis = [Tick(at=100 * each / ticks[-1], text=text.quantity(each, unit)) for each in ticks]
+        plots.append(_plot(f"Mean time to resolve per {step.lower()}", tuple(bars), axis))
+    return tuple(plots)
+
+
+def _plot(title: str, bars: Sequence[Bar], ticks: Sequence[Tick], legend: Sequence[str] = ()) -> BarPlot:
+    every = -(-len(bars) // _MOST_LABELS)
+    return BarPlot(
+        title=title,
+        summary=" ".join([f"{title}.", *(f"{bar.label}: {bar.text}." for bar in bars if bar.height)]),
+        legend=tuple(legend),
+        bars=tuple(bars),
+        ticks=tuple(ticks),
+        labels=tuple(
+            Tick(at=round(100 * (place + 0.5) / len(bars), 2), text=bars[place].label)
+            for place in range(0, len(bars), every)
+        ),
+    )
