@@ -173,7 +173,7 @@ def _impact(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firin
         what = "Customers were no longer affected" if times.practice else "The last alert stopped firing"
         lines.append(f"{what} {text.duration(recovery)} after the start.")
     if compared := record.comparison:
-        ours, human, nobody = map(text.usd, (compared.ours_usd, compared.human_usd, compared.nobody_usd))
+        ours, human, nobody = map(text.whole_usd, (compared.ours_usd, compared.human_usd, compared.nobody_usd))
         lines.append(
             f"The simulated cost was {ours}, compared with {human} for a simulated engineer and {nobody} without any "
             "response."

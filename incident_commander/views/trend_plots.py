@@ -81,12 +81,6 @@ def split_trend(markdown: str) -> tuple[str, tuple[BarPlot, ...]]:
     return markdown[: found.start()] + markdown[found.end() :], _plots(found["step"], rows)
 
 
-def split_after_summary(markdown: str) -> tuple[str, str]:
-    """Return a report up to the end of its first section, where the plots go, and the rest."""
-    sections = [each.start() for each in re.finditer("^## ", markdown, re.MULTILINE)]
-    return (markdown[: sections[1]], markdown[sections[1] :]) if sections[1:] else (markdown, "")
-
-
 def _plots(step: str, rows: Sequence[Sequence[str]]) -> tuple[BarPlot, ...]:
     names = [row[0] for row in rows]
     counts = [(int(row[1]), int(row[1]) + int(row[2])) for row in rows]

@@ -6,12 +6,12 @@ from urllib.parse import urlencode
 from ...business.periods import ALL, BadPeriod, Period, period_of
 from ...domain.texts import wording as text
 from ...response.people.events import NotPossible
-from ..markdown import as_html
+from ..markdown import as_html_around_figure
 from ..operations import Operations
 from ..ops import OpsView
 from ..reports.executive import executive_report
 from ..results import ExecutiveView, PeriodView, VersionLink, budget_row, period_text, trend_rows
-from ..trend_plots import split_after_summary, split_trend, trend_plots
+from ..trend_plots import split_trend, trend_plots
 from .address import Address
 
 DEFAULT_PERIODS = {"results": ALL, "report": "month"}
@@ -57,12 +57,12 @@ async def _report(operations: Operations, address: Address, period: Period) -> E
         return _query(window=period.name, version=str(version), estimate=estimate)
 
     markdown, plots = split_trend(report.markdown)
-    above, below = split_after_summary(markdown) if plots else (markdown, "")
+    above, below = as_html_around_figure(markdown)
     return ExecutiveView(
         markdown=report.markdown,
-        html=as_html(above),
+        html=above,
         plots=plots,
-        html_below=as_html(below),
+        html_below=below,
         query=query(report.version),
         revision=len(report.edits),
         is_edited=report.version > 0 and bool(report.edits[report.version - 1].markdown),

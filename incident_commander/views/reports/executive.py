@@ -31,7 +31,7 @@ _LABELS = {
     "infrastructure_spend": "Infrastructure spend",
 }
 """The figures of the report, in its order."""
-_LISTED = 5
+_LISTED, _LISTED_OPEN = 5, 3
 _DEFINITIONS = (
     "An outage is an incident of high or critical severity. An incident belongs to the period in which it was opened. "
     "It starts with the first measured failures, or else with its first alert. The time to detect and the time to "
@@ -186,7 +186,7 @@ def _incidents(incidents: Sequence[ListedIncident]) -> str:
 def _open(live: EnvironmentResults) -> str:
     rows = [
         [f"{each.opened_at:%Y-%m-%d %H:%M}", plain(each.title, 120), text.sentence(each.severity)]
-        for each in live.oldest_open[:_LISTED]
+        for each in live.oldest_open[:_LISTED_OPEN]
     ]
     more = f"\n\nOther open incidents: {live.open - len(rows):,}." if live.open > len(rows) else ""
     return _table(["Detected (UTC)", "Incident", "Severity"], rows) + more

@@ -8,6 +8,7 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 from ..markdown import place_of_figure
+from ..trend_plots import split_trend
 from .figure import Figure
 from .typesetting import as_pdf
 
@@ -50,9 +51,10 @@ class _Block(TypedDict, total=False):
 def markdown_as_pdf(markdown: str, figure: Figure | None = None) -> bytes:
     """The document as an A4 PDF; the same text gives the same bytes. It blocks, so call it in a thread.
 
-    The first heading is the title, and is repeated at the foot of each page. The figure follows the first section.
-    Raises TooLong.
+    The first heading is the title, and is repeated at the foot of each page. The figure follows the first section,
+    as do the plots of an executive report's trend table. Raises TooLong.
     """
+    markdown, plots = split_trend(markdown)
     tokens = _PARSER.parse(markdown)
     elements = sum((token.nesting == 1) + len(token.children or ()) for token in tokens)
     if elements > MOST_ELEMENTS:
@@ -61,10 +63,13 @@ def markdown_as_pdf(markdown: str, figure: Figure | None = None) -> bytes:
     title = "".join(part for run in _runs(heading) for part in run["parts"]) if heading else ""
     footer = _unstyled(title if len(title) <= 90 else f"{title[:89]}…")
     blocks = _blocks(tokens)
-    if figure is not None:
+    if figure is not None or plots:
         blocks.insert(place_of_figure([each["kind"] for each in blocks]), {"kind": "figure"})
-    shown = figure.model_dump(mode="json") if figure else None
-    return as_pdf("document", {"title": title[:200], "footer": footer, "blocks": blocks, "figure": shown})
+    drawn = {
+        "figure": figure.model_dump(mode="json") if figure else None,
+        "plots": [each.model_dump() for each in plots],
+    }
+    return as_pdf("document", {"title": title[:200], "footer": footer, "blocks": blocks, **drawn})
 
 
 def _blocks(tokens: Sequence[Token]) -> list[_Block]:

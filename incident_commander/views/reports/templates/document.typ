@@ -1,5 +1,6 @@
 // A Markdown document, as pdf.py describes it.
 #import "theme.typ": *
+#import "bars.typ": bar-plots
 #import "figure.typ": drawn
 
 #let inline(runs) = for run in runs {
@@ -70,7 +71,8 @@
     let edge = 2pt + if is_notice { warn } else { accent }
     block(width: 100%, inset: 8pt, fill: ground, stroke: (left: edge), blocks(node.children))
   } else if kind == "figure" {
-    drawn(data.figure)
+    if data.figure != none { drawn(data.figure) }
+    if data.plots != () { bar-plots(data.plots) }
   } else if kind == "code" {
     block(width: 100%, inset: 8pt, fill: ground, text(font: code-font, size: 8.5pt, inline(node.runs)))
   } else if kind == "hr" {
