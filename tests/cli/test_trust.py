@@ -90,7 +90,7 @@ def test_where_nothing_is_installed_no_command_pretends_to_have_done_something(t
 
 def test_trust_is_shown_set_by_hand_and_its_history_kept(home: Path) -> None:
     shown = told(home, "trust")
-    assert "live      scale_out           approve  0/5   where this class begins" in shown
+    assert "live      scale_out           approve  0/5   This is the default level." in shown
     assert "practice  scale_out           auto" in shown
     said = told(home, "trust", "set", "scale_out", "auto", "--reason", "a month without a fault", "--by", "ana")
     assert said == "scale_out (live): set, approve -> auto, by ana: a month without a fault"

@@ -225,7 +225,7 @@ async def test_what_comes_in_part_is_a_gap_that_names_it(cloud: Cloud, aws: Aws,
     found = await read(aws)
     assert ("f", "request_rate") in by_name(found)
     assert isinstance(found, Incomplete)
-    assert f"gave Throttles of f in part: {status} ({status} it is)" in found.gaps[0].reason
+    assert f"returned incomplete data for Throttles of f: {status} ({status} it is)" in found.gaps[0].reason
     assert remedy in found.gaps[0].remedy
 
 
@@ -335,7 +335,7 @@ async def test_one_refused_statistic_keeps_no_other_metric_from_being_read(cloud
     found = await source.metrics(HOUR)
     assert isinstance(found, Incomplete)
     assert {series.service for series in found} == {f"f{number}" for number in range(50)}
-    assert any("CloudWatch refuses" in gap.reason and "Duration of f7" in gap.reason for gap in found.gaps)
+    assert any("CloudWatch rejected" in gap.reason and "Duration of f7" in gap.reason for gap in found.gaps)
     asked = cloud.requests("cloudwatch:GetMetricData")
     later = Window(start=HOUR.start + timedelta(minutes=5), end=HOUR.end + timedelta(minutes=5))
     again = await source.metrics(later)
