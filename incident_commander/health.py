@@ -49,7 +49,7 @@ async def health(
         ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")
         detail = "They are stored in the database, which is down."
         notifying = (HealthRow(name="notifications", state="down", detail=detail),)
-    return (
+    rows = (
         stored,
         ledger,
         *exports.values(),
@@ -57,12 +57,14 @@ async def health(
         *notifying,
         _slack(settings, asking),
         *telemetry_rows(sources.seen()),
-        *sources.saved.problems(),
+        *sources.problems().values(),
         *(queue_rows(queues.seen()) if queues is not None else ()),
         *(faculty_rows(ai_services) if ai_services is not None else ()),
         *((outlook_row(end_of_life),) if end_of_life is not None else ()),
         HealthRow(name="policy", state="ok", detail=str(settings.policy_file)) if settings.policy_file else NO_POLICY,
     )
+    # Errors quote commands with backticks for the terminal, and these rows are shown on pages.
+    return tuple(row.updated({"detail": row.detail.replace("`", '"')}) if "`" in row.detail else row for row in rows)
 
 
 def _slack(settings: Settings, asking: SlackAsking | None) -> HealthRow:

@@ -10,6 +10,7 @@ from apprise import Apprise
 from apprise.plugins import url_to_dict
 from apprise.utils.parse import parse_urls
 
+from ..telemetry.prometheus.sigv4 import Signing
 from .saved import SavedChannel, SavedPrometheus
 
 LONGEST_URL = 2048
@@ -50,6 +51,8 @@ def prometheus_entry(url: str, token: str = "", user: str = "", password: str = 
         user, password = unquote(parts.username), unquote(parts.password or "")
     if token and (user or password):
         raise NotSaved("Enter either a bearer token or a user with a password, not both.")
+    if (token or user) and Signing.of(address, ""):
+        raise NotSaved("Queries to AWS are signed with the server's AWS credentials. Leave the credentials empty.")
     if ":" in user or (password and not user):
         raise NotSaved("Enter the user and the password in their own fields.")
     if len(token + user + password) > LONGEST_SECRET:

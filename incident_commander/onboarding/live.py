@@ -2,18 +2,20 @@
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from ..domain.event import NewEvent
+from ..domain.health import HealthRow
 from ..domain.ports import Environment
 from ..domain.settings import Settings
+from ..notify import BadChannel
 from ..notify.routing import Routing
 from ..store import Database
 from ..telemetry.source import Source, SourceState
 from ..telemetry.sources import Sources, with_prometheus
 from .changes import NEW_METRICS
-from .saved import NOTHING_SAVED, SavedPrometheus, load_saved
+from .saved import NOTHING_SAVED, Part, SavedChannel, SavedPrometheus, load_saved, problem_row
 
 RELOAD_SECONDS = 1.0
 RETIRED_SECONDS = 3600.0
@@ -42,6 +44,7 @@ class LiveConnections:
         self.environment = environment
         self.saved = NOTHING_SAVED
         self.listeners: list[Callable[[Environment], None]] = []
+        self._unusable: dict[Part, str] = {}
         self._prometheus: Source | None = None
         self._retired: list[tuple[float, Source]] = []
         self._checking: asyncio.Task[SourceState] | None = None
@@ -52,7 +55,7 @@ class LiveConnections:
         async with self._lock:
             saved = await load_saved(self._database, self._settings)
             if saved.channels != self.saved.channels:
-                self._routing.replace_always([each.channel() for each in saved.channels])
+                self._notify(saved.channels)
             if saved.prometheus != self.saved.prometheus:
                 self._use(saved.prometheus)
             self.saved = saved
@@ -87,6 +90,11 @@ class LiveConnections:
             if await unit.values.get(NEW_METRICS) == request:
                 await unit.values.delete(NEW_METRICS)
 
+    def problems(self) -> dict[Part, HealthRow]:
+        """A health row for each saved part that cannot be decrypted or used."""
+        unreadable = dict(zip(self.saved.unreadable, self.saved.problems(), strict=True))
+        return unreadable | {part: problem_row(part, detail) for part, detail in self._unusable.items()}
+
     def seen(self) -> tuple[SourceState, ...]:
         """The last known state of each source, without a network call."""
         return self.sources.seen()
@@ -103,8 +111,22 @@ class LiveConnections:
             await self._retired.pop()[1].close()
         await self._configured.close()
 
+    def _notify(self, saved: Sequence[SavedChannel]) -> None:
+        self._unusable.pop("notifications", None)
+        channels = []
+        for each in saved:
+            try:
+                channels.append(each.channel())
+            except BadChannel:  # Apprise has dropped its service since it was saved
+                self._unusable["notifications"] = f"The URL of {each.name} is not supported. Remove that channel."
+        self._routing.replace_always(channels)
+
     def _use(self, prometheus: SavedPrometheus | None) -> None:
-        source = prometheus.source(self._settings) if prometheus else None
+        self._unusable.pop("metrics", None)
+        try:
+            source = prometheus.source(self._settings) if prometheus else None
+        except ValueError as error:  # as when IC_PROMETHEUS_QUERIES is invalid; alerts must still be handled
+            source, self._unusable["metrics"] = None, f"The saved Prometheus cannot be used: {error}."
         if self._prometheus is not None:
             self._retired.append((time.monotonic() + RETIRED_SECONDS, self._prometheus))
         if self._checking is not None:

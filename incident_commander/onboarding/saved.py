@@ -61,10 +61,12 @@ class Saved:
 
     def problems(self) -> tuple[HealthRow, ...]:
         """A health row for each part that cannot be read."""
-        return tuple(
-            HealthRow(name=f"saved {part}", state="down", detail=_UNREADABLE[part], link=f"{SETUP_PATH}#{part}")
-            for part in self.unreadable
-        )
+        return tuple(problem_row(part, _UNREADABLE[part]) for part in self.unreadable)
+
+
+def problem_row(part: Part, detail: str) -> HealthRow:
+    """The health row of a saved part that is not in use."""
+    return HealthRow(name=f"saved {part}", state="down", detail=detail, link=f"{SETUP_PATH}#{part}")
 
 
 NOTHING_SAVED = Saved()

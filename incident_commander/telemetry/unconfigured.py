@@ -21,7 +21,7 @@ from ..domain.ports import (
 )
 from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Signal, Span, Topology, Window
 
-_REMEDY = "connect one on the set-up page"
+_REMEDY = "connect one on the Setup page"
 
 
 class WallClock:

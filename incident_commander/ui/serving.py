@@ -86,7 +86,7 @@ async def _supervise(
         except final:
             raise
         except Exception as error:  # the other pages keep working, and /ops shows the error
-            reason = str(error) or type(error).__name__
+            reason = str(error).replace("`", '"') or type(error).__name__
             trouble = f"The incident response is not running. It is restarted every {retry_seconds:g} s. {reason[:500]}"
             log.exception("the incident response is not running, trying again in %g s", retry_seconds)
             provide(None, trouble)

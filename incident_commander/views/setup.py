@@ -87,7 +87,6 @@ async def setup_view(operations: Operations) -> SetupView:
     """Read the status of each step. It contains no secret."""
     setup = operations.setup
     settings, saved = setup.settings, setup.connections.saved
-    unreadable = dict(zip(saved.unreadable, saved.problems(), strict=True))
     steps = {
         "alerts": await _alerts(operations),
         "metrics": _of_sources(
@@ -98,8 +97,8 @@ async def setup_view(operations: Operations) -> SetupView:
         "actions": _actions(operations),
         "ai": _ai(operations),
     }
-    for name, row in unreadable.items():
-        steps[name] = steps[name].updated({"state": "problem", "status": row.detail})
+    for part, row in setup.connections.problems().items():
+        steps[part] = steps[part].updated({"state": "problem", "status": row.detail})
     for name, fields in _READ_ONLY.items():
         configured = tuple(_configured(settings, each) for each in fields if getattr(settings, each))
         steps[name] = steps[name].updated({"configured": configured})
@@ -150,12 +149,8 @@ async def _notifications(operations: Operations) -> Step:
 def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
     routing = operations.notifications.routing
     saved = {each.name: each.service for each in operations.setup.connections.saved.channels}
-    rows = [
-        ChannelRow(name=name, detail=f"{saved[name]}, saved on this page", is_saved=True)
-        if name in saved
-        else ChannelRow(name=name, detail="From IC_NOTIFY_URLS")
-        for name in routing.always
-    ]
+    rows = [ChannelRow(name=name, detail=f"{kind}, saved on this page", is_saved=True) for name, kind in saved.items()]
+    rows += (ChannelRow(name=name, detail="From IC_NOTIFY_URLS") for name in routing.always if name not in saved)
     for name, recipient in routing.named.items():
         channels = (channel for contact in recipient.contacts for channel in contact.channels)
         services = dict.fromkeys(service_of(channel.removeprefix(f"{name}: ")) for channel in channels)

@@ -114,3 +114,12 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
             2,
         )
         assert view.actions.configured[0].value == str(policy)
+
+
+async def test_a_saved_prometheus_that_cannot_be_used_is_a_health_problem_and_stops_nothing(tmp_path, prometheus):
+    async with commander(sqlite_home(tmp_path), prometheus_queries=tmp_path / "missing.toml") as serving:
+        await Changes(serving.database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
+        await serving.sources.reload()
+        (problem,) = [row for row in await serving.operations.health() if row.state == "down"]
+        assert (problem.link, "missing.toml" in problem.detail) == ("/ops/setup#metrics", True)
+        assert await post(serving, ALERT)

@@ -14,14 +14,14 @@ from ...domain.settings import Settings
 from ...notify import BadChannel
 from ...notify.routing import Routing
 from ...notify.routing_file import RoutingError
-from ...onboarding.saved import Saved
+from ...onboarding.saved import NOTHING_SAVED, Saved
 from ...response.notifying.state import NAME, notification_rows
 from ...response.on_call.overrides import load_overrides
 from ...response.people.silences import silences
 from ..installed import existing_database
 
 
-def notifications(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+def notifications(settings: Settings, saved: Saved = NOTHING_SAVED) -> tuple[HealthRow, ...]:
     """The rows for notifications. Reads the on-call schedules and notifies nobody."""
     try:
         routing = routing_of(settings, saved)

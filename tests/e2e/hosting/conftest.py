@@ -92,7 +92,7 @@ def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: 
         visit(page.url.removeprefix(url), "h1", name)
         for path in ("/ops/automation", "/ops/practice", "/ops/account"):
             visit(path, ".who:visible", "Ada Lovelace")
-        visit("/ops/system", "main", f"{api}/api/alerts/alertmanager")
+        visit("/ops/setup", "main", f"{api}/api/alerts/alertmanager")
         visit("/transparency", "#label", "simulated practice company")
         visit("/demo", "#saved", "$")
         expect(page).to_have_url(re.compile(re.escape(f"{url}/demo?")))
