@@ -96,14 +96,14 @@ def _service(url: str) -> str:
     unknown = NotSaved("This is not a supported notification URL. Compare it with the examples.")
     try:
         scheme = urlsplit(url).scheme
-        parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)
+        parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)  # type: ignore[no-untyped-call]
     except (ValueError, TypeError):
         raise unknown from None
     if scheme in _LOCAL_SCHEMES or any(_FILE_PARAMETER.match(key.lower()) for key in (parsed or {}).get("qsd", ())):
         raise NotSaved("This URL would use files or programs of the server, so it can only be set in IC_NOTIFY_URLS.")
     if parsed is None and scheme in ("http", "https"):
         raise NotSaved("For a webhook, replace https:// with jsons://, or http:// with json://.")
-    if len(parse_urls(url)) > 1:
+    if len(parse_urls(url)) > 1:  # type: ignore[no-untyped-call]
         raise NotSaved("Enter one URL at a time.")
     if parsed is None or not (plugin := Apprise.instantiate(url)):
         raise unknown

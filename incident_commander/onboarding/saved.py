@@ -1,10 +1,11 @@
 """Stores the settings that admins save, encrypted with the installation's key."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal, TypeVar
 
 from cryptography.fernet import InvalidToken
-from pydantic import TypeAdapter, ValidationError
+from pydantic import TypeAdapter
 
 from ..domain.health import SETUP_PATH, HealthRow
 from ..domain.settings import Settings
@@ -91,16 +92,16 @@ class SavedValues:
         """The saved settings, without those that the environment overrides."""
         unreadable: list[Part] = []
 
-        async def part(name: Part, adapter: TypeAdapter[T]) -> T | None:
+        async def part(name: Part, parse: Callable[[bytes], T]) -> T | None:
             try:
                 stored = await self._values.get(f"saved/{name}")
-                return None if stored is None else adapter.validate_json(self._cipher.decrypt(str(stored["encrypted"])))
-            except (InvalidToken, ValidationError, KeyError, ValueError):
+                return None if stored is None else parse(self._cipher.decrypt(str(stored["encrypted"])))
+            except (InvalidToken, KeyError, ValueError):
                 unreadable.append(name)
                 return None
 
-        prometheus = None if settings.prometheus_url else await part("metrics", _PROMETHEUS)
-        channels = None if settings.notify_urls else await part("notifications", _CHANNELS)
+        prometheus = None if settings.prometheus_url else await part("metrics", _PROMETHEUS.validate_json)
+        channels = None if settings.notify_urls else await part("notifications", _CHANNELS.validate_json)
         return Saved(prometheus, channels or (), tuple(unreadable))
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:

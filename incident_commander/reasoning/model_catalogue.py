@@ -8,6 +8,7 @@ from pydantic import Field
 
 from ..aws import Answer, Aws, AwsError, Camel, Denied
 from ..domain.base import Value
+from ..domain.texts.wording import counted
 from .models import Model
 from .permissions import SEEING, profile_and_model
 
@@ -116,7 +117,7 @@ class EndOfLifeCheck:
         standings = [catalogue.standing(id, now) for id in asked]
         problems = [each for each in standings if each.state != "ok"]
         if not problems:
-            self._state = ShelfState(state="ok", detail=f"{len(standings)} model(s), none at its end of life")
+            self._state = ShelfState(state="ok", detail=f"{counted(len(standings), 'model')}, none at its end of life")
             return
         # "degraded" even if a model is retired, because the next model or local analysis replaces it.
         told = "; ".join(f"{each.id}: {each.detail}" for each in problems)

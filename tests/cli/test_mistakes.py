@@ -78,7 +78,7 @@ def test_doctor_says_who_would_be_notified_now(tmp_path: Path) -> None:
     people = "".join(f'[people.{name}]\nnotify = "json://{name}.example"\n' for name in ("ana", "ben"))
     (tmp_path / "notify.toml").write_text(f'{people}[[routes]]\nnotify = "ana"\nthen = "ben"\n')
     told = run(tmp_path, "doctor", IC_NOTIFY_FILE="notify.toml").stdout
-    assert "a critical alert would notify ana: json://ana.example; then ben: json://ben.example" in told
+    assert "A critical alert would notify ana: json://ana.example; then ben: json://ben.example" in told
 
 
 def test_a_data_folder_that_cannot_be_is_down(tmp_path: Path) -> None:

@@ -12,6 +12,7 @@ TOO_WIDE += ".map(e => e.className || e.tagName)"
 RECORDED = "/ops/incidents/recording-memory_leak-3"
 FIRST_SCREENS = ["/", "/demo", "/transparency", RECORDED, *PATHS.values()]
 OTHERS = [
+    "/ops/setup",
     "/ops/incidents/unknown",
     *(f"{RECORDED}?tab={tab}" for tab in list(TABS["incident"])[1:]),
     *(f"/ops/automation?tab={tab}" for tab in list(TABS["automation"])[1:]),

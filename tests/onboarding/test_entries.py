@@ -1,7 +1,9 @@
 """What is entered is validated without any request, and is never repeated in an error."""
 
 import pytest
+import yaml
 
+from incident_commander.onboarding import snippets
 from incident_commander.onboarding.entries import NotSaved, channel_entry, prometheus_entry
 from incident_commander.onboarding.snippets import NOTIFICATION_EXAMPLES
 
@@ -58,3 +60,16 @@ def test_an_invalid_prometheus_is_refused(entered):
     with pytest.raises(NotSaved) as refusal:
         prometheus_entry(*entered)
     assert "s3cret" not in str(refusal.value)
+
+
+@pytest.mark.parametrize("with_secret", [False, True])
+def test_the_snippets_have_the_address_and_a_secret_only_if_one_is_required(with_secret):
+    origin, expected = "https://example.com/sub", {"credentials": snippets.SECRET} if with_secret else None
+    (webhook,) = yaml.safe_load(snippets.alertmanager_config(origin, with_secret=with_secret))["receivers"][1][
+        "webhook_configs"
+    ]
+    (target,) = yaml.safe_load(snippets.prometheus_config(origin, with_secret=with_secret))["alerting"]["alertmanagers"]
+    assert webhook["url"] == f"{origin}/api/alerts/alertmanager"
+    assert (target["scheme"], target["path_prefix"]) == ("https", "/sub")
+    assert webhook.get("http_config", {}).get("authorization") == target.get("authorization") == expected
+    assert (snippets.SECRET in snippets.curl_command(origin, with_secret=with_secret)) == with_secret

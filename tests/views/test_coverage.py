@@ -25,4 +25,4 @@ def test_without_sources_it_says_how_to_connect_one():
     done = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--services"])
     assert done.exit_code == 1
     assert "No service was found" in done.output
-    assert "docs/telemetry.md" in done.output
+    assert "Setup page" in done.output

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Sequence
 
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window
+from ...domain.texts.wording import counted
 from ...kube import objects
 from ...kube.client import Kube
 from ...kube.errors import KubeError
@@ -129,7 +130,7 @@ class KubernetesSource:
         if not self._errors:
             return self._seen.note("ok", f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}")
         first, *more = _gaps("logs", [self._errors[key] for key in sorted(self._errors)])
-        detail = f"{first.reason}; {first.remedy}" + (f"; {len(more)} more problem(s)" if more else "")
+        detail = f"{first.reason}; {first.remedy}" + (f"; {counted(len(more), 'more problem')}" if more else "")
         return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail)
 
 

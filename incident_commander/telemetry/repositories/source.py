@@ -11,6 +11,7 @@ from pydantic import SecretStr
 from ...domain.ports import ChangesPort
 from ...domain.telemetry import Change, Gap, Incomplete, Window
 from ...domain.texts.messages import some_of
+from ...domain.texts.wording import counted
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from ..ttl_cache import TtlCache
 from .clone import Clones
@@ -147,7 +148,7 @@ class DeployDiffs:
         if troubles:
             told = f"{len(troubles)} of {len(some)} repositories cannot be read: {troubles[0]}"
             return self._last.note("down" if len(troubles) == len(some) else "degraded", told)
-        return self._last.note("ok", f"all repositories of {len(self._repositories)} service(s) can be read")
+        return self._last.note("ok", f"all repositories of {counted(len(self._repositories), 'service')} can be read")
 
     async def close(self) -> None:
         """See Source."""
@@ -215,9 +216,9 @@ class DeployDiffs:
     def _note(self, read: _Read) -> None:
         if read.missing:
             first = next(iter(read.missing))
-            self._last.note("degraded", f"{len(read.diffs)} diff(s) read; {first.reason}; {first.remedy}")
+            self._last.note("degraded", f"{counted(len(read.diffs), 'diff')} read; {first.reason}; {first.remedy}")
         else:
-            self._last.note("ok", f"{len(read.diffs)} diff(s) read")
+            self._last.note("ok", f"{counted(len(read.diffs), 'diff')} read")
 
 
 class _WithDiffs:

@@ -17,6 +17,12 @@ from .state import SetupState
 _VIEW = SetupState.view
 _SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
 _PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHEUS_TOKEN=...  if it needs one"
+_OTHER_SOURCES = """IC_LOKI_URL=http://loki:3100
+IC_OPENSEARCH_URL=https://opensearch:9200
+IC_TEMPO_URL=http://tempo:3200
+IC_JAEGER_URL=http://jaeger:16686
+IC_DATADOG_API_KEY=...
+IC_DATADOG_APP_KEY=..."""
 
 
 def alerts() -> rx.Component:
@@ -86,7 +92,7 @@ def metrics() -> rx.Component:
             "Credentials (optional)",
             rx.cond(_VIEW.prometheus_credentials != "", kept),
             rx.el.div(
-                field("Bearer token", "token", **_SECRET),
+                field("Bearer token", "token", wide=True, **_SECRET),
                 field("User", "user", wide=False),
                 field("Password", "password", wide=False, **_SECRET),
                 class_name="control-form",
@@ -109,10 +115,17 @@ def metrics() -> rx.Component:
             SetupState.ready & ~_VIEW.metrics_locked, for_operators(form, to="connect Prometheus", right="administer")
         ),
         result("metrics"),
-        expandable(
-            "Use environment variables instead",
-            rx.el.p("Add this to ", rx.el.code(".env"), " and restart. It takes precedence over what is saved here."),
-            command(_PROMETHEUS_VARIABLES, label="Variables for Prometheus"),
+        rx.el.div(
+            expandable(
+                "Use environment variables instead",
+                rx.el.p("Add this to ", rx.el.code(".env"), " and restart. It overrides what is saved here."),
+                command(_PROMETHEUS_VARIABLES, label="Variables for Prometheus"),
+            ),
+            expandable(
+                "Logs, traces and Datadog",
+                rx.el.p("Add the lines for your tools to ", rx.el.code(".env"), " and restart."),
+                command(_OTHER_SOURCES, label="Variables for logs, traces and Datadog"),
+            ),
         ),
     )
 

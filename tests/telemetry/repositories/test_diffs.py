@@ -68,7 +68,7 @@ async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost
     assert new.detail.startswith("source=ci\ndiff ")
     assert "-    size = 50\n+    size = 5\n" in new.detail
     assert new.files == ("app/db.py", "README.md")
-    assert effects_of(new)[0].what == "lowers size 50 -> 5"
+    assert effects_of(new)[0].what == "lowers size from 50 to 5"
 
 
 async def test_a_rollback_has_the_diff_that_undoes_the_release(host: CodeHost, repository: str) -> None:
@@ -228,7 +228,7 @@ def test_a_token_with_other_characters_is_refused_and_not_shown(host: CodeHost, 
 async def test_the_check_reads_each_repository(host: CodeHost, shop: Repository) -> None:
     entry = f'{{"checkout": "github:acme/shop", "cart": "gitlab:acme/group/shop", "stock": "{shop.path}"}}'
     source = diffs(host, entry)
-    assert "all repositories of 3 service(s) can be read" in (await source.check()).detail
+    assert "all repositories of 3 services can be read" in (await source.check()).detail
     await source.close()
     source = diffs(host, f'{{"checkout": "github:acme/shop", "stock": "{shop.path}/none"}}')
     state = await source.check()

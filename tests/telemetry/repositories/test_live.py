@@ -48,7 +48,7 @@ async def test_reported_deploys_get_their_diffs_in_the_live_environment(tmp_path
             (change,) = await environment.changes.changes(Window(start=NOON, end=NOON + timedelta(hours=1)))
             states = sources.seen()
             await sources.close()
-    assert effects_of(change)[0].what == "lowers size 50 -> 5"
+    assert effects_of(change)[0].what == "lowers size from 50 to 5"
     assert [(each.name, each.state) for each in states] == [("repositories", "ok")]
 
 
@@ -70,7 +70,7 @@ def test_doctor_shows_the_repositories(tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
     monkeypatch.setenv("IC_REPOSITORIES", json.dumps({"checkout": str(tmp_path / "shop")}))
     said = CliRunner().invoke(command_line(["doctor"]), ["doctor"]).output
-    assert "ok        repositories     all repositories of 1 service(s) can be read" in said
+    assert "ok        repositories     All repositories of 1 service can be read" in said
     monkeypatch.setenv("IC_REPOSITORIES", '{"checkout": "shop"}')
     said = CliRunner().invoke(command_line(["doctor"]), ["doctor"]).output
     assert "IC_REPOSITORIES: checkout is 'shop'; write owner/name" in said

@@ -247,7 +247,7 @@ async def looked(aws: Aws) -> ShelfState:
 
 async def test_at_the_start_all_models_are_looked_up_by_two_requests(shelves: Shelves, once: Aws, front: Front) -> None:
     state = await looked(once)
-    assert (state.state, state.detail) == ("ok", "6 model(s), none at its end of life")
+    assert (state.state, state.detail) == ("ok", "6 models, none at its end of life")
     assert front.calls == ["bedrock:ListFoundationModels", "bedrock:ListInferenceProfiles"]
 
 
