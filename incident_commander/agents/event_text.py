@@ -16,6 +16,7 @@ from ..domain.override import Override
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
 from ..domain.reasoning import AiAnswers
 from ..domain.texts import wording as text
+from ..domain.texts.fault_texts import cause_phrase
 from ..domain.texts.stored_reasons import current_wording
 from .ai_answers_text import ai_answers_text
 
@@ -48,16 +49,6 @@ _DECISIONS: dict[str, tuple[str, Tone]] = {
     "allow": ("Policy allows the plan", "good"),
     "deny": ("Policy denies the plan", "bad"),
     "needs_approval": ("Policy requires approval", "warn"),
-}
-_CAUSES: dict[FaultKind, str] = {
-    "attack_traffic": "attack traffic against",
-    "bad_config": "bad configuration of",
-    "bad_deploy": "bad deploy of",
-    "credential_compromise": "stolen credentials of",
-    "disk_full": "full volume of",
-    "overload": "overload of",
-    "service_down": "outage of",
-    "unknown": "unidentified fault in",
 }
 _STAGES = {
     "detect": "Detection",
@@ -124,7 +115,7 @@ def cause_words(hypothesis: Hypothesis) -> str:
 
 def fault_words(fault: FaultKind, service: str) -> str:
     """The same as `cause_words`, for a cause that is not a hypothesis."""
-    return f"{_CAUSES.get(fault, f'{text.words(fault)} in')} {service}"
+    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ")
 
 
 def prediction_words(prediction: Prediction) -> str:

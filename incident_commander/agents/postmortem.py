@@ -13,7 +13,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..domain.texts.fault_texts import fault_text
+from ..domain.texts.fault_texts import cause_phrase, fault_text
 from ..domain.texts.stored_reasons import current_wording
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, counted_names, firings
@@ -24,11 +24,6 @@ from .updates import impact_now, one_line
 _MOST_EVIDENCE, _MOST_SERVICES, _MOST_IMPACTS, _MOST_ACTIONS, _MOST_NOTES = 3, 4, 5, 4, 5
 _NOTE_CHARACTERS = 1000
 """For all notes together."""
-_UNCOUNTABLE = (
-    "attack_traffic", "bad_data", "certificate_expiry", "connection_pool_exhaustion", "credential_compromise",
-    "quota_exhaustion",
-)  # fmt: skip
-"""The kinds of fault that take no article."""
 _CLOSURES = {
     "fixed_by_hand": "{} fixed it by hand.",
     "false_alarm": "{} closed it as a false alarm.",
@@ -182,8 +177,7 @@ def _impact(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firin
 
 
 def _a_cause(cause: Hypothesis) -> str:
-    words = plain(cause_words(cause), 120)
-    return words if cause.fault in _UNCOUNTABLE else f"{'an' if words[0] in 'aeiou' else 'a'} {words}"
+    return plain(cause_phrase(cause.fault, cause.service), 120)
 
 
 def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
