@@ -63,9 +63,9 @@ _STAGES = {
     "learn": "Review",
 }
 _AUDIENCES = {
-    "on_call": "Update for the on-call engineer",
-    "stakeholders": "Update for stakeholders",
-    "status_page": "Update for the status page",
+    "on_call": "the on-call engineer",
+    "stakeholders": "stakeholders",
+    "status_page": "the status page",
 }
 _PREDICTION_OUTCOMES = {"hit": "came true", "miss": "did not come true", "unscored": "could not be checked"}
 
@@ -115,7 +115,12 @@ def cause_words(hypothesis: Hypothesis) -> str:
 
 def fault_words(fault: FaultKind, service: str) -> str:
     """The same as `cause_words`, for a cause that is not a hypothesis."""
-    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ")
+    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ").removeprefix("the ")
+
+
+def cause_title(fault: FaultKind, service: str) -> str:
+    """A cause as a heading, for example `Memory leak in orders`."""
+    return _capitalised(fault_words(fault, service))
 
 
 def prediction_words(prediction: Prediction) -> str:
@@ -236,7 +241,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             diagnosis = Diagnosis.model_validate(payload)
             cause = diagnosis.cause
             if cause is None:
-                advice = f"Next step: {diagnosis.next_question}" if diagnosis.next_question else ""
+                advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
                 return EventText("Root cause unknown", advice, "warn")
             return EventText(
                 f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
@@ -320,8 +325,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return _check_judged(CheckOutcome.model_validate(payload))
 
         case "update.published":
-            update = Update.model_validate(payload)
-            return EventText(_AUDIENCES[update.audience], update.subject)
+            return _update(Update.model_validate(payload))
         case "impact.compared":
             ours, human = payload.get("ours_usd"), payload.get("human_usd")
             if not isinstance(ours, int | float) or not isinstance(human, int | float):
@@ -396,6 +400,15 @@ def _status_changed(event: Event, reason: str) -> EventText:
         silenced = f"Its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC."
         detail = f"{text.full_stop(detail)} {silenced}".lstrip()
     return EventText(title, detail, tone)
+
+
+def _update(update: Update) -> EventText:
+    audience = _AUDIENCES[update.audience]
+    if update.delivered_to:
+        return EventText(f"Notified {audience}", update.subject)
+    if update.failures:
+        return EventText(f"Could not notify {audience}", update.subject, "bad")
+    return EventText(f"Update written for {audience}", update.subject)
 
 
 def _quiet(title: str) -> EventText:

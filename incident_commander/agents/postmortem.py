@@ -92,6 +92,8 @@ def what_fixed_it(record: IncidentRecord) -> str:
     parts = [f"**{_ending(record)}**"]
     if closing and closing.comment:
         parts.append(f"> {plain(closing.comment, 500)}")
+    elif record.incident.ended_at is None:
+        parts = ["No fix has been confirmed yet."]
     elif end and not closing and record.incident.status == "escalated":
         parts[0] += f" {_sentence(event_text(end).detail, 200)}"
     times = incident_times(record)
@@ -260,14 +262,14 @@ def _tasks(record: IncidentRecord) -> Iterator[str]:
         yield "Adjust the alert rule, so that it does not fire when nothing is wrong."
     if diagnosis is None or closure in ("false_alarm", "duplicate"):
         return
-    cause, question = diagnosis.cause, diagnosis.next_question
+    cause, question = diagnosis.cause, current_wording(diagnosis.next_question)
     if cause is None:
         yield "Write down the root cause in this postmortem, and decide how to prevent it."
     elif record.incident.status == "resolved" and not fault_text(cause.fault).follow_ups:
         yield f"Fix the {plain(cause_words(cause), 120)} permanently: the action relieved only its symptoms."
     if cause is not None:
         yield from fault_text(cause.fault).follow_ups
-    if question and (cause is not None or record.incident.status == "escalated"):
+    if question and (cause is not None or incident_times(record).handed_over_at):
         yield f"Answer: {plain(question, 200)}" if question.endswith("?") else _sentence(question, 200)
     if missing := _missing(diagnosis):
         yield f"Give the agents full access to {missing}, so that they can use this data in the next incident."

@@ -13,6 +13,7 @@ from ..domain.event import Event, Update
 from ..domain.plan import ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.stored_reasons import current_wording
 from ..response.observe import NO_TELEMETRY, lacked_telemetry
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
@@ -172,7 +173,7 @@ def count_view(
         required=rule.required,
         leading=leading,
         leading_plan=text.plan_text(plan_of(leading_plan)) if leading_plan else "",
-        reason=tally.reason if tally else "",
+        reason=current_wording(tally.reason) if tally else "",
         slots=tuple(sorted((row.state for row in rows), key=VOTE_STATES.index)),
         votes=rows,
         rejected=tuple(
@@ -264,7 +265,7 @@ def action_view(record: IncidentRecord) -> ActionView:
     )
     chosen = record.chosen
     view = ActionView(
-        policy=f"{_DECISIONS[authorisation.decision]}. {text.as_sentence(authorisation.reason)}"
+        policy=f"{_DECISIONS[authorisation.decision]}. {text.as_sentence(current_wording(authorisation.reason))}"
         if authorisation
         else "",
         approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}" if approval else "",
@@ -323,7 +324,7 @@ def _received(receipt: Receipt) -> dict[str, str]:
         "state": "applied" if receipt.applied else "unknown" if receipt.ended == "unknown" else "not_applied",
         "state_text": "Carried out" if receipt.applied else text.sentence(ENDED_WORDS[receipt.ended]),
         "text": text.action_text(receipt.action),
-        "detail": receipt.detail,
+        "detail": current_wording(receipt.detail),
         "at": text.clock_time(receipt.received_at),
         "kind": receipt.provenance.kind,
         "source": receipt.provenance.source,

@@ -22,7 +22,11 @@ def as_html_around_figure(markdown: str, top_level: int = 3) -> tuple[str, str]:
     tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 "))
     starts = [place for place, token in enumerate(tokens) if token.level == 0 and token.nesting >= 0]
     cut = [*starts, len(tokens)][place_of_figure([tokens[place].tag for place in starts])]
-    for token in tokens:
+    for place, token in enumerate(tokens):
+        if token.type == "list_item_open" and any(
+            each.content[:1] == "\u2610" for each in tokens[place + 2 : place + 3]
+        ):
+            token.attrSet("class", "task")
         if token.type in ("heading_open", "heading_close"):
             token.tag = f"h{min(6, int(token.tag[1]) + top_level - 1)}"
     before, after = (

@@ -42,7 +42,7 @@ def test_shipped_recordings_are_local_or_say_stand_in_on_every_badge(server: Ser
     for file in FILES:
         page = viewer.open(f"/transparency?recording={file.stem}&tab=services")
         if file.stem in RUNS:
-            expect(page.locator("#label [data-service]")).to_have_count(8)
+            expect(page.locator("#made [data-service]")).to_have_count(8)
             expect(page.locator("#calls li").first).to_be_visible()
             badges = page.locator("[data-service] .provenance, .tab .provenance")
             expect(badges.filter(has_not_text="stand-in, not AWS")).to_have_count(0)
@@ -62,7 +62,7 @@ def test_every_badge_says_loopback_and_every_call_what_it_took(viewer: Viewer, r
     page = viewer.open(f"/transparency?recording={NAME}&tab=services", width=width)
     calls = page.locator("#calls li")
     expect(calls).to_have_count(len(counsel.usage))
-    badges = page.locator("#label [data-service]")
+    badges = page.locator("#made [data-service]")
     expect(badges).to_have_count(len({each.service for each in counsel.usage if each.service}))
     sources = page.locator("[data-service] .provenance-source, .tab .provenance-source").all_text_contents()
     assert set(sources) == {"loopback"}

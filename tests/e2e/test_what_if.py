@@ -73,13 +73,13 @@ def test_without_one_agent_the_four_others_decide_and_without_two_nobody_does(vi
 
 def test_without_a_kind_of_evidence_it_is_another_decision(viewer: Viewer) -> None:
     page = opened(viewer)
-    page.get_by_label("no metrics").check()
+    page.get_by_label("Metrics", exact=True).check()
     outcome = suppose(page, "without metrics")
     expect(outcome.locator(".flips")).to_have_attribute("data-flips", "true")
     expect(fact(outcome, "Decision")).to_contain_text("No decision, tell a person")
     expect(fact(outcome, "Root cause")).to_contain_text("Unknown")
     page.get_by_role("button", name="Reset").click()
-    expect(page.get_by_label("no metrics")).not_to_be_checked()
+    expect(page.get_by_label("Metrics", exact=True)).not_to_be_checked()
     assert viewer.errors == []
 
 

@@ -61,7 +61,7 @@ def draw_reliability(held: HeldView) -> ChartView:
     ticks = tuple(Tick(at=at, text=f"{at}%") for at in range(0, 101, 25))
     return ChartView(
         name="reliability",
-        title=f"{held.name}: how often a stated probability came true",
+        title=f"How often a stated probability came true ({held.name})",
         summary="; ".join(f"stated {band.stated_text}, came true {band.true_text}" for band in held.bands),
         axis="Stated",
         curves=(

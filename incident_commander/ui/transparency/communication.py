@@ -37,8 +37,8 @@ def _message(row: MessageRow) -> rx.Component:
         rx.el.p(
             rx.el.time(row.at, " UTC"),
             rx.el.span(row.after, " after detection"),
-            rx.el.span("to ", rx.el.strong(row.audience)),
-            rx.el.span("by ", row.author),
+            rx.el.span("To: ", rx.el.strong(row.audience)),
+            rx.el.span("From: ", row.author),
             class_name="row-meta",
         ),
         rx.el.h3(row.subject),

@@ -149,7 +149,7 @@ def _truth() -> rx.Component:
     truth = TransparencyState.confidence.truth
     return panel(
         "True cause",
-        rx.el.p(rx.el.strong(truth.cause), class_name="action-text"),
+        rx.el.p(truth.cause, class_name="action-text"),
         rx.el.p(truth.explanation),
         rx.el.dl(
             fact("Diagnosis", rx.el.span(truth.right_text, class_name="truth", data_right=truth.right)),

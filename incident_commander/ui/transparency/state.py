@@ -7,11 +7,9 @@ from urllib.parse import urlencode
 import reflex as rx
 
 from ...domain.base import Value
-from ...domain.texts.wording import sentence
 from ...replay.recording import Recording, UnreadableRecording
 from ...views.markdown import as_html_around_figure
 from ...views.pages.incident_data import IncidentData
-from ...views.pages.incident_list import ENDINGS
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
 from ...views.recording.communication import CommunicationView, communication_view
@@ -22,7 +20,7 @@ from ...views.recording.folder import Card
 from ...views.recording.proof import ProofView, prove
 from ...views.recording.reasoning import ReasoningView, reasoning_view
 from ...views.recording.services import ServicesView, services_view
-from ...views.recording.summary import HeadView, head_view
+from ...views.recording.summary import HeadView, head_view, services_text, status_text
 from ...views.recording.tampering import TAMPERINGS, NothingToTamper
 from ...views.reports.figure import Figure, figure_of
 from ..components.charts import ChartView
@@ -235,18 +233,8 @@ def card_row(card: Card) -> CardRow:
         label=card.title if card.scenario is None else f"{label(card.scenario)}, case {card.seed}",
         title=card.title,
         status=card.status or "",
-        status_text=ENDINGS.get(card.status, sentence(card.status)) if card.status else "",
+        status_text=status_text(card.status) if card.status else "",
         verdict=_VERDICTS.get(card.verdict or "", ""),
-        services=_services(card.services),
+        services=services_text(card.services),
         problem=card.problem,
-    )
-
-
-def _services(answered: tuple[tuple[str, str], ...]) -> str:
-    """The services that answered: `Stand-ins for Nova, Claude (loopback)`; empty if everything was local."""
-    sources = dict.fromkeys(source for _, source in answered)
-    return "; ".join(
-        ("Stand-ins for " if source == "loopback" else "")
-        + f"{', '.join(name for name, at in answered if at == source)} ({source})"
-        for source in sources
     )

@@ -47,7 +47,7 @@ def summary() -> rx.Component:
         rx.el.p(
             provenance("recorded", "simulated practice company"),
             rx.el.span("Case ", head.seed),
-            rx.cond(head.services, rx.foreach(head.services, _service), rx.el.span(head.unasked)),
+            rx.el.span(rx.cond(head.answered != "", head.answered, head.unasked)),
             rx.foreach(head.faults, lambda fault: chip(fault, "fault")),
             class_name="label",
             id="label",
@@ -62,6 +62,7 @@ def summary() -> rx.Component:
                 fact("Software", head.versions),
                 class_name="facts",
             ),
+            rx.el.p(rx.foreach(head.services, _service), class_name="label"),
             rx.el.ul(rx.foreach(head.producers, _producer), class_name="producers"),
             id="made",
         ),

@@ -112,7 +112,7 @@ def _form() -> rx.Component:
 
 def _signal(signal: str, words: str) -> rx.Component:
     return rx.el.label(
-        rx.el.input(type="checkbox", name=f"without-{signal}"), rx.el.span(f"no {words}"), class_name="tick"
+        rx.el.input(type="checkbox", name=f"without-{signal}"), rx.el.span(words.capitalize()), class_name="tick"
     )
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Literal
 
-from ...agents.event_text import event_text
+from ...agents.event_text import cause_title, event_text
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage
@@ -92,7 +92,7 @@ def _anomalies(record: IncidentRecord) -> Iterator[ClaimRow]:
             text=f"{anomaly.service} {text.metric_text(anomaly.metric)} {_moved(anomaly)}",
             detail=f"since {text.clock_time(anomaly.onset)} UTC{over}",
             figure=f"{anomaly.score:.3f}",
-            figure_name="anomaly score",
+            figure_name="score",
             share=anomaly.score,
             opens="metric",
         )
@@ -109,7 +109,7 @@ def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
     for hypothesis in diagnosis.hypotheses if diagnosis else ():
         yield ClaimRow(
             id=f"hypothesis.{hypothesis.rank}",
-            text=f"{hypothesis.service}: {text.words(hypothesis.fault)}",
+            text=cause_title(hypothesis.fault, hypothesis.service),
             detail=f"caused by the change {hypothesis.change}" if hypothesis.change else "",
             figure=text.share(hypothesis.probability),
             figure_name="probability",

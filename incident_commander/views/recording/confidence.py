@@ -4,13 +4,14 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
-from ...agents.event_text import cause_words, stage_words
+from ...agents.event_text import cause_title, stage_words
 from ...analysis.learning.calibration import wilson_interval
 from ...domain.base import Value
 from ...domain.event import AgentRun
 from ...domain.findings import Diagnosis, Hypothesis
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import cause_phrase
 from ...replay.recording import Recording
 from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows
 from .claims import interval_text
@@ -132,7 +133,7 @@ def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothes
     answer = recording.answer
     return LikelihoodRow(
         claim=f"hypothesis.{hypothesis.rank}",
-        text=f"{hypothesis.service}: {text.words(hypothesis.fault)}",
+        text=cause_title(hypothesis.fault, hypothesis.service),
         probability=hypothesis.probability,
         probability_text=text.share(hypothesis.probability),
         leading=hypothesis == diagnosis.cause,
@@ -150,7 +151,7 @@ def margin_text(ranked: Sequence[Hypothesis]) -> str:
     if len(ranked) < 2 or not ranked[1].probability:
         return ""
     odds = _times(ranked[0].probability / ranked[1].probability)
-    return f"It is {odds} more likely than the next candidate, {cause_words(ranked[1])}."
+    return f"It is {odds} more likely than the next candidate, {cause_phrase(ranked[1].fault, ranked[1].service)}."
 
 
 def _times(ratio: float) -> str:
@@ -167,8 +168,8 @@ def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
         odds = first.probability / ranked[1].probability
         heaviest = max(first.evidence, key=lambda each: each.weight, default=None)
         yield (
-            f"To rank first, {cause_words(ranked[1])} would have needed evidence that makes it {_times(odds)} more "
-            "likely."
+            f"To rank first, {cause_phrase(ranked[1].fault, ranked[1].service)} would have needed evidence that makes "
+            f"it {_times(odds)} more likely."
         )
         if heaviest is not None:
             without = "changed" if heaviest.weight > math.log(odds) else "stayed the same"
@@ -228,7 +229,7 @@ def _calibration(record: IncidentRecord) -> CalibrationView:
 def _truth(recording: Recording, record: IncidentRecord | None) -> TruthView:
     answer, report = recording.answer, recording.report
     service, fault = answer.service, answer.fault
-    cause = f"{service}: {text.words(fault)}" if service and fault else "Nothing was wrong"
+    cause = cause_title(fault, service) if service and fault else "Nothing was wrong"
     named = record.diagnosis.hypotheses if record is not None and record.diagnosis else ()
     given = math.fsum(each.probability for each in named if each.service == service)
     onsets = [each.onset for each in record.anomalies if each.service == service] if record is not None else []

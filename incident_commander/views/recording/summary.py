@@ -1,5 +1,8 @@
 """A summary of a recording: why the agents decided as they did, how it ended, and how it was made."""
 
+from collections import Counter
+from collections.abc import Sequence
+
 from ...agents.event_text import cause_words, disagreement_words, event_text
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
@@ -28,6 +31,7 @@ class HeadView(Value):
         incident: Its title; empty if no alert fired. Then `cause`, `decision` and `outcome` are empty too.
         judgement: The outcome compared with the real cause, which the agents never saw.
         right: Whether the cause was identified correctly.
+        services: The AI services that answered, each with its source; `answered` says that in a few words.
         faults: The voters with an injected fault in this run.
     """
 
@@ -47,6 +51,7 @@ class HeadView(Value):
     right: bool = False
     unasked: str = ""
     services: tuple[tuple[str, str], ...] = ()
+    answered: str = ""
     faults: tuple[str, ...] = ()
     producers: tuple[ProducerRow, ...] = ()
 
@@ -72,6 +77,7 @@ def head_view(name: str, recording: Recording) -> HeadView:
     )
     if record is None:
         return view
+    services = answering(record.counsel.usage)
     return view.model_copy(
         update={
             "incident": record.incident.title,
@@ -79,8 +85,23 @@ def head_view(name: str, recording: Recording) -> HeadView:
             "decision": _decision(record),
             "outcome": _outcome(record),
             "events": len(record.events),
-            "services": answering(record.counsel.usage),
+            "services": services,
+            "answered": services_text(services),
         }
+    )
+
+
+def status_text(status: str) -> str:
+    """How a recorded incident ended."""
+    return "Handed to a person" if status == "escalated" else text.sentence(status)
+
+
+def services_text(answered: Sequence[tuple[str, str]]) -> str:
+    """How many AI services answered and from where, given their names and sources; empty if none did."""
+    counts = Counter(source for _, source in answered)
+    return "; ".join(
+        f"{'Stand-ins for ' * source.startswith('loopback')}{text.counted(count, 'AI service')} ({source})"
+        for source, count in counts.items()
     )
 
 
@@ -117,9 +138,9 @@ def _outcome(record: IncidentRecord) -> Finding:
     incident, outcomes, changed = record.incident, record.check_outcomes, record.latest("incident.status_changed")
     passed = f"{sum(each.met for each in outcomes)} of {text.counted(len(outcomes), 'check')} passed after the action"
     return _finding(
-        "Handed to a person" if incident.status == "escalated" else text.sentence(incident.status),
+        status_text(incident.status),
         passed if outcomes else "",
-        event_text(changed).detail if changed and incident.status != "resolved" else "",
+        event_text(changed).detail if changed and incident.status != "resolved" and record.chosen else "",
         *(f"{each.label}: {each.text}" for each in incident_times(record).durations()),
     )
 

@@ -39,7 +39,7 @@ def test_the_label_says_what_was_recorded_when_and_by_what() -> None:
         'The simulation injected the fault "connection pool exhaustion" into orders-db. '
         "The agents identified it correctly. Their decision was right."
     )
-    assert head.cause.result == "Connection pool exhaustion in orders-db"
+    assert head.cause.result == "Exhausted connection pool in orders-db"
     assert head.cause.reasons[1].startswith("It is 9.56 times more likely than the next candidate")
     assert head.decision.reasons[0] == "4 of 5 agents agree, 4 needed."
 
@@ -204,7 +204,7 @@ def test_the_impact_is_costed_at_the_prices_of_the_run() -> None:
 def test_a_run_without_an_alert_has_nothing_to_show_but_the_answer_and_what_customers_felt() -> None:
     assert decisions_view(SILENT).alternatives == ()
     assert communication_view(SILENT).messages == ()
-    assert confidence_view(SILENT).truth.cause == "orders-db: connection pool exhaustion"
+    assert confidence_view(SILENT).truth.cause == "Exhausted connection pool in orders-db"
     assert analytics_view(SILENT).impact.curves
     assert head_view("quiet", SILENT).incident == ""
 
