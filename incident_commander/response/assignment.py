@@ -61,7 +61,8 @@ async def _hand_over(
         payload: JsonObject = {"by": to or before, "before": before, "reason": reason}
         if seen is not None:
             payload["seen"] = seen
-        if to and (silences := (await moment(unit, database.now())).silences):
+        silences = [each for each in (await moment(unit, database.now())).silences if each.applies_to(incident)]
+        if to and silences:
             payload["silences"] = [each.model_dump(mode="json") for each in silences]
         times = sum(event.kind == kind for event in events)
         await unit.ledger.append(

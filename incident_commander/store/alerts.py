@@ -7,7 +7,9 @@ from functools import lru_cache
 
 from pydantic import TypeAdapter
 from sqlalchemy import (
+    ScalarSelect,
     Select,
+    Subquery,
     and_,
     bindparam,
     delete,
@@ -61,6 +63,26 @@ _ENDING = union_all(
     select(_TABLE.c.id).where(_FIRING, _TABLE.c.incident_id.in_(_PRACTICE)),
 )
 _PAST_END = _STORED.where(_TABLE.c.id.in_(_ENDING), _TABLE.c.ends_at.is_not(None)).order_by(*_BEGAN)
+_INCIDENTS = IncidentRow.metadata.tables["incidents"]
+_OWN = _TABLE.alias()
+_IS_AS_SEVERE = _OWN.c.document.contains('"severity":"' + _INCIDENTS.c.severity + '","status"')
+_FIRST_FEW = (
+    select(_OWN.c.id, _IS_AS_SEVERE.label("is_as_severe"))
+    .where(_OWN.c.incident_id == _INCIDENTS.c.id)
+    .limit(50)  # a storm's thousands of alerts would take too long to read
+    .correlate(_INCIDENTS)
+)
+
+
+def _best_of(few: Subquery) -> ScalarSelect[int]:
+    best = select(few.c.id).order_by(few.c.is_as_severe.desc(), few.c.id)
+    return best.limit(1).correlate(_INCIDENTS).scalar_subquery()
+
+
+_LEADERS = select(
+    func.coalesce(_best_of(_FIRST_FEW.where(_OWN.c.status == "firing").subquery()), _best_of(_FIRST_FEW.subquery()))
+).where(_INCIDENTS.c.id.in_(bindparam("incidents", expanding=True)))
+_LEADING = _STORED.where(_TABLE.c.id.in_(_LEADERS))
 
 
 class EndpointReport(Value):
@@ -248,6 +270,12 @@ class Alerts:
             select(*rule, func.count()).where(_TABLE.c.incident_id == incident_id).group_by(*rule)
         )
         return {(name, service or "", status): count for name, service, status, count in rows}
+
+    async def leading(self, incidents: Collection[IncidentId]) -> dict[IncidentId, Alert]:
+        """The alert that best describes each incident: one with its severity, and a firing one if there is any."""
+        await self._flush_all()
+        rows = await self._session.execute(_LEADING, {"incidents": list(incidents)})
+        return {row.incident_id: _stored(*row).alert for row in rows}
 
     async def any_firing(self, incident_id: IncidentId) -> bool:
         """Whether any alert of an incident is firing."""

@@ -7,7 +7,7 @@ from typing import Literal, get_args
 
 from sqlalchemy import ColumnElement, Select, and_, case, exists, false, func, or_, select, true
 
-from ..domain.alert import SEVERITIES
+from ..domain.alert import SEVERITIES, URGENT
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Silence
@@ -16,7 +16,7 @@ from .search.finding import matching
 from .sqlite import SCANS
 from .tables import IncidentRow
 
-Group = Literal["needs_you", "taken", "working", "quiet", "over"]
+Group = Literal["needs_you", "taken", "working", "low", "quiet", "over"]
 GROUPS: tuple[Group, ...] = get_args(Group)
 Sorting = Literal["urgent", "newest", "oldest"]
 
@@ -24,6 +24,9 @@ _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _ALERT = IncidentRow.metadata.tables["alerts"].c
 _OPEN = _INCIDENT.ended_at.is_(None)
 _SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
+_ASKS = _INCIDENT.status == "awaiting_approval"
+_URGENCY = case((_ASKS & _INCIDENT.severity.not_in(URGENT), SEVERITIES.index(URGENT[-1])), else_=_SEVERITY)
+"""An incident that waits for an approval is listed among the urgent ones, whatever its severity."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +71,11 @@ class IncidentList(Repository):
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
+    async def ended_since(self, filters: Filters, since: datetime) -> int:
+        """How many incidents have ended since a time."""
+        query = select(func.count()).where(*self._conditions(filters, _INCIDENT.ended_at >= since))
+        return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
+
     async def page(
         self, filters: Filters, moment: Moment, group: Group, sorting: Sorting, limit: int, offset: int = 0
     ) -> list[Incident]:
@@ -76,7 +84,7 @@ class IncidentList(Repository):
         if group != "over":
             query = query.where(_group(moment) == group)
         if sorting == "urgent":
-            query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _SEVERITY)
+            query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _URGENCY)
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
         query = query.limit(limit).offset(offset)
         return list(await self._documents(Incident, scanned(query) if filters.text else query))
@@ -127,9 +135,9 @@ def _group(moment: Moment) -> ColumnElement[Group]:
     return case(
         (~_OPEN, "over"),
         (or_(_INCIDENT.snoozed_until > moment.now, _silenced(moment.silences)), "quiet"),
-        (_INCIDENT.status == "awaiting_approval", "needs_you"),
+        (_ASKS, "needs_you"),
         (_INCIDENT.taken_by != "", "taken"),
-        (_INCIDENT.status == "escalated", "needs_you"),
+        (_INCIDENT.status == "escalated", case((_INCIDENT.severity == "low", "low"), else_="needs_you")),
         else_="working",
     )
 
@@ -140,10 +148,16 @@ def _silenced(silences: Sequence[Silence]) -> ColumnElement[bool]:
     alerts = exists().where(_ALERT.incident_id == _INCIDENT.id)
     firing, heard = alerts.where(_ALERT.status == "firing"), ~or_(*map(_matches, silences))
     # Between its last alert and its end an incident must not be announced as new.
-    return and_(_INCIDENT.practice_run.is_(None), ~firing.where(heard), or_(firing, ~alerts.where(heard)))
+    return and_(_INCIDENT.practice_run.is_(None), ~firing.where(heard), or_(firing, alerts & ~alerts.where(heard)))
 
 
 def _matches(silence: Silence) -> ColumnElement[bool]:
+    if whole := silence.incident:
+        return and_(
+            _INCIDENT.id == whole.id,
+            _INCIDENT.severity.in_(SEVERITIES[SEVERITIES.index(whole.severity) :]),
+            func.coalesce(_ALERT.service, "").in_(whole.services),
+        )
     pairs = (
         (_ALERT.name, silence.alert),
         (func.coalesce(_ALERT.service, ""), silence.service),

@@ -51,6 +51,7 @@ def app_of(
             "/tokens.css",
             "/console.css",
             "/incidents.css",
+            "/incident-list.css",
             "/controls.css",
             "/dashboard.css",
             "/landing.css",

@@ -38,7 +38,7 @@ from .operator import (
 from .pages.attention import News
 from .pages.demo import DemoView
 from .pages.inaction import Obstacle
-from .pages.incident_list import GroupRow, IncidentRow, ListView
+from .pages.incident_list import GroupRow, IncidentRow, ListView, SectionRow
 from .pages.now import AnswersView
 from .pages.topology import TopologyView
 from .real_actions import RealActions
@@ -118,10 +118,11 @@ class PostmortemView(Value):
 
 
 class SilenceRow(Value):
-    """A silence that is in force, or planned."""
+    """A silence that is in force, or planned. `href` is the page of its incident, if it is about one."""
 
     id: str
     subject: str
+    href: str = ""
     planned: bool
     period: str
     by: str
@@ -147,6 +148,7 @@ class OpsView(Value):
 
     listing: ListView = ListView()
     groups: tuple[GroupRow, ...] = ()
+    sections: tuple[SectionRow, ...] = ()
     incidents: tuple[IncidentRow, ...] = ()
 
     cards: tuple[AgentCard, ...] = ()

@@ -54,7 +54,9 @@ def explain(
         own = (
             each
             for each in silences
-            if each.holds(at) and each.matches(alert.name, condition.service, condition.environment)
+            if each.holds(at)
+            and not each.incident
+            and each.matches(alert.name, condition.service, condition.environment)
         )
         return routing.route_for(condition.criteria, at), next(own, None), routing.state_at(at)
 

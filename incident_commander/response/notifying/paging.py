@@ -91,6 +91,7 @@ def page(
         known: What was sent so far, with the time at which each page was delivered or failed.
         silences: Those in force now.
     """
+    silences = [each for each in silences if each.applies_to(incident)]
     before = (known.paged if known else None) or Paged()
     found = Paging(before, incident.taken_by)
     routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())

@@ -103,7 +103,8 @@ def incident_named(written: str) -> IncidentId:
 async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: dict[str, str]) -> bool:
     """Whether rights for some services cover everything that the fields name."""
     if rule.over == "silence":
-        ended = [each.service for each in await silences(unit, datetime.now(UTC)) if each.id == fields.get("silence")]
+        known = await silences(unit, datetime.now(UTC))
+        ended = [name for each in known if each.id == fields.get("silence") for name in each.services]
         return rights.has(right, ended if fields.get("do") == "end-silence" else [fields.get("service", "").strip()])
     incident = await _incident(unit, fields.get("incident", ""))
     if rule.over == "target":

@@ -106,6 +106,13 @@ class SilenceAsked(Value):
         return self
 
 
+class IncidentSilenceAsked(Value):
+    """Until when all alerts of an incident are silenced, and why."""
+
+    ends_at: Ahead
+    reason: Reason
+
+
 class OrderAsked(Value):
     """What to run: a proposed plan by its digest, or an action of the catalogue on a target."""
 

@@ -4,12 +4,13 @@ import secrets
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
+from ...domain.base import IncidentId
 from ...domain.event import INSTALLATION
-from ...domain.manual import Silence
+from ...domain.manual import Silence, SilencedIncident
 from ...store import Database, Unit
 from ...store.incident_list import Moment
-from .events import NotPossible, append
-from .requests import SilenceAsked
+from .events import NotPossible, append, unfinished
+from .requests import IncidentSilenceAsked, SilenceAsked
 
 MOST_SILENCES = 200
 _NAME = "silences"
@@ -28,16 +29,20 @@ async def moment(unit: Unit, now: datetime) -> Moment:
 
 async def set_silence(database: Database, by: str, asked: SilenceAsked) -> Silence:
     """Silence alerts. Raises NotPossible if there are too many silences."""
-    now = datetime.now(UTC)
-    added = {"id": f"sil-{secrets.token_hex(6)}", "by": by, "starts_at": asked.starts_at or now}
-    silence = Silence.model_validate(asked.model_dump() | added)
     async with database.write() as unit:
-        others = await silences(unit, now)
-        if len(others) >= MOST_SILENCES:
-            raise NotPossible(f"there are {MOST_SILENCES} silences, which is the limit; end one first")
-        await _store(unit, [*others, silence])
-        await append(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
-    return silence
+        return await _add(unit, by, asked.model_dump(exclude_none=True))
+
+
+async def silence_incident(
+    database: Database, incident_id: IncidentId, by: str, asked: IncidentSilenceAsked
+) -> Silence:
+    """Silence the alerts of all services of one open incident. Raises UnknownIncident or NotPossible."""
+    async with database.write() as unit:
+        incident = await unfinished(unit, incident_id)
+        rules = await unit.alerts.counts_by_rule(incident_id)
+        services = tuple(sorted({*incident.services, *(service for _, service, _ in rules)}))
+        whole = SilencedIncident(id=incident.id, title=incident.title, severity=incident.severity, services=services)
+        return await _add(unit, by, asked.model_dump() | {"incident": whole})
 
 
 async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
@@ -50,6 +55,17 @@ async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
         await _store(unit, known.values())
         await append(unit, INSTALLATION, "silence.ended", by, ended.model_dump(mode="json"))
     return ended
+
+
+async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
+    now = datetime.now(UTC)
+    silence = Silence.model_validate({"id": f"sil-{secrets.token_hex(6)}", "by": by, "starts_at": now} | fields)
+    others = await silences(unit, now)
+    if len(others) >= MOST_SILENCES:
+        raise NotPossible(f"there are {MOST_SILENCES} silences, which is the limit; end one first")
+    await _store(unit, [*others, silence])
+    await append(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
+    return silence
 
 
 async def _store(unit: Unit, current: Iterable[Silence]) -> None:

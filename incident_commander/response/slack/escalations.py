@@ -66,7 +66,7 @@ class Escalations:
     async def _waiting(self, unit: Unit, now: datetime) -> list[Incident]:
         at = await moment(unit, now)
         listed = await unit.incident_list.page(Filters(), at, "needs_you", "newest", NEWEST_INCIDENTS)
-        escalated = [each for each in listed if each.status == "escalated" and each.severity != "low"]
+        escalated = [each for each in listed if each.status == "escalated"]
         self._posted = {each.id for each in escalated if each.id in self._posted or await unit.values.get(_name(each))}
         waiting = (each for each in escalated if each.id not in self._posted)
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))

@@ -52,18 +52,17 @@ def matching(dialect: str, text: str, *among: ColumnElement[bool]) -> Iterator[C
 class Matches(Repository):
     """The places where a search has matched, within one reading transaction."""
 
-    async def first(self, incidents: Collection[IncidentId], words: Collection[str]) -> dict[IncidentId, Alert | str]:
-        """For each incident, its first alert or note that contains all these words. A note is returned as its text."""
+    async def first(self, incident_id: IncidentId, words: Collection[str]) -> Alert | str | None:
+        """An incident's first alert or note that contains all these words. A note is returned as its text."""
         spaced = " " + TEXTS.c.words + " "
         wanted = (f" {term.word}{'' if term.is_prefix else ' '}" for word in words for term in terms(word))
-        firsts = select(func.min(TEXTS.c.id)).where(TEXTS.c.incident_id.in_(incidents), *map(spaced.contains, wanted))
+        first = select(func.min(TEXTS.c.id)).where(TEXTS.c.incident_id == incident_id, *map(spaced.contains, wanted))
         is_alert = (_ALERTS.c.incident_id == TEXTS.c.incident_id) & (_ALERTS.c.fingerprint == TEXTS.c.source)
-        query = select(TEXTS.c.incident_id, TEXTS.c.source, _ALERTS.c.document).outerjoin(_ALERTS, is_alert)
-        query = query.where(TEXTS.c.id.in_(firsts.group_by(TEXTS.c.incident_id).correlate(None)))
-        rows = (await self._session.execute(query, execution_options={SCANS: True})).all()
-        return {
-            key: Alert.model_validate_json(alert) if alert else await self._note(source) for key, source, alert in rows
-        }
+        query = select(TEXTS.c.source, _ALERTS.c.document).outerjoin(_ALERTS, is_alert)
+        query = query.where(TEXTS.c.id == first.correlate(None).scalar_subquery())
+        if (row := (await self._session.execute(query, execution_options={SCANS: True})).first()) is None:
+            return None
+        return Alert.model_validate_json(row.document) if row.document else await self._note(row.source)
 
     async def _note(self, source: str) -> str:
         query = select(_EVENTS.c.payload).where(_EVENTS.c.sequence == int(source.removeprefix(NOTE)))

@@ -3,6 +3,7 @@
 import reflex as rx
 
 from ..operator import TOAST, OperatorState
+from ..ops.bulk.state import BulkState
 from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Confirmation, Shell
@@ -24,6 +25,7 @@ def _result() -> rx.Component:
     """The result of a control whose dialog or button is gone by now, with its incident and its Undo."""
     said, failed = OperatorState.notice + OperatorState.problem, OperatorState.problem != ""
     undo = PeopleState.undo(OperatorState.done)  # type: ignore[misc]
+    undo_all = BulkState.undo(OperatorState.done)  # type: ignore[misc]
     return Confirmation.create(
         rx.el.p(
             rx.el.span(said, class_name=rx.cond(failed, "problem", "")),
@@ -33,9 +35,13 @@ def _result() -> rx.Component:
             ~failed & (PeopleState.undoable == OperatorState.done),
             rx.el.button("Undo", type="button", class_name="secondary", on_click=undo),
         ),
+        rx.cond(
+            ~failed & (BulkState.undoable == OperatorState.done),
+            rx.el.button("Undo", type="button", class_name="secondary", on_click=undo_all),
+        ),
         # While a page loads, the state still holds the result of the page before.
         shown=rx.State.is_hydrated & OperatorState.told_by.startswith(TOAST) & (said != ""),
-        lasting=failed,
+        lasting=failed | (BulkState.partial == OperatorState.done),
         number=OperatorState.done,
         on_dismiss=OperatorState.dismiss,
     )

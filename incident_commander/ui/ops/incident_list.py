@@ -1,35 +1,62 @@
-"""The list of incidents with its search, filters and pages."""
+"""The list of incidents, in sections that stand still while somebody is pointing at them."""
+
+from typing import cast
 
 import reflex as rx
 
-from ...domain.alert import SEVERITIES
-from ...views.pages.address import INCIDENTS, LONGEST, PERIODS
-from ...views.pages.incident_list import GroupRow, IncidentRow
+from ...views.pages.address import INCIDENTS
+from ...views.pages.incident_list import SectionRow
+from ...views.pages.incident_row import STEPS, IncidentRow
 from ..components.badges import chip
 from ..components.browser import Age
-from ..components.operator import choice, field, hidden
+from ..components.icons import icon
 from ..components.panels import empty
 from ..live import by_row
+from .bulk.controls import selection_controls
+from .list_hooks import hook
+from .list_search import list_search
 from .people import command
-from .state import LiveState, OpsState
+from .state import LiveState
+
+_ICONS = {
+    "needs_you": "bell-ring", "taken": "user-check", "working": "bot", "practice": "flask-conical",
+    "low": "circle-dashed", "quiet": "bell-off", "over": "circle-check",
+}  # fmt: skip
+
+
+class ShownRow(IncidentRow):
+    """A row with what assets/incident-list.js adds to it.
+
+    Attributes:
+        action: Its button: `acknowledge`, `review`, or empty for none.
+        moved: Whether it has just changed its place or its button, so that a tap was probably meant for something else.
+    """
+
+    action: str
+    selectable: bool
+    selected: bool
+    moved: bool
+
+
+class ShownSection(SectionRow):
+    """A section with its rows. `selected` is `true`, `false` or `mixed`, and empty if no row can be selected."""
+
+    key: str
+    rows: tuple[ShownRow, ...]
+    selected: str
 
 
 def incident_list(path: str, nothing: rx.Component) -> rx.Component:
     """The list at `path`; `nothing` is shown if there is no incident at all."""
-    listing, groups = LiveState.listing, by_row(LiveState.groups)
+    listing = LiveState.listing
+    sections = hook(
+        "useSections", tuple[ShownSection, ...], LiveState.sections, by_row(LiveState.incidents), listing.href
+    )
+    has_any = rx.Var.create(LiveState.incidents).bool()
     return rx.el.div(
-        _search(path),
-        rx.el.nav(
-            rx.el.a("All", href=listing.all_href, aria_current=listing.filters["status"] == ""),
-            rx.foreach(groups, _status),
-            class_name="statuses",
-            aria_label="Status",
-        ),
-        rx.cond(
-            LiveState.incidents,
-            rx.fragment(rx.foreach(groups, _group)),
-            rx.cond(listing.href == path, nothing, empty("No incident matches. ", rx.el.a("Show all", href=path))),
-        ),
+        rx.cond(has_any | (listing.href != path), list_search(path), nothing),
+        rx.el.div(rx.foreach(cast(tuple[ShownSection, ...], sections), _section), class_name="incident-rows"),
+        rx.cond(~has_any & (listing.href != path), _no_match(path)),
         rx.cond(
             listing.position != "",
             rx.el.nav(
@@ -40,6 +67,7 @@ def incident_list(path: str, nothing: rx.Component) -> rx.Component:
                 aria_label="Pages of the list",
             ),
         ),
+        selection_controls(),
         id="incidents",
         class_name="column",
     )
@@ -50,97 +78,79 @@ def when(row: IncidentRow) -> rx.Component:
     return rx.cond(row.since != "", Age.create(since=row.since), rx.el.span(row.when))
 
 
-def _search(path: str) -> rx.Component:
-    listing, chosen = LiveState.listing, LiveState.listing.filters
-    options = {
-        ("Severity", "severity"): [("", "Any"), *((name, name.capitalize()) for name in SEVERITIES)],
-        ("Opened", "since"): [("", "Any time"), *((name, f"In the last {name}") for name in PERIODS)],
-        ("Order", "sort"): [("", "Most urgent first"), ("newest", "Newest first"), ("oldest", "Oldest first")],
-    }
-    return rx.el.form(
-        hidden("status", chosen["status"]),
-        rx.el.input(
-            name="q",
-            type="search",
-            default_value=chosen["q"],
-            placeholder="Text, service, id or label=value",
-            aria_label="Search incidents",
-            max_length=LONGEST,
+def _no_match(path: str) -> rx.Component:
+    return rx.el.div(
+        icon("search-x"),
+        rx.el.strong("No incident matches"),
+        empty("The search covers titles, services, alerts, labels and notes. Archived incidents are not included."),
+        rx.el.a("Show all incidents", href=path, class_name="secondary"),
+        class_name="no-match",
+    )
+
+
+def _section(section: ShownSection) -> rx.Component:
+    return rx.el.section(
+        rx.el.header(
+            rx.cond(section.selected != "", _checkbox(section.selected, f"Select all in {section.label}")),
+            rx.match(section.group, *((name, icon(sign)) for name, sign in _ICONS.items()), rx.fragment()),
+            rx.el.h2(section.label),
+            rx.el.span(section.total),
+            rx.cond(section.href != "", rx.el.a("Show all", href=section.href)),
         ),
-        rx.el.button("Search", type="submit", class_name="secondary"),
-        rx.el.details(
-            rx.el.summary("Filters"),
-            rx.el.div(
-                field("Service", "service", wide=False, default_value=chosen["service"]),
-                field("Environment", "environment", wide=False, default_value=chosen["environment"]),
-                *(choice(label, name, each, default_value=chosen[name]) for (label, name), each in options.items()),
-                rx.el.div(
-                    rx.el.button("Apply", type="submit", class_name="primary"),
-                    rx.el.a("Clear", href=path, class_name="secondary"),
-                    class_name="buttons",
-                ),
-                class_name="control-form",
-            ),
-            open=listing.filtered,
-        ),
-        on_submit=OpsState.search,
-        reset_on_submit=False,
-        key=listing.all_href,
-        role="search",
-        class_name="list-search",
+        rx.el.ul(rx.foreach(section.rows, _row)),
+        class_name="incident-group",
+        data_group=section.group,
+        key=section.key,
     )
 
 
-def _status(group: GroupRow) -> rx.Component:
-    current = LiveState.listing.filters["status"] == group.name
-    return rx.el.a(
-        group.label, rx.el.span(group.total), href=group.href, aria_current=current, prevent_scroll_reset=True
-    )
-
-
-def _group(group: GroupRow) -> rx.Component:
-    has_more = (group.total > group.shown) & (LiveState.listing.filters["status"] == "")
-    members = rx.foreach(
-        by_row(LiveState.incidents), lambda row: rx.fragment(rx.cond(row.group == group.name, _row(row)), key=row.id)
-    )
-    return rx.cond(
-        group.shown > 0,
-        rx.el.section(
-            rx.el.header(rx.el.h2(group.label), rx.cond(has_more, rx.el.a("All ", group.total, href=group.href))),
-            rx.el.ul(members),
-            class_name="incident-group",
-            data_group=group.name,
-        ),
-    )
-
-
-def _row(row: IncidentRow) -> rx.Component:
+def _row(row: ShownRow) -> rx.Component:
     return rx.el.li(
-        chip(row.severity, row.severity, "severity"),
+        rx.cond(row.selectable, _checkbox(row.selected, f"Select {row.title}")),
+        rx.el.span(class_name="severity-mark", data_severity=row.severity, aria_hidden="true"),
         rx.el.a(row.title, href=f"{INCIDENTS}{row.id}", class_name="incident-title"),
+        rx.cond(
+            (row.summary != "") | (row.found_in != ""),
+            rx.el.p(rx.cond(row.found_in != "", rx.el.mark(row.found_in)), row.summary, class_name="incident-summary"),
+        ),
         rx.el.p(
             rx.cond(row.practice, chip("Practice", "simulated", "clock")),
+            rx.el.span(row.severity, class_name="severity-word", data_severity=row.severity),
             when(row),
+            rx.cond(row.firing > 0, rx.el.span(row.firing, " firing")),
             rx.cond(row.services != "", rx.el.span(row.services)),
-            rx.cond(row.environment != "", rx.el.span(row.environment)),
-            rx.cond(
-                row.taken_by != "",
-                rx.cond(row.group != "taken", rx.el.span(row.taken_by)),
-                rx.cond(row.group == "needs_you", rx.el.span("nobody has it")),
-            ),
-            class_name="incident-meta",
+            rx.cond((row.environment != "") & (row.environment != "production"), rx.el.span(row.environment)),
+            class_name="incident-facts",
         ),
-        rx.el.div(
-            rx.cond(
-                row.asks,
-                rx.el.a("Review", href=f"{INCIDENTS}{row.id}", class_name="primary"),
-                rx.cond(
-                    row.group == "needs_you",
-                    command("I have it", "take", "secondary", incident=row.id),
-                    chip(row.state, row.group, "status"),
-                ),
-            ),
-            class_name="incident-next",
-        ),
+        rx.el.div(_holder(row), _next(row), class_name="incident-next"),
         data_incident=row.id,
+        data_moved=row.moved,
+        key=row.id,
+    )
+
+
+def _checkbox(checked: str | bool, label: str) -> rx.Component:
+    """A checkbox whose clicks assets/incident-list.js handles, because it needs the shift key and the other rows."""
+    return rx.el.button(type="button", role="checkbox", aria_checked=checked, aria_label=label, class_name="select")
+
+
+def _holder(row: ShownRow) -> rx.Component:
+    name = f"Acknowledged by {row.taken_by}"
+    return rx.cond(
+        row.taken_by != "", rx.el.span(row.initials, class_name="initials", role="img", aria_label=name, title=name)
+    )
+
+
+def _next(row: ShownRow) -> rx.Component:
+    progress = rx.el.span(
+        rx.Var.create(STEPS)[row.step - 1],
+        rx.el.span(*(rx.el.i(data_reached=row.step > number) for number in range(len(STEPS))), aria_hidden="true"),
+        class_name="incident-step",
+    )
+    state = rx.el.span(rx.cond(row.state.startswith("Acknowledged"), "Acknowledged", row.state), data_state=row.group)
+    return rx.match(
+        row.action,
+        ("review", rx.el.a("Review", href=f"{INCIDENTS}{row.id}", class_name="primary")),
+        ("acknowledge", command("Acknowledge", "take", "secondary", incident=row.id)),
+        rx.cond(row.step > 0, progress, state),
     )

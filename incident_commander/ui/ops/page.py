@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.panels import empty, tabs
 from ..dashboard.agents import agents_tab
 from ..dashboard.layout import dashboard, dashboard_buttons
-from . import board, controls
+from . import controls
 from .ai import ai
 from .backtest import backtest, shadow
 from .frame import live_page, page_title
@@ -15,6 +15,7 @@ from .incident_list import incident_list
 from .memory import memory
 from .practice import scenario_form
 from .results import report, results
+from .silences import silences
 from .state import LiveState
 
 
@@ -46,7 +47,7 @@ def automation() -> rx.Component:
             LiveState.tab,
             ("backtest", backtest()),
             ("shadow", shadow()),
-            ("silences", board.silences()),
+            ("silences", silences()),
             ("agents", agents_tab()),
             ("memory", memory()),
             ("ai", ai()),

@@ -21,6 +21,7 @@ from ..components.operator import (
 )
 from ..components.panels import expandable
 from ..operator import TOAST, OperatorState
+from .bulk.controls import silence_incidents
 from .closing import close_fields, resolve_fields
 from .commands import DURATIONS
 from .ordering import action_fields, no_actions
@@ -74,9 +75,7 @@ def menu() -> rx.Component:
             command(label("alarm-clock-off", "End the snooze"), "snooze", ""),
             opener(label("alarm-clock", "Snooze"), "snooze", ""),
         ),
-        opener(
-            label("bell-off", "Silence"), "silence", "", alert="", service=about.service, environment=head.environment
-        ),
+        opener(label("bell-off", "Silence"), "bulk-silence", ""),
         rx.el.hr(),
         command(label("refresh-cw", "Investigate again"), "investigate", ""),
         opener(label("lightbulb", "Give the agents a hint"), "hint", ""),
@@ -189,6 +188,7 @@ def dialogs() -> rx.Component:
             "Text for customers. Leave it empty to withdraw the postmortem.",
         ),
         silence(),
+        silence_incidents(LiveState.head.id, rx.el.p(LiveState.head.title, class_name="selection-names")),
     )
 
 

@@ -5,7 +5,7 @@ from ...store import Unit
 from ...store.incident_list import Moment
 from .address import incident_href, is_within
 
-_LOOKED_THROUGH = 5
+_LOOKED_THROUGH = 10
 
 
 class News(Value):
@@ -24,7 +24,8 @@ async def newest_news(unit: Unit, moment: Moment, within: tuple[str, ...] | None
     )
     for event in sorted(events, key=lambda each: -each.sequence):
         incident, asks = await unit.incidents.get(event.incident_id), event.kind == "approval.requested"
-        if incident.ended_at or (incident.status != "awaiting_approval" if asks else incident.practice_run):
+        is_minor = incident.practice_run is not None or incident.severity == "low"
+        if incident.ended_at or (incident.status != "awaiting_approval" if asks else is_minor):
             continue
         if await unit.practice.is_quiet(incident.practice_run):
             continue

@@ -1,56 +1,58 @@
 """The list of incidents, in groups by who has to act."""
 
+from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import takewhile
 from math import ceil
-from typing import cast
+from typing import NamedTuple, cast
 
+from ...domain.alert import URGENT
 from ...domain.base import Value
 from ...domain.incident import Incident
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters, Group, Moment, Sorting
 from .address import PATHS, PERIODS, Address
+from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, with_alerts
 
-GROUP_NAMES: dict[Group, str] = {
-    "needs_you": "Needs you", "taken": "Taken", "working": "Agents at work", "quiet": "Silenced", "over": "Over",
-}  # fmt: skip
+__all__ = ["ENDINGS", "GroupRow", "IncidentRow", "ListView", "Listed", "SectionRow", "incident_list", "incident_row"]
+
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
 PRACTICE_ROWS, PRACTICE_LISTED_FOR = 3, timedelta(hours=1)
 """How many practice incidents /ops lists, and for how long after it opened an ended one stays there."""
-ENDINGS = {"resolved": "Fixed", "escalated": "Handed to a person"}
-
-
-class IncidentRow(Value):
-    """What, since when, who is affected and who has it.
-
-    Attributes:
-        since: ISO 8601, from which the browser counts; empty if it is over or its clock is simulated.
-        when: Shown if `since` is empty.
-        practice: Whether it is simulated. On /ops its group is `practice`, so that no count of real ones includes it.
-    """
-
-    id: str = ""
-    title: str = ""
-    severity: str = ""
-    group: str = ""
-    state: str = ""
-    asks: bool = False
-    services: str = ""
-    environment: str = ""
-    taken_by: str = ""
-    since: str = ""
-    when: str = ""
-    practice: bool = False
+_FILTERS = {
+    "severity": "Severity: {}", "service": "Service: {}", "environment": "Environment: {}",
+    "since": "Opened in the last {}", "sort": "Order: {} first",
+}  # fmt: skip
 
 
 class GroupRow(Value):
-    """A group with the number of its incidents that match the filters, of which `shown` are listed."""
+    """A group with the number of its incidents that match the filters."""
 
     name: str
     label: str
     total: int
+    href: str
+
+
+class SectionRow(Value):
+    """A heading over the next `shown` rows, which all belong to one group.
+
+    Attributes:
+        href: The list of the whole group, if the section does not show all its `total` incidents; otherwise empty.
+    """
+
+    group: str
+    label: str
+    total: int
     shown: int
+    href: str
+
+
+class AppliedFilter(Value):
+    """A filter in force, and the address of the list without it."""
+
+    label: str
     href: str
 
 
@@ -58,20 +60,75 @@ class ListView(Value):
     """The filters in force, and the links to other pages of the list, which are empty if there is none."""
 
     filters: dict[str, str] = {}
+    applied: tuple[AppliedFilter, ...] = ()
     href: str = ""
     all_href: str = ""
-    filtered: bool = False
     previous: str = ""
     following: str = ""
     position: str = ""
 
 
-async def incident_list(
-    unit: Unit, address: Address, moment: Moment
-) -> tuple[ListView, tuple[GroupRow, ...], tuple[IncidentRow, ...]]:
+class Listed(NamedTuple):
+    """Everything that the list shows."""
+
+    view: ListView
+    groups: tuple[GroupRow, ...]
+    rows: tuple[IncidentRow, ...]
+    sections: tuple[SectionRow, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Section:
+    group: str
+    label: str
+    total: int
+    rows: list[IncidentRow]
+    href: str
+
+    def split(self, size: int, total: int, label: str, other: str) -> tuple["_Section", "_Section"]:
+        """The first rows, which stand for `total` incidents, and the others."""
+        return (
+            _Section(self.group, label, total, self.rows[:size], self.href),
+            _Section(self.group, other, self.total - total, self.rows[size:], self.href),
+        )
+
+    def leading(self, test: Callable[[IncidentRow], bool]) -> int:
+        """How many rows at its start pass a test."""
+        return len(list(takewhile(test, self.rows)))
+
+
+async def incident_list(unit: Unit, address: Address, moment: Moment) -> Listed:
     """The first incidents of each group, or one page of the group that the address names."""
-    period, only = PERIODS.get(address.get("since")), address.get("status")
-    filters = Filters(
+    filters, only = _filters(address, moment), address.get("status")
+    counts = await unit.incident_list.counts(filters, moment)
+    size, sorting = OF_ONE_GROUP if only else OF_EACH_GROUP, cast(Sorting, address.get("sort") or "urgent")
+    pages = max(1, ceil(counts.get(cast(Group, only), 0) / size))
+    page = min(pages, int(address.get("page") or 1))
+    groups, found, sections = [], dict[Group, list[Incident]](), list[_Section]()
+    for group in GROUPS:
+        found[group] = []
+        if counts[group] and only in ("", group):
+            found[group] = await unit.incident_list.page(filters, moment, group, sorting, size, (page - 1) * size)
+        label, href = GROUP_NAMES[group], address.changed(status=group).href
+        groups.append(GroupRow(name=group, label=label, total=counts[group], href=href))
+        rows = [incident_row(incident, group) for incident in found[group]]
+        sections.append(_Section(group, label, counts[group], rows, "" if only else href))
+    if address.page == "list" and address.within is None and not only:
+        sections.insert(GROUPS.index("low"), await _practice(unit, filters, moment))
+    if address.page == "list" and sorting == "urgent" and not only:
+        sections[:2] = _urgent_first(*sections[:2])
+        sections[-1:] = await _today_first(unit, filters, moment, sections[-1], found["over"])
+    return Listed(
+        _view(address, page, pages),
+        tuple(groups),
+        await with_alerts(unit, [row for section in sections for row in section.rows], filters.text),
+        tuple(_heading(section) for section in sections if section.rows),
+    )
+
+
+def _filters(address: Address, moment: Moment) -> Filters:
+    period = PERIODS.get(address.get("since"))
+    return Filters(
         practice=address.page == "practice",
         text=address.get("q"),
         severity=address.get("severity"),
@@ -80,58 +137,30 @@ async def incident_list(
         since=moment.now - period if period else None,
         within=address.within,
     )
-    counts = await unit.incident_list.counts(filters, moment)
-    size, sorting = OF_ONE_GROUP if only else OF_EACH_GROUP, cast(Sorting, address.get("sort") or "urgent")
-    pages = max(1, ceil(counts.get(cast(Group, only), 0) / size))
-    page = min(pages, int(address.get("page") or 1))
-    groups, rows = [], list[IncidentRow]()
-    for group in GROUPS:
-        found = []
-        if counts[group] and only in ("", group):
-            found = await unit.incident_list.page(filters, moment, group, sorting, size, (page - 1) * size)
-        rows += (incident_row(incident, group) for incident in found)
-        href = address.changed(status=group).href
-        groups.append(GroupRow(name=group, label=GROUP_NAMES[group], total=counts[group], shown=len(found), href=href))
-    if address.page == "list" and address.within is None and not only:
-        practice = await unit.incident_list.recent_practice(filters, moment.now - PRACTICE_LISTED_FOR, PRACTICE_ROWS)
-        rows += (_practice_row(incident, opened_at) for incident, opened_at in practice)
-        if shown := len(practice):
-            group_row = GroupRow(name="practice", label="Practice", total=shown, shown=shown, href=PATHS["practice"])
-            groups.insert(GROUPS.index("quiet"), group_row)
-    view = ListView(
-        filters={
-            name: address.get(name) for name in ("q", "status", "severity", "service", "environment", "since", "sort")
-        },
-        href=address.href,
-        all_href=address.changed(status="").href,
-        filtered=bool(address.changed(status="", q="").parameters),
-        previous=address.changed(page=str(page - 1)).href if page > 1 else "",
-        following=address.changed(page=str(page + 1)).href if page < pages else "",
-        position=f"Page {page:,} of {pages:,}" if pages > 1 else "",
-    )
-    return view, tuple(groups), tuple(rows)
 
 
-def incident_row(incident: Incident, group: Group) -> IncidentRow:
-    """One incident for a list, or for the top of its page."""
-    lasted = f", {text.time_between(incident.began_at, incident.ended_at)}" if incident.ended_at else ""
-    runs = incident.ended_at is None and incident.clock == "wall"
-    # The practice company has its own calendar, whose dates would only confuse.
-    began = "Simulated" if incident.clock == "simulated" else f"{incident.began_at:%d %b %H:%M} UTC"
-    return IncidentRow(
-        id=incident.id,
-        title=incident.title,
-        severity=incident.severity,
-        group=group,
-        state=_state(incident, group),
-        asks=incident.status == "awaiting_approval",
-        services=some_of(incident.services, 4),
-        environment=incident.environment or "",
-        taken_by=incident.taken_by,
-        since=incident.began_at.isoformat(timespec="seconds") if runs else "",
-        when="" if runs else f"{began}{lasted}",
-        practice=incident.practice_run is not None,
-    )
+def _urgent_first(needs_you: _Section, taken: _Section) -> tuple[_Section, ...]:
+    """Put an acknowledged outage above the milder incidents that nobody has acknowledged."""
+    urgent = needs_you.leading(lambda row: row.asks or row.severity in URGENT)
+    if urgent == len(needs_you.rows) or not taken.leading(lambda row: row.severity in URGENT):
+        return needs_you, taken
+    first, rest = needs_you.split(urgent, urgent, needs_you.label, "Also needs you" if urgent else needs_you.label)
+    return first, taken, rest
+
+
+async def _today_first(
+    unit: Unit, filters: Filters, moment: Moment, over: _Section, incidents: list[Incident]
+) -> tuple[_Section, ...]:
+    midnight = moment.now.replace(hour=0, minute=0, second=0, microsecond=0)
+    shown = total = sum(each.ended_at is not None and each.ended_at >= midnight for each in incidents)
+    if shown == len(incidents) < over.total:
+        total = await unit.incident_list.ended_since(filters, midnight)
+    return over.split(shown, total, "Resolved today", "Resolved earlier")
+
+
+async def _practice(unit: Unit, filters: Filters, moment: Moment) -> _Section:
+    found = await unit.incident_list.recent_practice(filters, moment.now - PRACTICE_LISTED_FOR, PRACTICE_ROWS)
+    return _Section("practice", "Practice", len(found), [_practice_row(*each) for each in found], PATHS["practice"])
 
 
 def _practice_row(incident: Incident, opened_at: datetime) -> IncidentRow:
@@ -139,15 +168,23 @@ def _practice_row(incident: Incident, opened_at: datetime) -> IncidentRow:
     return row.updated({"group": "practice", "when": f"Started {opened_at:%d %b %H:%M} UTC"})
 
 
-def _state(incident: Incident, group: Group) -> str:
-    match group:
-        case "over" if incident.fixed_by_hand:
-            return "Resolved"
-        case "over":
-            return ENDINGS.get(incident.status, "Over")
-        case "taken":
-            return f"On it: {incident.taken_by}"
-        case "working" if incident.stage == "verify":
-            return "Checking"
-        case _:
-            return GROUP_NAMES[group]
+def _heading(section: _Section) -> SectionRow:
+    shown = len(section.rows)
+    href = section.href if section.total > shown else ""
+    return SectionRow(group=section.group, label=section.label, total=section.total, shown=shown, href=href)
+
+
+def _view(address: Address, page: int, pages: int) -> ListView:
+    return ListView(
+        filters={name: address.get(name) for name in ("q", "status", *_FILTERS)},
+        applied=tuple(
+            AppliedFilter(label=label.format(value), href=address.changed(**{name: ""}).href)
+            for name, label in _FILTERS.items()
+            if (value := address.get(name))
+        ),
+        href=address.href,
+        all_href=address.changed(status="").href,
+        previous=address.changed(page=str(page - 1)).href if page > 1 else "",
+        following=address.changed(page=str(page + 1)).href if page < pages else "",
+        position=f"Page {page:,} of {pages:,}" if pages > 1 else "",
+    )

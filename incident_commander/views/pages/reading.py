@@ -28,7 +28,7 @@ from ..ops import OpsView, SilenceRow
 from ..real_actions import real_actions
 from ..recording.folder import RecordingsFolder
 from ..reports.status.file import StatusFile
-from .address import BACKTEST, OF_PERIOD, RECORDING, Address, is_within
+from .address import BACKTEST, OF_PERIOD, RECORDING, Address, incident_href, is_within
 from .attention import News, newest_news
 from .demo import demo_views
 from .incident import tab_view, top_view
@@ -72,8 +72,10 @@ class Pages:
         match address.page:
             case "list" | "practice":
                 async with self.operations.database.read() as unit:
-                    listing, groups, rows = await incident_list(unit, address, await moment(unit, datetime.now(UTC)))
-                view = OpsView(listing=listing, groups=groups, incidents=rows)
+                    listed = await incident_list(unit, address, await moment(unit, datetime.now(UTC)))
+                view = OpsView(
+                    listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=listed.rows
+                )
                 return view | await self._demo(address.within) if address.page == "practice" else view
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
@@ -187,6 +189,7 @@ def _silence_row(silence: Silence, now: datetime) -> SilenceRow:
     return SilenceRow(
         id=silence.id,
         subject=silence.subject,
+        href=incident_href(silence.incident.id) if silence.incident else "",
         planned=not silence.holds(now),
         period=f"{silence.starts_at:%d %b %H:%M} to {silence.ends_at:%d %b %H:%M} UTC",
         by=silence.by,

@@ -7,7 +7,8 @@ import pytest
 
 from incident_commander.response.assignment import take
 from incident_commander.response.people import edits
-from incident_commander.response.people.requests import EditAsked, SnoozeAsked
+from incident_commander.response.people.requests import EditAsked, IncidentSilenceAsked, SnoozeAsked
+from incident_commander.response.people.silences import silence_incident
 
 from .team import PEOPLE, team
 
@@ -256,6 +257,19 @@ async def test_a_silence_holds_back_only_its_own_alerts_and_only_until_it_ends(t
         await shop.post("Errors")
         assert await shop.merge("Locks", "Errors") == ANA
         assert "dba: CRITICAL, needs you" in await shop.wait(1800)
+
+
+@pytest.mark.parametrize(("severity", "service"), [("critical", "checkout"), ("high", "cart")])
+async def test_a_silenced_incident_pages_only_when_it_gets_worse_or_spreads(tmp_path, severity, service):
+    async with team(tmp_path, CHAIN) as shop:
+        incident = await shop.post("Errors", "high", "checkout")
+        await shop.post("Locks", "high", "db-orders")
+        await shop.merge("Errors", "Locks")
+        asked = IncidentSilenceAsked.model_construct(ends_at=shop.now + timedelta(hours=2), reason="work")
+        await silence_incident(shop.database, incident, "ana", asked)
+        assert await shop.wait(700) == await shop.fire("Latency", "high", "checkout") == []
+        is_apart = await shop.post("Down", severity, service) != incident
+        assert await (shop.merge("Errors", "Down") if is_apart else shop.settle())
 
 
 async def test_a_snooze_ends_when_another_team_is_affected(tmp_path):

@@ -71,6 +71,18 @@ async def test_a_reopened_incident_stays_until_it_is_closed_and_its_edited_postm
     assert await send(serving, f"{at}/postmortem", method="GET") == {"markdown": "# Ours", "revision": 1}
 
 
+async def test_an_incident_is_found_by_its_note_and_silenced_as_a_whole(serving):
+    (key,) = await post(serving, LABELS)
+    await send(serving, f"incidents/{key}/notes", text="ticket 4812")
+    for search, total in (("4812+error", 1), ("4813%00", 0)):
+        assert (await send(serving, f"incidents?q={search}", method="GET"))["total"] == total
+    await send(serving, f"incidents?q={'x' * 201}", 422, method="GET")
+    silence = await send(serving, f"incidents/{key}/silence", ends_at=soon(), reason="work")
+    assert (silence["incident"]["id"], silence["incident"]["services"]) == (key, ["checkout"])
+    assert await send(serving, "silences", method="GET") == {"silences": [silence]}
+    await send(serving, f"silences/{silence['id']}", method="DELETE")
+
+
 async def test_a_hint_counts_until_it_is_withdrawn(serving):
     (key,) = await post(serving, LABELS)
     alone = (await handed_over(serving, key)).diagnosis

@@ -10,12 +10,16 @@ from hypothesis import strategies as st
 
 from incident_commander.domain.manual import Silence
 from incident_commander.response.assignment import take
+from incident_commander.response.people.events import append
+from incident_commander.response.people.requests import IncidentSilenceAsked
+from incident_commander.response.people.silences import silence_incident
 from incident_commander.store import Database
 from incident_commander.store.incident_list import Moment
 from incident_commander.store.migrations import downgrade, migrate
 from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.attention import newest_news
 from incident_commander.views.pages.incident_list import incident_list
-from tests.store.databases import incident
+from tests.store.databases import alert, incident
 from tests.ui import story
 
 NOW = datetime.now(UTC)
@@ -41,7 +45,13 @@ async def database(home):
                 incident(f"old-{number}").updated({"status": "closed", "ended_at": NOW - timedelta(number)})
             )
         for name, service in (("Lag", "mailer"), ("Bounces", None)):
-            fields = {"fingerprint": name, "name": name, "service": service, "labels": {"team": "post"}}
+            fields = {
+                "fingerprint": name,
+                "name": name,
+                "service": service,
+                "labels": {"team": "post"},
+                "severity": "high",
+            }
             await unit.alerts.save(story.alert().updated(fields), "bad")
     yield found
     await found.close()
@@ -53,10 +63,14 @@ async def listed(database, query="", silences=()):
 
 
 async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
-    _, groups, rows = await listed(database)
-    assert [(group.total, group.shown) for group in groups] == [(3, 3), (1, 1), (1, 1), (1, 1), (30, 10)]
-    assert [row.id for row in rows[:7]] == ["bad", "asks", "low", "hers", "runs", "snoozed", "old-0"]
-    view, _, rows = await listed(database, "status=over&page=99")
+    _, groups, rows, sections = await listed(database)
+    assert [group.total for group in groups] == [2, 1, 1, 1, 1, 30]
+    assert [(each.label, each.total, each.shown) for each in sections] == [
+        ("Needs you", 2, 2), ("Acknowledged", 1, 1), ("Agents at work", 1, 1), ("Low severity", 1, 1),
+        ("Silenced", 1, 1), ("Resolved today", 1, 1), ("Resolved earlier", 29, 9),
+    ]  # fmt: skip
+    assert [row.id for row in rows[:7]] == ["bad", "asks", "hers", "runs", "low", "snoozed", "old-0"]
+    view, _, rows, _ = await listed(database, "status=over&page=99")
     assert (view.position, view.previous, view.following) == ("Page 2 of 2", "/ops?status=over", "")
     assert [row.id for row in rows] == [f"old-{number}" for number in range(25, 30)]
 
@@ -72,7 +86,8 @@ async def test_searches_and_filters(database):
         "service=Mail": ["low"],
         "environment=production&since=day": ["bad"],
         "severity=LOW": ["low"],
-        "status=needs_you&sort=oldest": ["low", "bad", "asks"],
+        "status=needs_you&sort=oldest": ["bad", "asks"],
+        "status=low": ["low"],
     }.items():
         assert [row.id for row in (await listed(database, query))[2]] == expected, query
 
@@ -88,6 +103,58 @@ async def test_an_incident_is_silenced_only_if_all_its_firing_alerts_are(databas
         assert [row.group for row in (await listed(database, "service=mailer", silences))[2]] == [group]
 
 
+async def test_an_acknowledged_outage_stands_above_milder_incidents(database):
+    async with database.write() as unit:
+        await unit.incidents.add(incident("noise", status="escalated", severity="medium"))
+        await unit.incidents.add(incident("low-asks", status="awaiting_approval", severity="low"))
+    await take(database, "bad", "Grace Hopper", "Ada")
+    _, _, rows, sections = await listed(database)
+    assert [row.id for row in rows[:5]] == ["low-asks", "asks", "bad", "hers", "noise"]
+    assert [(each.label, each.total) for each in sections[:3]] == [
+        ("Needs you", 2), ("Acknowledged", 2), ("Also needs you", 1),
+    ]  # fmt: skip
+    assert rows[2].initials == "GH"
+
+
+async def test_low_severity_is_not_announced_unless_it_asks(database):
+    for name, kind, announced in (
+        ("low", "incident.opened", False), ("bad", "incident.opened", True), ("asks", "approval.requested", True),
+    ):  # fmt: skip
+        async with database.write() as unit:
+            await unit.incidents.update((await unit.incidents.get("asks")).updated({"severity": "low"}))
+            await append(unit, name, kind, "ingest", {})
+            assert (await newest_news(unit, Moment(NOW))).href.endswith(name) == announced
+
+
+async def test_a_row_says_what_its_worst_alert_says_or_where_the_search_has_matched(database):
+    annotations = {"summary": "No node is running", "description": "one two three four five six seven queue is full"}
+    async with database.write() as unit:
+        await unit.alerts.save(alert("down").updated({"severity": "critical", "annotations": annotations}), "bad")
+        await append(unit, "bad", "incident.noted", "Ada", {"text": "Ticket 4812"})
+    for search, expected in {
+        "mailer": ("", "No node is running"),
+        "queue": ("HighErrorRate", "… five six seven queue is full"),
+        "4812": ("Note", "Ticket 4812"),
+        "4812 queue": ("Note", "Ticket 4812"),
+        "post": ("Lag", "team=post"),
+        "bad": ("ID", "bad"),
+    }.items():
+        (row,) = (await listed(database, f"q={search}")).rows
+        assert (row.found_in, row.summary, row.firing) == (*expected, 3), search
+
+
+async def test_the_silence_of_an_incident_covers_all_its_services_until_it_gets_worse(database):
+    asked = IncidentSilenceAsked(ends_at=NOW + timedelta(1), reason="work")
+    async with database.write() as unit:
+        await unit.alerts.save(alert("other").updated({"name": "Lag", "service": "mailer"}), "low")
+        await unit.incidents.update((await unit.incidents.get("bad")).updated({"severity": "high"}))
+    silence = await silence_incident(database, "bad", "Ada", asked)
+    assert [row.id for row in (await listed(database, "status=quiet", [silence])).rows] == ["snoozed", "bad"]
+    async with database.write() as unit:
+        await unit.incidents.update((await unit.incidents.get("bad")).updated({"severity": "critical"}))
+    assert [row.id for row in (await listed(database, "status=quiet", [silence])).rows] == ["snoozed"]
+
+
 @given(st.dictionaries(st.sampled_from(["q", "status", "page", "service", "sort"]), st.text() | st.just("over")))
 def test_any_address_is_read_and_its_link_leads_to_the_same_list(query):
     address = Address.of("/ops", query)
@@ -101,7 +168,7 @@ async def test_incidents_of_the_earlier_schema_are_found_with_their_holders(data
     await asyncio.to_thread(migrate, home.url)
     await database.open()
     (row,) = (await listed(database, "q=grace&service=mailer&severity=critical&environment=production"))[2]
-    assert (row.id, row.state) == ("bad", "On it: Grace")
+    assert (row.id, row.state) == ("bad", "Acknowledged by Grace")
 
 
 async def test_practice_incidents_are_a_group_of_their_own_and_ended_ones_leave_it(database):
@@ -109,9 +176,9 @@ async def test_practice_incidents_are_a_group_of_their_own_and_ended_ones_leave_
     async with database.write() as unit:
         for name, fields in {"drill": {"status": "awaiting_approval"}, "done": {"ended_at": NOW}}.items():
             await unit.incidents.add(incident(name).updated({"practice_run": "run-1", "clock": "simulated", **fields}))
-    _, groups, rows = await listed(database)
+    _, groups, rows, _ = await listed(database)
     assert [(row.id, row.group) for row in rows if row.practice] == [("drill", "practice"), ("done", "practice")]
-    assert tuple(group for group in groups if group.name != "practice") == before
+    assert groups == before
     async with database.read() as unit:
         later = await incident_list(unit, Address("list"), Moment(NOW + timedelta(1)))
         limited = await incident_list(unit, Address("list", within=incident("drill").services), Moment(NOW))

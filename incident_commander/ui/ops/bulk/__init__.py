@@ -1,0 +1,1 @@
+"""Acknowledging, silencing and closing the incidents that are selected in the list."""

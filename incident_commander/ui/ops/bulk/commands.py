@@ -1,0 +1,155 @@
+"""Runs one command on several incidents, each in its own transaction, and says what became of them."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from typing import NamedTuple
+
+from pydantic import TypeAdapter
+
+from ....access import Operator, reason_of
+from ....domain.base import IncidentId
+from ....domain.incident import Incident
+from ....domain.manual import Closure
+from ....domain.texts.wording import counted
+from ....response.assignment import release, take
+from ....response.people.events import NotPossible
+from ....response.people.requests import IncidentSilenceAsked
+from ....response.people.silences import end_silence, silence_incident, silences
+from ....store import UnknownIncident
+from ....views.operations import Operations
+from ..commands import DURATIONS, Form
+
+MOST_INCIDENTS = 50
+"""How many incidents one command may have. Each takes a transaction, and a silence is one of at most 200."""
+_MOST_NAMED = 5
+
+_Change = Callable[[Incident], Awaitable[object]]
+
+
+class Result(NamedTuple):
+    """What a command did.
+
+    Attributes:
+        about: The titles of the first incidents that it changed.
+        done: Their ids.
+        undo: The command that reverses it; empty if there is none.
+    """
+
+    notice: str
+    about: str
+    done: list[str]
+    is_partial: bool
+    undo: Form
+
+
+class _Command(NamedTuple):
+    """`said` is the confirmation, with a place for the number of incidents; `undo` names the reverse command."""
+
+    change: _Change
+    said: str
+    undo: str = ""
+
+
+async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[str, object]) -> Result:
+    """Run the command in the field `do` on the `incidents`, whose ids are separated by spaces.
+
+    Raises:
+        ValueError: A field is wrong, or there are too many incidents. Nothing was changed.
+        NotPossible: The command failed for every incident.
+    """
+    form = defaultdict(str, {name: str(value) for name, value in fields.items() if value is not None})
+    ids = form["incidents"].split(maxsplit=MOST_INCIDENTS)
+    if not 0 < len(ids) <= MOST_INCIDENTS:
+        raise ValueError(f"Select between 1 and {MOST_INCIDENTS} incidents.")
+    command, changed, failures = _command(operations, who.name, form), list[Incident](), list[str]()
+    for key in dict.fromkeys(ids):
+        name = key[:40]
+        try:
+            incident = await _readable(operations, who, key)
+            name = f"“{incident.title}”"
+            if not who.rights.has("respond", incident.services):
+                raise NotPossible("you need the responder role for one of its services")
+            if command.undo and incident.ended_at is not None:
+                raise NotPossible("it is already resolved or closed")
+            await command.change(incident)
+        except (NotPossible, UnknownIncident) as refusal:
+            failures.append(f"{name} was skipped: {refusal}.")
+        else:
+            changed.append(incident)
+    return _result(command, changed, failures, who.name)
+
+
+async def _readable(operations: Operations, who: Operator, key: str) -> Incident:
+    async with operations.database.read() as unit:
+        incident = await unit.incidents.find(IncidentId(key)) if key.isprintable() else None
+    if incident is None or not who.rights.has("read", incident.services):
+        raise UnknownIncident("it does not exist, or you have no access to it")
+    return incident
+
+
+def _command(operations: Operations, by: str, form: Form) -> _Command:
+    database, manual = operations.database, operations.manual
+
+    async def acknowledge(incident: Incident) -> None:
+        if incident.taken_by not in ("", by):
+            raise NotPossible(f"{incident.taken_by} has already acknowledged it")
+        await take(database, incident.id, by, by)
+
+    async def unacknowledge(incident: Incident) -> None:
+        if incident.taken_by not in ("", by):
+            raise NotPossible(f"{incident.taken_by} has taken it over")
+        await release(database, incident.id, by)
+
+    async def unsilence(incident: Incident) -> None:
+        async with database.read() as unit:
+            own = [each for each in await silences(unit, datetime.now(UTC)) if each.by == by]
+        if not (own := [each for each in own if each.incident and each.incident.id == incident.id]):
+            raise NotPossible("its silence has already ended")
+        await end_silence(database, by, own[-1].id)
+
+    match form["do"]:
+        case "acknowledge":
+            return _Command(acknowledge, "Acknowledged {}.", "unacknowledge")
+        case "unacknowledge":
+            return _Command(unacknowledge, "Removed the acknowledgement of {}.")
+        case "silence":
+            if form["lasts"] not in DURATIONS:
+                raise ValueError(f"Choose one of these durations: {', '.join(DURATIONS)}.")
+            until = datetime.now(UTC) + timedelta(minutes=DURATIONS[form["lasts"]])
+            asked = IncidentSilenceAsked(ends_at=until, reason=form["reason"])
+            said = f"Silenced {{}} until {until:%d %b %H:%M} UTC."
+            return _Command(lambda each: silence_incident(database, each.id, by, asked), said, "unsilence")
+        case "unsilence":
+            return _Command(unsilence, "Ended the silence of {}.")
+        case "close":
+            closure, reason = _why_closed(form)
+            return _Command(lambda each: manual.close(each.id, by, reason, closure), "Closed {}.", "reopen")
+        case "reopen":
+            return _Command(lambda each: manual.reopen(each.id, by, "it was closed by mistake"), "Reopened {}.")
+    raise ValueError(f"There is no command {form['do'][:40]!r}.")
+
+
+def _why_closed(form: Form) -> tuple[Closure | None, str]:
+    if not form["closure"]:
+        raise ValueError("Choose why you are closing these incidents.")
+    closure = None if form["closure"] == "other" else TypeAdapter[Closure](Closure).validate_python(form["closure"])
+    return closure, reason_of(form["reason"], required=closure is None)
+
+
+def _result(command: _Command, changed: list[Incident], failures: list[str], by: str) -> Result:
+    skipped = failures[:_MOST_NAMED]
+    if len(failures) > _MOST_NAMED:
+        skipped.append(f"{len(failures) - _MOST_NAMED} more could not be changed either.")
+    if not changed:
+        raise NotPossible(" ".join(skipped))
+    total = counted(len(changed) + len(failures), "incident")
+    # Undo must not remove an acknowledgement that the person had given before.
+    undone = [each.id for each in changed if not (command.undo == "unacknowledge" and each.taken_by == by)]
+    return Result(
+        notice=" ".join((command.said.format(f"{len(changed)} of {total}" if failures else total), *skipped)),
+        about="; ".join(each.title for each in changed[:_MOST_NAMED]),
+        done=[each.id for each in changed],
+        is_partial=bool(failures),
+        undo={"do": command.undo, "incidents": " ".join(undone)} if command.undo and undone else {},
+    )

@@ -1,0 +1,52 @@
+"""The event handlers of commands on several incidents. The selection itself exists only in the browser."""
+
+import reflex as rx
+from reflex_base.event import EventSpec
+
+from ....views.operations import Operations
+from ...operator import CALLER, TOAST, OperatorState, act
+from ..commands import Form
+from .commands import carry_out_all
+
+BULK = f"{TOAST}bulk-"
+"""Precedes a command's name in the name of its control."""
+
+
+class BulkState(OperatorState):
+    """The result of one viewer's last command on several incidents.
+
+    Attributes:
+        finished: The incidents that it has changed, which the browser removes from the selection.
+        commands: Counts the commands, so that the browser does that once for each.
+        undoable: The value of `done` while its confirmation has an Undo.
+        partial: The value of `done` while its confirmation names incidents that were skipped.
+    """
+
+    finished: list[str] = []
+    commands: int = 0
+    undoable: int = 0
+    partial: int = -1
+    _undo: Form = {}
+
+    @rx.event(background=True)
+    async def run(self, form: Form) -> None:
+        """Run the command that the form names on each of its incidents."""
+
+        async def work(operations: Operations, by: str) -> str:
+            result = await carry_out_all(operations, CALLER.get(), form)
+            async with self:
+                self.about, self.finished, self._undo = result.about, result.done, result.undo
+                self.commands += 1
+                self.undoable = self.done + 1 if result.undo else 0
+                self.partial = self.done + 1 if result.is_partial else -1
+            return result.notice
+
+        await act(self, BULK + str(form.get("do"))[:40], work)
+
+    @rx.event()
+    def undo(self, number: int) -> EventSpec | None:
+        """Send the command that reverses the confirmation with this number, if that is still the one shown."""
+        if not (self.notice and self.undoable and number == self.undoable == self.done):
+            return None
+        self.undoable = 0
+        return BulkState.event_handlers["run"]({**self._undo})

@@ -1,0 +1,14 @@
+"""Makes the React hooks of assets/incident-list.js available as vars."""
+
+import reflex as rx
+from reflex_base.vars.base import VarData
+
+
+def hook(name: str, kind: object, *arguments: object) -> object:
+    """The var with the result of a hook, which has the type `kind`. Reflex calls it in each component that uses it."""
+    given, result = [rx.Var.create(each) for each in arguments], f"result_of_{name}"
+    call = VarData(
+        imports={"$/public/incident-list.js": [name]},
+        hooks={f"const {result} = {name}({', '.join(map(str, given))});": None},
+    )
+    return rx.Var(result, kind, VarData.merge(*(each._get_all_var_data() for each in given), call)).guess_type()

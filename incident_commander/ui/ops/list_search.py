@@ -1,0 +1,84 @@
+"""The search field, filters and tabs above the list of incidents."""
+
+import reflex as rx
+
+from ...domain.alert import SEVERITIES
+from ...views.pages.address import LONGEST, PERIODS
+from ...views.pages.incident_list import AppliedFilter, GroupRow
+from ..components.icons import icon
+from ..components.operator import choice, field, hidden
+from ..live import by_row
+from .state import LiveState, OpsState
+
+
+def list_search(path: str) -> rx.Component:
+    """The controls that choose which incidents the list at `path` shows."""
+    listing = LiveState.listing
+    return rx.fragment(
+        _form(path),
+        rx.cond(listing.applied, rx.el.p(rx.foreach(listing.applied, _applied), class_name="applied-filters")),
+        rx.el.nav(
+            rx.el.a("All", href=listing.all_href, aria_current=listing.filters["status"] == ""),
+            rx.foreach(by_row(LiveState.groups), _tab),
+            class_name="list-tabs",
+            aria_label="Status",
+        ),
+    )
+
+
+def _form(path: str) -> rx.Component:
+    chosen = LiveState.listing.filters
+    options = {
+        ("Severity", "severity"): [("", "Any"), *((name, name.capitalize()) for name in SEVERITIES)],
+        ("Opened", "since"): [("", "Any time"), *((name, f"In the last {name}") for name in PERIODS)],
+        ("Order", "sort"): [("", "Most urgent first"), ("newest", "Newest first"), ("oldest", "Oldest first")],
+    }
+    return rx.el.form(
+        hidden("status", chosen["status"]),
+        rx.el.div(
+            rx.el.button(icon("search"), type="submit", class_name="icon-button", aria_label="Search"),
+            rx.el.input(
+                name="q",
+                type="search",
+                default_value=chosen["q"],
+                placeholder="Search alerts, notes, label=value",
+                aria_label="Search incidents",
+                auto_complete="off",
+                max_length=LONGEST,
+            ),
+            rx.el.kbd("/", aria_hidden="true"),
+            class_name="search-field",
+        ),
+        rx.el.details(
+            rx.el.summary(icon("list-filter"), "Filters", class_name="secondary"),
+            rx.el.div(
+                field("Service", "service", wide=False, default_value=chosen["service"]),
+                field("Environment", "environment", wide=False, default_value=chosen["environment"]),
+                *(choice(label, name, each, default_value=chosen[name]) for (label, name), each in options.items()),
+                rx.el.div(
+                    rx.el.a("Clear", href=path, class_name="quiet-button"),
+                    rx.el.button("Apply", type="submit", class_name="primary"),
+                    class_name="buttons",
+                ),
+                class_name="control-form",
+            ),
+        ),
+        on_submit=OpsState.search,
+        reset_on_submit=False,
+        key=LiveState.listing.all_href,
+        role="search",
+        class_name="incident-search",
+    )
+
+
+def _applied(applied: AppliedFilter) -> rx.Component:
+    return rx.el.a(
+        rx.el.span(applied.label), icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
+    )
+
+
+def _tab(group: GroupRow) -> rx.Component:
+    current = LiveState.listing.filters["status"] == group.name
+    return rx.el.a(
+        group.label, rx.el.span(group.total), href=group.href, aria_current=current, prevent_scroll_reset=True
+    )

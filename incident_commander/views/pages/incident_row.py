@@ -1,0 +1,152 @@
+"""One incident as a row of the list, or as the top of its page."""
+
+import re
+from collections.abc import Sequence
+
+from ...domain.alert import Alert
+from ...domain.base import IncidentId, Value
+from ...domain.incident import Incident, Stage
+from ...domain.texts import wording as text
+from ...domain.texts.messages import some_of
+from ...store import Unit
+from ...store.incident_list import Group
+from ...store.search.finding import is_label, search_words
+from ...store.search.words import folded, indexed, terms
+
+GROUP_NAMES: dict[Group, str] = {
+    "needs_you": "Needs you", "taken": "Acknowledged", "working": "Agents at work", "low": "Low severity",
+    "quiet": "Silenced", "over": "Resolved",
+}  # fmt: skip
+ENDINGS = {"resolved": "Resolved", "escalated": "Handed to a person"}
+STEPS = ("Detecting", "Diagnosing", "Voting", "Fixing", "Verifying")
+_STEP_OF: dict[Stage | None, int] = {
+    "detect": 1, "diagnose": 2, "predict": 2, "propose": 3, "deliberate": 3, "authorise": 3, "execute": 4, "verify": 5,
+}  # fmt: skip
+_LONGEST_LINE, _BEFORE_MATCH = 120, 3
+"""The characters of a summary that a row has, and the words that it shows before one that a search has matched."""
+
+
+class IncidentRow(Value):
+    """What is wrong, since when, who is affected and who has acknowledged it.
+
+    Attributes:
+        since: ISO 8601, from which the browser counts; empty if it is over or its clock is simulated.
+        when: Shown if `since` is empty.
+        practice: Whether it is simulated. On /ops its group is `practice`, so that no count of real ones includes it.
+        step: Which of STEPS the agents are at, from 1; 0 if they are at none.
+        summary: What its leading alert says; with `found_in`, the text that a search has matched.
+        found_in: The alert or field in which a search has matched; empty if the title or the services match.
+    """
+
+    id: str = ""
+    title: str = ""
+    severity: str = ""
+    group: str = ""
+    state: str = ""
+    asks: bool = False
+    services: str = ""
+    environment: str = ""
+    taken_by: str = ""
+    initials: str = ""
+    since: str = ""
+    when: str = ""
+    practice: bool = False
+    step: int = 0
+    firing: int = 0
+    summary: str = ""
+    found_in: str = ""
+
+
+def incident_row(incident: Incident, group: Group) -> IncidentRow:
+    """One incident, without what only its alerts say."""
+    lasted = f", {text.time_between(incident.began_at, incident.ended_at)}" if incident.ended_at else ""
+    runs = incident.ended_at is None and incident.clock == "wall"
+    # The practice company has its own calendar, whose dates would only confuse.
+    began = "Simulated" if incident.clock == "simulated" else f"{incident.began_at:%d %b %H:%M} UTC"
+    return IncidentRow(
+        id=incident.id,
+        title=incident.title,
+        severity=incident.severity,
+        group=group,
+        state=_state(incident, group),
+        asks=incident.status == "awaiting_approval",
+        services=some_of(incident.services, 4),
+        environment=incident.environment or "",
+        taken_by=incident.taken_by,
+        initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
+        since=incident.began_at.isoformat(timespec="seconds") if runs else "",
+        when="" if runs else f"{began}{lasted}",
+        practice=incident.practice_run is not None,
+        step=_STEP_OF.get(incident.stage, 0) if incident.status == "open" else 0,
+    )
+
+
+async def with_alerts(unit: Unit, rows: Sequence[IncidentRow], search: str) -> tuple[IncidentRow, ...]:
+    """The rows with what their alerts say, and with the place where the search has matched if they do not show it."""
+    ids = [IncidentId(row.id) for row in rows]
+    counts, leading = await unit.alerts.counts(ids), await unit.alerts.leading(ids)
+    found = []
+    for key, row in zip(ids, rows, strict=True):
+        summary = _line(next(iter(_annotations(leading[key])), "")) if key in leading else ""
+        said = {"firing": counts[key].firing, "summary": "" if summary.rstrip(".") in row.title else summary}
+        found.append(row.updated(said | await _match(unit, row, search)))
+    return tuple(found)
+
+
+def _state(incident: Incident, group: Group) -> str:
+    match group:
+        case "over" if incident.fixed_by_hand:
+            return "Resolved"
+        case "over":
+            return ENDINGS.get(incident.status, "Closed")
+        case "taken":
+            return f"Acknowledged by {incident.taken_by}"
+        case "low":
+            return "Open"
+        case "working" if incident.stage == "verify":
+            return STEPS[-1]
+        case _:
+            return GROUP_NAMES[group]
+
+
+async def _match(unit: Unit, row: IncidentRow, search: str) -> dict[str, str]:
+    """The fields that say where the words of a search are that the row's title and services do not contain."""
+    shown = folded(f"{row.title} {row.services}")
+    words = [word for word in search_words(search) if folded(word) not in shown]
+    plain = [word for word in words if not is_label(word)]
+    for name, value in (("ID", row.id), ("Acknowledged by", row.taken_by), ("Environment", row.environment)):
+        if plain and all(folded(word) in folded(value) for word in plain):
+            return {"found_in": name, "summary": value}
+    # If no single alert or note has all the words, show one that has any.
+    for wanted in (plain, *([word] for word in plain if len(plain) > 1)) if plain else ():
+        match await unit.matches.first(IncidentId(row.id), wanted):
+            case Alert() as alert:
+                labels = [f"{name}={value}" for name, value in alert.labels.items() if value != alert.name]
+                texts = (*_annotations(alert), *labels)
+                best = max(texts, key=lambda each: sum(_has(each, word) for word in wanted), default="")
+                return {"found_in": _line(alert.name), "summary": _excerpt(best, wanted)}
+            case str(note):
+                return {"found_in": "Note", "summary": _excerpt(note, wanted)}
+    return {"found_in": "Matches", "summary": _line(" ".join(words))} if words else {}
+
+
+def _annotations(alert: Alert) -> list[str]:
+    return [said for name in ("summary", "description", "message") if (said := alert.annotations.get(name))]
+
+
+def _has(said: str, word: str) -> bool:
+    words = f" {indexed([said])}"
+    return all(f" {term.word}" in words for term in terms(word))
+
+
+def _excerpt(said: str, words: Sequence[str]) -> str:
+    """One line of a text that begins shortly before the first of these words."""
+    chunks = said.split()
+    first = next((number for number, chunk in enumerate(chunks) if any(_has(chunk, word) for word in words)), 0)
+    start = first - _BEFORE_MATCH if first > 2 * _BEFORE_MATCH else 0
+    return _line("… " * bool(start) + " ".join(chunks[start:]))
+
+
+def _line(said: str) -> str:
+    line = " ".join(said[: 4 * _LONGEST_LINE].split())
+    return line if len(line) <= _LONGEST_LINE else f"{line[: _LONGEST_LINE - 1]}…"
