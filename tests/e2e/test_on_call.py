@@ -43,15 +43,15 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(page).to_have_url(f"{server.url}/ops?q={name.upper()}")
     expect(page.locator("#incidents li")).to_have_count(1)
     expect(page).to_have_title(re.compile(r"^\(\d+\) Incidents"))
-    press(page, "I have it")
+    press(page, "Acknowledge")
     page.locator("[data-group=taken]").get_by_role("link").click()
     state = page.locator("#incident .status")
-    expect(state).to_have_text("On it: Ada Lovelace")
+    expect(state).to_have_text("Acknowledged by Ada Lovelace")
 
     do(page, ["More", "Hand over"], {"To": "Grace"}, "Handed over to Grace")
-    expect(state).to_have_text("On it: Grace")
+    expect(state).to_have_text("Acknowledged by Grace")
     press(page, "Undo")
-    expect(state).to_have_text("On it: Ada Lovelace")
+    expect(state).to_have_text("Acknowledged by Ada Lovelace")
     do(page, ["Add note"], {"Note": "<b>the provider</b> is down"}, "to the timeline")
     expect(page.locator("#latest")).to_contain_text("<b>the provider</b> is down")
     page.get_by_label("Question").fill("what about the provider?")
@@ -65,7 +65,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
         do(page, ["More", control], fields, re.compile(shown, re.IGNORECASE))
         expect(state).to_contain_text(shown)
         press(page, "Undo")
-        expect(state).to_have_text("On it: Ada Lovelace")
+        expect(state).to_have_text("Acknowledged by Ada Lovelace")
     expect(press(page, "More", "Run an action").get_by_role("link")).to_have_attribute("href", "/ops/setup#actions")
     assert axe(page) == []
     page.keyboard.press("Escape")
@@ -101,6 +101,44 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     do(page, ["Edit and publish"], {}, "Published the postmortem")
     expect(page.locator("#versions")).to_contain_text("Published by Ada Lovelace")
     expect(page.locator(".postmortem")).to_contain_text("of our service on")
+    assert viewer.errors == []
+
+
+def test_selected_incidents_stay_selected_and_are_silenced_and_closed_together(server, viewer, axe):
+    word = f"queue{uuid4().hex}"
+
+    def fire():
+        body = alert_body(f"Broken{uuid4().hex}", "shop", f"The {word} is full")
+        assert server.post("/api/alerts/alertmanager", body).is_success
+
+    for _ in range(3):
+        fire()
+    page = viewer.open(f"/ops?q={word}")
+    sign_in(page)
+    waiting, bar = page.locator("[data-group=needs_you] li"), page.locator("#selection")
+    expect(waiting).to_have_count(3)
+    expect(waiting.first).to_contain_text(f"The {word} is full")
+    waiting.first.get_by_role("checkbox").click()
+    waiting.last.get_by_role("checkbox").click(modifiers=["Shift"])
+    expect(bar).to_contain_text("3 selected")
+    page.keyboard.press("x")
+    fire()
+    expect(waiting).to_have_count(4)
+    ticks = waiting.get_by_role("checkbox").evaluate_all("all => all.map((each) => each.ariaChecked)")
+    assert ticks == ["false", "true", "true", "false"]
+    assert axe(page) == []
+
+    do(page, ["Silence"], {"Reason": "planned work"}, "Silenced 2 incidents")
+    expect(page.locator("[data-group=quiet] li")).to_have_count(2)
+    expect(bar).to_be_hidden()
+    press(page, "Undo")
+    expect(waiting).to_have_count(4)
+    page.get_by_role("checkbox", name="Select all in Needs you").click()
+    closing = press(page, "Close")
+    expect(closing).to_contain_text("4 alerts are still firing.")
+    expect(closing.locator(":checked")).to_have_count(0)
+    do(page, [], {}, "Closed 4 incidents", choose="Duplicate")
+    expect(page.locator("[data-group=over] li")).to_have_count(4)
     assert viewer.errors == []
 
 

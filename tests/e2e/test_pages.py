@@ -84,7 +84,7 @@ def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_che
     page.get_by_role("link", name="Decision").click()
     expect(page.locator(".votes > li")).to_have_count(5)
     expect(page.locator("#quorum-text")).to_contain_text("4 needed")
-    expect(page.locator("#incident .head-marks .status")).to_have_text("Fixed", timeout=300_000)
+    expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved", timeout=300_000)
     expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
     expect(page.locator("#action")).to_contain_text("of 5 agents signed it")
     assert page.locator(".checks > li").count() > 0

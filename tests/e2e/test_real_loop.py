@@ -58,7 +58,7 @@ def test_prometheus_alerts_we_mend_and_prometheus_says_that_it_is_over(
         ended = wait_until(lambda: ended_incident(server, run), ENDED_SECONDS, "the end of the incident")
         events = timeline(server, ended)
         assert ended.status == "resolved", [event.payload for event in of_kind(events, "incident.status_changed")]
-        expect(page.locator("#incident .head-marks .status")).to_have_text("Fixed")
+        expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved")
 
     assert ended.practice_run == run
     assert set(ended.sources) == {"alertmanager", "prometheus"}
