@@ -12,7 +12,7 @@ from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Silence
 from .repository import Repository
-from .search.finding import matching
+from .search.finding import matching, matching_few
 from .sqlite import SCANS
 from .tables import IncidentRow
 
@@ -61,28 +61,27 @@ class IncidentList(Repository):
 
     async def counts(self, filters: Filters, moment: Moment, *, over: bool = True) -> dict[Group, int]:
         """How many incidents each group has; with `over` False the ended ones are not counted."""
-        grouped = select(_group(moment).label("name")).where(*self._conditions(filters, _OPEN)).subquery()
+        grouped = select(_group(moment).label("name")).where(*_few(filters, _OPEN)).subquery()
         query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
         options = _options(filters)
         found = dict.fromkeys(GROUPS, 0)
         found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
         if over:
-            ended = select(func.count()).where(*self._conditions(filters, ~_OPEN))
+            ended = select(func.count()).where(*self._ended(filters))
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
     async def ended_since(self, filters: Filters, since: datetime) -> int:
         """How many incidents have ended since a time."""
-        query = select(func.count()).where(*self._conditions(filters, _INCIDENT.ended_at >= since))
+        query = select(func.count()).where(*_few(filters, _INCIDENT.ended_at >= since))
         return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
 
     async def page(
         self, filters: Filters, moment: Moment, group: Group, sorting: Sorting, limit: int, offset: int = 0
     ) -> list[Incident]:
         """Some incidents of a group. `urgent` sorts by severity and then by age, and ended ones by their end."""
-        query = select(_INCIDENT.document).where(*self._conditions(filters, ~_OPEN if group == "over" else _OPEN))
-        if group != "over":
-            query = query.where(_group(moment) == group)
+        chosen = self._ended(filters) if group == "over" else [*_few(filters, _OPEN), _group(moment) == group]
+        query = select(_INCIDENT.document).where(*chosen)
         if sorting == "urgent":
             query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _URGENCY)
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
@@ -91,7 +90,7 @@ class IncidentList(Repository):
 
     async def recent_practice(self, filters: Filters, since: datetime, limit: int) -> list[tuple[Incident, datetime]]:
         """Open practice incidents, then ended ones that opened after `since`, each with its wall-clock opening time."""
-        where = self._conditions(replace(filters, practice=True), or_(_OPEN, _INCIDENT.recorded_at >= since))
+        where = _few(replace(filters, practice=True), or_(_OPEN, _INCIDENT.recorded_at >= since))
         query = select(_INCIDENT.document, _INCIDENT.recorded_at).where(*where)
         query = query.order_by(_OPEN.desc(), _INCIDENT.recorded_at.desc()).limit(limit)
         rows = await self._session.execute(query, execution_options=_options(filters))
@@ -110,9 +109,8 @@ class IncidentList(Repository):
         query = select(_INCIDENT.id).where(_INCIDENT.id == incident_id, _silenced(moment.silences))
         return (await self._session.execute(query)).first() is not None
 
-    def _conditions(self, filters: Filters, among: ColumnElement[bool]) -> list[ColumnElement[bool]]:
-        conditions = [among, *_filtered(filters)]
-        return [*conditions, *matching(self._dialect, filters.text, *conditions)]
+    def _ended(self, filters: Filters) -> list[ColumnElement[bool]]:
+        return [~_OPEN, *_filtered(filters), *matching(self._dialect, filters.text)]
 
 
 def scanned(query: Select[str]) -> Select[str]:
@@ -166,8 +164,13 @@ def _matches(silence: Silence) -> ColumnElement[bool]:
     return and_(*(func.lower(column) == func.lower(wanted) for column, wanted in pairs if wanted))
 
 
+def _few(filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:
+    return [which, *_filtered(filters), *matching_few(filters.text)]
+
+
 def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
-    yield _INCIDENT.practice_run.is_not(None) if filters.practice else _INCIDENT.practice_run.is_(None)
+    # For IS NOT NULL, SQLite would not use the index.
+    yield _INCIDENT.practice_run >= "" if filters.practice else _INCIDENT.practice_run.is_(None)
     if filters.severity:
         yield _INCIDENT.severity == filters.severity
     if filters.service:

@@ -10,11 +10,12 @@ from sqlalchemy import Engine, event
 
 from incident_commander.response.people.edits import note
 from incident_commander.response.people.requests import NoteAsked
+from incident_commander.store.incident_list import Filters, Moment
 from incident_commander.store.migrations import downgrade, migrate
 from incident_commander.store.search.words import indexed, terms
 from incident_commander.store.upkeep.dump import dump, load
 
-from .databases import Home, alert, incident, opened, url_of
+from .databases import NOON, Home, alert, incident, opened, url_of
 
 ALERTS = {
     "queue": {
@@ -52,6 +53,8 @@ async def found(database, search, **filters):
     async with database.read() as unit:
         ids = sorted(each.id for each in await unit.incidents.page(limit=10, search=search, **filters))
         assert await unit.incidents.count(search=search, **filters) == len(ids)
+        listed = await unit.incident_list.page(Filters(text=search, **filters), Moment(NOON), "working", "newest", 10)
+        assert sorted(each.id for each in listed) == ids, "open incidents are searched without the index"
     return " ".join(ids)
 
 

@@ -1,20 +1,21 @@
 """Finds the incidents that match a search, and the alert or note in which each was found."""
 
 import json
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
-from sqlalchemy import ColumnElement, func, select, union_all
+from sqlalchemy import ColumnElement, ScalarSelect, exists, func, select, union_all
 
 from ...domain.alert import Alert
 from ...domain.base import IncidentId
 from ..repository import Repository
 from ..sqlite import SCANS
 from .index import TEXTS, has_terms
-from .words import folded, pair_term, terms
+from .words import Term, folded, pair_term, terms
 from .writing import NOTE
 
 LONGEST_SEARCH, MOST_WORDS = 200, 8
 _INCIDENTS, _ALERTS, _EVENTS = (TEXTS.metadata.tables[name] for name in ("incidents", "alerts", "ledger_events"))
+_OWN = TEXTS.alias()
 
 
 def search_words(text: str) -> list[str]:
@@ -28,25 +29,28 @@ def is_label(word: str) -> bool:
     return "=" in word[1:]
 
 
-def matching(dialect: str, text: str, *among: ColumnElement[bool]) -> Iterator[ColumnElement[bool]]:
+def matching(dialect: str, text: str) -> Iterator[ColumnElement[bool]]:
     """The conditions that an incident matches each word of a search. Run their query with the option SCANS.
 
     A word matches any part of the id, title, services, environment or holder, or the beginning of a word in an alert or
     a note. `name=value` matches a label, or the same pair in a text.
-
-    Args:
-        among: Other conditions of the query, which save reading the titles of all incidents.
     """
     for word in search_words(text):
+        direct = select(_ALERTS.c.incident_id) if is_label(word) else select(_INCIDENTS.c.id).correlate(None)
+        indexed = select(TEXTS.c.incident_id).where(has_terms(dialect, _terms(word)))
+        yield _INCIDENTS.c.id.in_(union_all(direct.where(_directly(word)), indexed))
+
+
+def matching_few(text: str) -> Iterator[ColumnElement[bool]]:
+    """Conditions with the same result as `matching`, for a query that leaves few incidents, such as the open ones.
+
+    They read the texts of those incidents, which is faster than looking up a common word in the whole index.
+    """
+    for word in search_words(text):
+        direct = _directly(word)
         if is_label(word):
-            name, _, value = word.partition("=")
-            label = json.dumps({name: value.strip('"')}, ensure_ascii=False, separators=(",", ":"))[1:-1]
-            direct = select(_ALERTS.c.incident_id).where(_ALERTS.c.document.icontains(label, autoescape=True))
-            wanted = [pair_term(word)]
-        else:
-            titled = _INCIDENTS.c.words.contains(folded(word) or word, autoescape=True)
-            direct, wanted = select(_INCIDENTS.c.id).where(*among, titled).correlate(None), terms(word)
-        yield _INCIDENTS.c.id.in_(union_all(direct, select(TEXTS.c.incident_id).where(has_terms(dialect, wanted))))
+            direct = exists().where(_ALERTS.c.incident_id == _INCIDENTS.c.id, direct)
+        yield direct | (_first_text(_INCIDENTS.c.id, _terms(word)).correlate(_INCIDENTS).is_not(None))
 
 
 class Matches(Repository):
@@ -54,12 +58,10 @@ class Matches(Repository):
 
     async def first(self, incident_id: IncidentId, words: Collection[str]) -> Alert | str | None:
         """An incident's first alert or note that contains all these words. A note is returned as its text."""
-        spaced = " " + TEXTS.c.words + " "
-        wanted = (f" {term.word}{'' if term.is_prefix else ' '}" for word in words for term in terms(word))
-        first = select(func.min(TEXTS.c.id)).where(TEXTS.c.incident_id == incident_id, *map(spaced.contains, wanted))
+        first = _first_text(incident_id, [term for word in words for term in _terms(word)])
         is_alert = (_ALERTS.c.incident_id == TEXTS.c.incident_id) & (_ALERTS.c.fingerprint == TEXTS.c.source)
         query = select(TEXTS.c.source, _ALERTS.c.document).outerjoin(_ALERTS, is_alert)
-        query = query.where(TEXTS.c.id == first.correlate(None).scalar_subquery())
+        query = query.where(TEXTS.c.id == first)
         if (row := (await self._session.execute(query, execution_options={SCANS: True})).first()) is None:
             return None
         return Alert.model_validate_json(row.document) if row.document else await self._note(row.source)
@@ -67,3 +69,24 @@ class Matches(Repository):
     async def _note(self, source: str) -> str:
         query = select(_EVENTS.c.payload).where(_EVENTS.c.sequence == int(source.removeprefix(NOTE)))
         return str(json.loads(await self._session.scalar(query) or "{}").get("text", ""))
+
+
+def _terms(word: str) -> list[Term]:
+    return [pair_term(word)] if is_label(word) else terms(word)
+
+
+def _directly(word: str) -> ColumnElement[bool]:
+    """The condition that an alert has a label, or that an incident's own fields contain a word."""
+    if not is_label(word):
+        return _INCIDENTS.c.words.contains(folded(word) or word, autoescape=True)
+    name, _, value = word.partition("=")
+    label = json.dumps({name: value.strip('"')}, ensure_ascii=False, separators=(",", ":"))[1:-1]
+    return _ALERTS.c.document.icontains(label, autoescape=True)
+
+
+def _first_text(incident: ColumnElement[str] | IncidentId, wanted: Iterable[Term]) -> ScalarSelect[int]:
+    """The id of an incident's first text that has all these terms, found without the full-text index."""
+    spaced = " " + _OWN.c.words + " "
+    has_all = (spaced.contains(f" {term.word}{'' if term.is_prefix else ' '}") for term in wanted)
+    # With min(id) alone, PostgreSQL may walk through all texts in the order of their ids.
+    return select(func.min(_OWN.c.id + 0)).where(_OWN.c.incident_id == incident, *has_all).scalar_subquery()

@@ -118,7 +118,7 @@ def _row(row: ShownRow) -> rx.Component:
             rx.el.span(row.severity, class_name="severity-word", data_severity=row.severity),
             when(row),
             rx.cond(row.firing > 0, rx.el.span(row.firing, " firing")),
-            rx.cond(row.services != "", rx.el.span(row.services)),
+            rx.cond(row.other_services != "", rx.el.span(row.other_services)),
             rx.cond((row.environment != "") & (row.environment != "production"), rx.el.span(row.environment)),
             class_name="incident-facts",
         ),

@@ -30,6 +30,7 @@ class IncidentRow(Value):
     """What is wrong, since when, who is affected and who has acknowledged it.
 
     Attributes:
+        other_services: The services that its title does not name.
         since: ISO 8601, from which the browser counts; empty if it is over or its clock is simulated.
         when: Shown if `since` is empty.
         practice: Whether it is simulated. On /ops its group is `practice`, so that no count of real ones includes it.
@@ -45,6 +46,7 @@ class IncidentRow(Value):
     state: str = ""
     asks: bool = False
     services: str = ""
+    other_services: str = ""
     environment: str = ""
     taken_by: str = ""
     initials: str = ""
@@ -71,6 +73,7 @@ def incident_row(incident: Incident, group: Group) -> IncidentRow:
         state=_state(incident, group),
         asks=incident.status == "awaiting_approval",
         services=some_of(incident.services, 4),
+        other_services=some_of([each for each in incident.services if each not in incident.title], 2),
         environment=incident.environment or "",
         taken_by=incident.taken_by,
         initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
@@ -89,7 +92,7 @@ async def with_alerts(unit: Unit, rows: Sequence[IncidentRow], search: str) -> t
     for key, row in zip(ids, rows, strict=True):
         summary = _line(next(iter(_annotations(leading[key])), "")) if key in leading else ""
         said = {"firing": counts[key].firing, "summary": "" if summary.rstrip(".") in row.title else summary}
-        found.append(row.updated(said | await _match(unit, row, search)))
+        found.append(row.model_copy(update=said | await _match(unit, row, search)))
     return tuple(found)
 
 
@@ -111,7 +114,7 @@ def _state(incident: Incident, group: Group) -> str:
 
 async def _match(unit: Unit, row: IncidentRow, search: str) -> dict[str, str]:
     """The fields that say where the words of a search are that the row's title and services do not contain."""
-    shown = folded(f"{row.title} {row.services}")
+    shown = folded(f"{row.title} {row.other_services}")
     words = [word for word in search_words(search) if folded(word) not in shown]
     plain = [word for word in words if not is_label(word)]
     for name, value in (("ID", row.id), ("Acknowledged by", row.taken_by), ("Environment", row.environment)):
