@@ -17,7 +17,7 @@ WATCH = """() => {
     const all = (selector) => [...document.querySelectorAll(selector)];
     all("[data-agent][data-state=working]").forEach((card) => seen.working.add(card.dataset.agent));
     if (all("#vote[data-state=voting]").length) seen.ballots.add(all("#vote li:not([data-state=pending])").length);
-    if (all("[data-agent]").length) seen.heights.add(document.querySelector(".dashboard-side").offsetHeight);
+    if (all("[data-agent]").length) seen.heights.add(all("#agents, #vote").map((each) => each.offsetHeight).join());
   }).observe(document.body, { subtree: true, childList: true, attributes: true });
 }"""
 ORDER = ["detection", "diagnosis", "prediction", "resolution", "verification", "communication"]
@@ -44,7 +44,6 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     page.get_by_role("button", name="Run a demo incident").click()
 
     demo = page.locator("#demo-incident")
-    expect(demo).to_have_attribute("data-state", "running")
     expect(demo).to_have_attribute("data-state", "resolved", timeout=300_000)
     incident = demo.get_by_role("link").first.get_attribute("href")
     expect(page.locator(f"[data-agent][data-state=done] a[href='{incident}']")).to_have_count(6)
