@@ -34,6 +34,7 @@ _APART_IN_DEMO_SECONDS = 2.25
 """Spreads the alerts over the 45 seconds of a demo."""
 _DEMO_FIXED, _LONGEST_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
 _STATE = "reflex___state____state"
+_LIVE_STATE = "____live_state"
 _LOADED = '"loaded_rx_state_":true'
 
 
@@ -72,9 +73,7 @@ async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
         viewers = [await stack.enter_async_context(_Viewer(url)) for _ in range(min(count, INTERACTING))]
         answers, _ = await asyncio.gather(_interactions(viewers), _alerts(client, (), _APART_SECONDS))
         viewers += [await stack.enter_async_context(_Viewer(url)) for _ in range(count - len(viewers))]
-        for viewer in viewers:
-            viewer.frames.clear()
-        # Whatever the viewer that came last gets from now on is sent to all of them.
+        viewers[-1].frames.clear()  # it came last, so the changes that it gets from now on are sent to all
         arrivals = await _during_a_demo(client, viewers)
         changes = list(viewers[-1].frames)
         await _settle(viewers, changes[-1])
@@ -94,7 +93,8 @@ async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
 
 def opening_figure(url: str) -> Figure:
     """Time a new browser tab until it lists incidents."""
-    name, chromium, seconds = "/ops usable", shutil.which("chromium"), []
+    name, seconds = "/ops usable", []
+    chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:
         return figure(name, "median", [], "s", 1, "chromium is not installed")
     from playwright.sync_api import sync_playwright
@@ -146,8 +146,9 @@ def _spreads(changes: Sequence["_Frame"], viewers: Sequence["_Viewer"]) -> list[
     """For each change that was sent only once, the milliseconds from its first viewer to its last."""
     sent = Counter(change.digest for change in changes)
     times: dict[int, list[float]] = {digest: [] for digest, count in sent.items() if count == 1}
-    for frame in (frame for viewer in viewers for frame in viewer.frames if frame.digest in times):
-        times[frame.digest].append(frame.at)
+    for viewer in viewers:
+        for digest, at in {frame.digest: frame.at for frame in viewer.frames if frame.digest in times}.items():
+            times[digest].append(at)
     return [(max(each) - min(each)) * 1000 for each in times.values()]
 
 
@@ -235,7 +236,7 @@ class _Viewer:
                         message = ""
 
     def _handle(self, message: str) -> None:
-        if message.startswith("42"):
+        if _LIVE_STATE in message and _LOADED not in message:
             self.frames.append(_Frame(hash(message), len(message.encode()), time.perf_counter()))
         elif message.startswith("0"):
             self._send(events.TextMessage(f"40/_event,{json.dumps({'event': _event('hydrate_and_load', '/ops')})}"))

@@ -272,7 +272,11 @@ class IncidentRecord:
 
     def plan(self, digest: Digest) -> Plan | None:
         """The candidate plan with this digest, of any investigation."""
-        return next((plan for plan in self.all_plans if plan.digest == digest), None)
+        return self._plans_by_digest.get(digest)
+
+    @cached_property
+    def _plans_by_digest(self) -> dict[Digest, Plan]:
+        return {plan.digest: plan for plan in self.all_plans}
 
     @property
     def authorisation(self) -> Authorisation | None:

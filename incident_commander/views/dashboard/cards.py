@@ -105,9 +105,11 @@ def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[
     for record in running:
         if (stage := record.incident.stage) and stage in OWN_STAGES[name]:
             return _with(name, "working", Finding(_DOING[stage]), record)
-    if running and not _has_passed(running[0], OWN_STAGES[name][0]):
-        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."), running[0])
-    for record in (*running[:1], *records):
+    # Without telemetry most agents are never asked, and in an alert storm their cards would flicker.
+    lead = [each for each in running if each.incident.practice_run or each.latest("anomalies.detected")][:1]
+    if lead and not _has_passed(lead[0], OWN_STAGES[name][0]):
+        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."), lead[0])
+    for record in (*lead, *records):
         if found := finding_of(name, record.newest_investigation):
             return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)
     return _with(name, "idle", Finding(f"{text.AGENT_WORK[name]}."))

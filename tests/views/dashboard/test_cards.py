@@ -93,8 +93,14 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
 
 
 def test_work_on_a_real_incident_is_shown_before_work_on_a_newer_practice_incident():
-    real = record(RESPONSE[:1], IncidentId("inc-real"), practice_run=None)
-    assert {card.incident.id for card in agent_cards([record(RESPONSE[:1]), real])} == {"inc-real"}
+    real = record(RESPONSE[:5], IncidentId("inc-real"), practice_run=None)
+    assert {card.incident.id for card in agent_cards([record(RESPONSE[:5]), real])} == {"inc-real"}
+
+
+def test_an_incident_without_telemetry_changes_only_the_card_of_the_agent_that_works_on_it():
+    blind = record([*stage("detect"), stage("diagnose")[0]], IncidentId("inc-real"), practice_run=None)
+    cards = agent_cards([blind, record(RESPONSE)])
+    assert [card.name for card in cards if card.incident.id == "inc-real"] == ["diagnosis"]
 
 
 def test_the_vote_fills_ballot_by_ballot():
