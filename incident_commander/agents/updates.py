@@ -66,7 +66,7 @@ def _opened(record: IncidentRecord) -> list[str]:
     return [
         f"{text.counted(alerts, 'alert') if alerts else 'No alerts'} fired for {services}.",
         f"The severity is {incident.severity}.",
-        f"The incident began at {incident.began_at:%H:%M:%S} UTC, and the agents are investigating.",
+        f"The first alert fired at {incident.began_at:%H:%M:%S} UTC, and the agents are investigating.",
     ]
 
 
@@ -129,7 +129,8 @@ def _ended(record: IncidentRecord) -> list[str]:
     if diagnosis is not None and diagnosis.cause is not None and fault_text(diagnosis.cause.fault).withheld:
         lines.append(fault_text(diagnosis.cause.fault).withheld)
     if incident.ended_at is not None:
-        lines.append(f"The incident lasted {minutes((incident.ended_at - incident.began_at).total_seconds())}.")
+        lasted = minutes((incident.ended_at - incident.began_at).total_seconds())
+        lines.append(f"The incident ended {lasted} after the first alert.")
     if incident.status == "escalated" and diagnosis is not None:
         lines += _next_step(diagnosis)
     return lines

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from ..domain.ballot import VOTERS, AgentName
 from ..domain.base import Value
 from ..domain.event import AgentRun
-from ..domain.incident import Incident
 from ..domain.provenance import Figure
 from ..domain.texts import wording as text
 
@@ -81,8 +80,3 @@ def agent_row(name: AgentName, agent_runs: Sequence[AgentRun]) -> AgentRow:
 def _quantile(ascending: Sequence[float], q: float) -> float:
     """Nearest-rank quantile, which is always a measured value."""
     return ascending[max(0, math.ceil(q * len(ascending) - 1e-9) - 1)]
-
-
-def clock_text(incident: Incident) -> str:
-    """Which clock the incident's times are from."""
-    return "Simulated time" if incident.clock == "simulated" else "Wall clock"

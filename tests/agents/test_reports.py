@@ -101,7 +101,7 @@ def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
     assert body.startswith("Resolved. The fix worked. Its checks passed, and all alerts have cleared.")
     assert "Action applied: Scale out search (factor 2" in body
     assert "3 of 3 checks passed." in body
-    assert "The incident lasted 17 min." in body
+    assert "The incident ended 17 min after the first alert." in body
 
 
 def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:

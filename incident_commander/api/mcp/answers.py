@@ -7,7 +7,6 @@ from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Gap
 from ...domain.texts import wording as text
-from ...views.incident import incident_head
 
 _NOTES = 20
 
@@ -42,7 +41,6 @@ class Explanation(Value):
 
 def explanation_of(record: IncidentRecord) -> Explanation:
     """Explain an incident as far as it has come."""
-    head = incident_head(record, record.events[-1].occurred_at if record.events else record.incident.began_at)
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
     leading = diagnosis.hypotheses[:1]
     return Explanation(
@@ -50,7 +48,7 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         simulated=record.incident.practice_run is not None,
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
-        cause=head.cause,
+        cause=f"{diagnosis.cause.service}: {text.words(diagnosis.cause.fault)}" if diagnosis.cause else "",
         suspect="".join(each.service for each in leading),
         evidence=[evidence.what for each in leading for evidence in each.evidence],
         against=[evidence.what for each in leading for evidence in each.against],

@@ -166,7 +166,8 @@ def _since(record: IncidentRecord, now: datetime) -> str:
     day = "" if began.date() == now.date() else f"{began:%d %b} "
     first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
     lasted = minutes(max(0.0, (until - began).total_seconds()))
-    return f"{'It lasted' if is_over else 'For'} {lasted}, since {day}{began:%H:%M} UTC{first}"
+    alerted = f"{day}{began:%H:%M} UTC{first}"
+    return f"Ended {lasted} after the alert at {alerted}" if is_over else f"For {lasted}, since {alerted}"
 
 
 def _silence(record: IncidentRecord) -> str:

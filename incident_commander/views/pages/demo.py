@@ -8,6 +8,7 @@ from ...domain.incident import Stage
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import MetricTrace, Snapshot
 from ...domain.texts import wording as text
+from ...domain.times import incident_times
 from ...response.demo import newest_demo
 from ...response.snapshots import load_alerted, load_snapshot
 from ...store import Unit
@@ -91,8 +92,10 @@ def _sentence(record: IncidentRecord) -> str:
     if incident.ended_at is not None:
         if incident.status != "resolved":
             return f"The demo ended without a fix: {record.status_reason.removesuffix('.')}."
-        lasted = text.time_between(record.began_at, incident.ended_at)
-        return f"The agents fixed the incident {lasted} after the alert, in simulated time. Root cause: {found}."
+        times = incident_times(record)
+        lasted = text.time_between(times.started_at, incident.ended_at)
+        since = "the fault began" if times.start_basis == "fault" else "the alert"
+        return f"The agents resolved the incident {lasted} after {since}, in simulated time. Root cause: {found}."
     match started.payload["stage"] if started else "detect":
         case "detect":
             return "An alert has fired. The detection agent is looking for abnormal metrics."

@@ -2,7 +2,6 @@
 
 from ...agents.postmortem import plain
 from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import fault_text
 from ...response.ending import attempts
 from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
@@ -32,9 +31,8 @@ def _summary(incident: PublicIncident) -> str:
     began = f"The incident began on {incident.began_at:%Y-%m-%d at %H:%M} UTC"
     if incident.ended_at is None:
         return f"{began} and has not ended."
-    periods = f", in {len(incident.spans)} periods" if len(incident.spans) > 1 else ""
     ended = f"{incident.ended_at:%Y-%m-%d at %H:%M} UTC"
-    return f"{began} and ended on {ended}. It lasted {text.duration(round(incident.seconds))}{periods}."
+    return f"{began} and ended on {ended}. It lasted {incident.lasted}."
 
 
 def _impact(record: IncidentRecord, incident: PublicIncident) -> str:

@@ -57,7 +57,7 @@ def test_how_it_ended_is_said() -> None:
     outage = told_to_a_person()
     outage.becomes(600, "closed")
     assert outage.says(700, alert()).splitlines() == [
-        "It lasted 10 min, since 03:11 UTC",
+        "Ended 10 min after the alert at 03:11 UTC",
         "Affected: checkout, orders",
         "Root cause: overload of checkout (82% confidence)",
         "Closed: so",
