@@ -28,7 +28,7 @@ from .ledgers import COST_FILE, write
 from .test_assessor import recorded
 
 DURATION = r"\d+ (?:d|h|min|s)(?: \d+ (?:h|min|s))?"
-AMOUNT = r"\$[\d,]+(?: to \$[\d,]+)?"
+AMOUNT = r"\$[\d,]*\d(?: to \$[\d,]*\d)?"
 STATUS_FILE = 'title = "Acme"\nenvironments = ["*"]\n[components]\nCheckout = "checkout"\n'
 LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
 
@@ -45,6 +45,10 @@ def agree(expected: str, places: dict[str, str]) -> None:
 
 async def page(serving, path: str, **query: str):
     return await Pages(serving.operations, None).page(Address.of(path, query))
+
+
+async def dashboard_of(serving) -> dict[str, str]:
+    return {each.key: each.value for each in (await Pages(serving.operations, None).dashboard()).key_figures}
 
 
 async def test_a_real_incident(tmp_path, monkeypatch) -> None:
@@ -81,7 +85,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         public = (await page(serving, f"/ops/incidents/{key}", tab="postmortem", audience="public")).postmortem.markdown
         (transparency,) = await Pages(serving.operations, None).real_incidents(only_public=False)
         report = (await client.get("/api/reports/executive", params={"window": "7d"})).text
-        status = (await client.get("/status/")).text
+        status, dashboard = (await client.get("/status/")).text, await dashboard_of(serving)
 
     agree(
         duration((record.incident.ended_at - started).total_seconds()),
@@ -91,7 +95,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
             "postmortem": found(f"Time to resolve: ({DURATION})", postmortem),
             "public postmortem": found(f"lasted ({DURATION})", public),
             "results": results["mttr"],
-            "dashboard": next(each.value for each in ops.key_figures if each.key == "mttr"),
+            "dashboard": dashboard["mttr"],
             "report's figures": found(rf"\(MTTR\) \| ({DURATION})", report),
             "report's incidents": found(rf"Critical \| ({DURATION})", report),
             "status page": found(f"lasted ({DURATION})", status),
@@ -128,14 +132,15 @@ async def test_a_practice_incident(tmp_path) -> None:
         async with serving.database.write() as unit:
             await unit.practice.add(recording.run)
             await unit.incidents.add(recording.incident)
-        await write(serving.database, *(NewEvent(**each.model_dump(include=fields)) for each in recording.events))
+        events = (each for each in recording.events if each.kind != "postmortem.written")  # so it is written anew
+        await write(serving.database, *(NewEvent(**each.model_dump(include=fields)) for each in events))
 
-        ops, listed = await page(serving, "/ops"), await page(serving, "/ops/practice")
+        dashboard, listed = await dashboard_of(serving), await page(serving, "/ops/practice")
         incident = await page(serving, f"/ops/incidents/{key}")
         postmortem = (await page(serving, f"/ops/incidents/{key}", tab="postmortem")).postmortem.markdown
         rows = (await page(serving, "/ops/automation", tab="results")).practice_figures
         report = (await team.operator.get("/api/reports/executive", params={"window": "7d"})).text
-    results, dashboard = {row.key: row.text for row in rows}, {each.key: each.value for each in ops.key_figures}
+    results = {row.key: row.text for row in rows}
     played = Played(recording, in_force(recording.assumptions, {}))
     demo, table = demo_view(played, "recorded"), played.frame(played.seconds).ours
     transparency = {row.name: row.text for row in analytics_view(recording).figures}

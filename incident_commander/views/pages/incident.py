@@ -48,7 +48,7 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
         actions=_offered(data),
         blind=without_telemetry(data) if data.is_blind else Obstacle(),
     )
-    return OpsView(head=incident_row(incident, data.group), about=about)
+    return OpsView(head=incident_row(incident, data.group, data.record.events), about=about)
 
 
 def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:

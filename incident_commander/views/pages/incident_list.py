@@ -13,7 +13,7 @@ from ...domain.incident import Incident
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters, Group, Moment, Sorting
 from .address import PATHS, PERIODS, Address
-from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, with_alerts
+from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, incident_rows, with_alerts
 
 __all__ = ["ENDINGS", "GroupRow", "IncidentRow", "ListView", "Listed", "SectionRow", "incident_list", "incident_row"]
 
@@ -111,7 +111,7 @@ async def incident_list(unit: Unit, address: Address, moment: Moment) -> Listed:
             found[group] = await unit.incident_list.page(filters, moment, group, sorting, size, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.changed(status=group).href
         groups.append(GroupRow(name=group, label=label, total=counts[group], href=href))
-        rows = [incident_row(incident, group) for incident in found[group]]
+        rows = await incident_rows(unit, found[group], group)
         sections.append(_Section(group, label, counts[group], rows, "" if only else href))
     if address.page == "list" and address.within is None and not only:
         sections.insert(GROUPS.index("low"), await _practice(unit, filters, moment))

@@ -5,9 +5,11 @@ from collections.abc import Sequence
 
 from ...domain.alert import Alert
 from ...domain.base import IncidentId, Value
+from ...domain.event import Event
 from ...domain.incident import Incident, Stage
-from ...domain.texts import wording as text
+from ...domain.record import IncidentRecord
 from ...domain.texts.messages import some_of
+from ...domain.times import START_KINDS, incident_times
 from ...store import Unit
 from ...store.incident_list import Group
 from ...store.search.finding import is_label, search_words
@@ -59,12 +61,20 @@ class IncidentRow(Value):
     found_in: str = ""
 
 
-def incident_row(incident: Incident, group: Group) -> IncidentRow:
-    """One incident, without what only its alerts say."""
-    lasted = f", {text.time_between(incident.began_at, incident.ended_at)}" if incident.ended_at else ""
+async def incident_rows(unit: Unit, incidents: Sequence[Incident], group: Group) -> list[IncidentRow]:
+    """The rows of some incidents of one group."""
+    ended = [each.id for each in incidents if each.ended_at]
+    events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
+    return [incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
+
+
+def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentRow:
+    """One incident, without what only its alerts say. An ended one needs its `events` of START_KINDS."""
+    times = incident_times(IncidentRecord(incident, tuple(each for each in events if each.kind in START_KINDS)))
+    lasted = f", lasted {times.duration.text}" if times.duration else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The practice company has its own calendar, whose dates would only confuse.
-    began = "Simulated" if incident.clock == "simulated" else f"{incident.began_at:%d %b %H:%M} UTC"
+    began = "Simulated" if incident.clock == "simulated" else f"{times.started_at:%d %b %H:%M} UTC"
     return IncidentRow(
         id=incident.id,
         title=incident.title,
@@ -77,7 +87,7 @@ def incident_row(incident: Incident, group: Group) -> IncidentRow:
         environment=incident.environment or "",
         taken_by=incident.taken_by,
         initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
-        since=incident.began_at.isoformat(timespec="seconds") if runs else "",
+        since=times.started_at.isoformat(timespec="seconds") if runs else "",
         when="" if runs else f"{began}{lasted}",
         practice=incident.practice_run is not None,
         step=_STEP_OF.get(incident.stage, 0) if incident.status == "open" else 0,

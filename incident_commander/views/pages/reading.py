@@ -33,7 +33,7 @@ from .attention import News, newest_news
 from .demo import demo_views
 from .incident import tab_view, top_view
 from .incident_data import IncidentData
-from .incident_list import IncidentRow, incident_list, incident_row
+from .incident_list import IncidentRow, incident_list, incident_rows
 from .postmortem import postmortem_view
 from .results import period_tab
 
@@ -118,9 +118,11 @@ class Pages:
         async with self.operations.database.read() as unit:
             now = await moment(unit, datetime.now(UTC))
             return [
-                incident_row(incident, group)
+                row
                 for group in GROUPS
-                for incident in await unit.incident_list.page(filters, now, group, "newest", limit)
+                for row in await incident_rows(
+                    unit, await unit.incident_list.page(filters, now, group, "newest", limit), group
+                )
             ]
 
     async def _demo(self, within: tuple[str, ...] | None) -> OpsView:
