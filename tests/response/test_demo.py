@@ -8,6 +8,7 @@ from pydantic import SecretStr
 
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.response.demo import CASES
+from incident_commander.response.snapshots import load_alerted
 from incident_commander.response.stage_context import load_record
 from incident_commander.store.incident_list import Moment
 from incident_commander.views.pages.attention import News, newest_news
@@ -79,8 +80,11 @@ async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_noti
         assert ballots - {0, 5}
         view, plot = await panel(serving)
         assert (view.state, {step.state for step in view.steps}) == ("resolved", {"done"})
-        assert [mark.text.lower() for mark in plot.marks][-2:] == ["alert", "action"]
+        assert [mark.text for mark in plot.marks] == ["Fix"]
         assert plot.bands
+        async with serving.database.read() as unit:
+            errors = (await load_alerted(unit, incident)).values
+        assert max(errors[0], errors[-1]) < 0.01 < 0.2 < max(errors)
         assert len(view.model_dump_json() + plot.model_dump_json()) < 4000
         assert (await panel(serving, within=("gateway",)))[0].state == ""
         assert notified == []

@@ -10,9 +10,9 @@ from ...domain.telemetry import MetricTrace, Snapshot
 from ...domain.texts import wording as text
 from ...domain.times import incident_times
 from ...response.demo import newest_demo
-from ...response.snapshots import load_alerted, load_snapshot
+from ...response.snapshots import load_alerted
 from ...store import Unit
-from ..charts import ChartView
+from ..charts import ChartView, Tick
 from .address import incident_href
 from .plots import plots
 
@@ -26,7 +26,8 @@ STEPS: dict[str, tuple[Stage, ...]] = {
     "Verify": ("verify",),
 }
 _PLOTTED_AFTER_ALERT = timedelta(minutes=7)
-"""The time axis reaches this far from the start, so that the line grows and the axis stays."""
+"""The time axis always reaches this far, so that the line grows and the axis stays."""
+_TICK_MINUTES = (-10, -5, 0, 5)
 
 
 class DemoStep(Value):
@@ -68,7 +69,7 @@ async def demo_views(unit: Unit, now: datetime, within: tuple[str, ...] | None) 
         }
     )
     trace = await load_alerted(unit, incident.id)
-    return view, _plot(record, trace, await load_snapshot(unit, incident.id)) if trace else ChartView()
+    return view, _plot(record, trace) if trace else ChartView()
 
 
 def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
@@ -87,7 +88,7 @@ def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
     cause = record.diagnosis.cause if record.diagnosis else None
-    found = f"{text.words(cause.fault)} in {cause.service}" if cause else "not certain"
+    found = f"{text.words(cause.fault)} of {cause.service}" if cause else "not certain"
     fix = text.plan_text(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
@@ -112,11 +113,20 @@ def _sentence(record: IncidentRecord) -> str:
         case "execute":
             return f"The fix is running: {fix}."
         case _:
-            return "The fix is in place. The verification agent is checking that the services stay healthy."
+            return "The fix is in place. The verification agent is checking whether the services recover."
 
 
-def _plot(record: IncidentRecord, trace: MetricTrace, snapshot: Snapshot) -> ChartView:
+def _plot(record: IncidentRecord, trace: MetricTrace) -> ChartView:
     samples = int((record.began_at + _PLOTTED_AFTER_ALERT - trace.start).total_seconds() / trace.interval_seconds) + 1
     padded = trace.updated({"values": trace.values + (None,) * (samples - len(trace.values))})
-    drawn = plots(record, snapshot.updated({"traces": (padded,)}))
-    return drawn[0].updated({"name": "demo-plot"}) if drawn else ChartView()
+    drawn = plots(record, Snapshot(traces=(padded,)))
+    if not drawn:
+        return ChartView()
+    # Minutes since the alert: the simulated time of day is not the viewer's.
+    alert, length = (record.began_at - trace.start).total_seconds(), (len(padded.values) - 1) * trace.interval_seconds
+    ticks = tuple(
+        Tick(at=round(100 * (alert + 60 * minutes) / length, 1), text=f"{minutes:+} min" if minutes else "Alert")
+        for minutes in _TICK_MINUTES
+    )
+    marks = tuple(mark.updated({"text": "Fix", "row": 0}) for mark in drawn[0].marks if mark.tone == "ours")
+    return drawn[0].updated({"name": "demo-plot", "time_ticks": ticks, "marks": marks, "rows": ()})
