@@ -296,6 +296,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             decided = Authorisation.model_validate(payload["authorisation"])
             title, tone = _DECISIONS[decided.decision]
             return EventText(title, _capitalised(current_wording(decided.reason)), tone)
+        case "approval.requested" if event.clock == "simulated":
+            # Its deadline is on the wall clock if a person answers, and else on the simulated one.
+            return EventText("Approval requested", tone="warn")
         case "approval.requested":
             expires_at = ApprovalRequest.model_validate(payload).expires_at
             return EventText("Approval requested", f"Expires {text.date_time(expires_at)} UTC", "warn")

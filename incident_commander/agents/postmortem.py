@@ -108,7 +108,8 @@ def follow_ups(record: IncidentRecord) -> str:
 
 def _heading_facts(incident: Incident, times: IncidentTimes) -> str:
     day = times.started_at
-    facts = [f"**{incident.severity.capitalize()} severity**", f"{day.day} {day:%B %Y}"]
+    facts = [f"**{incident.severity.capitalize()} severity**"]
+    facts += [] if times.practice else [f"{day.day} {day:%B %Y}"]  # the practice company has its own calendar
     facts += [f"{times.duration.label}: {times.duration.text}"] if times.duration else []
     facts += ["Practice incident, simulated"] if times.practice else []
     return " · ".join(facts)

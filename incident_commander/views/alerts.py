@@ -120,7 +120,7 @@ def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> t
             severity=alert.severity,
             status=alert.status,
             sources=" and ".join(sorted(sources[alert.fingerprint])),
-            began=day_and_time(alert.starts_at),
+            began=_began(alert),
             summary=_annotation(alert, "summary") or _annotation(alert, "description"),
             labels=_labels(alert.labels, without=common[alert.name, alert.service or ""]),
             reason=reasons.get(alert.fingerprint, ""),
@@ -169,7 +169,7 @@ def _rule(alerts: Sequence[Alert], total: int, shared: Mapping[str, str]) -> Rul
         severity=first.severity,
         status=first.status,
         total=total,
-        began=day_and_time(min(alert.starts_at for alert in alerts)),
+        began=_began(min(alerts, key=lambda alert: alert.starts_at)),
         summary=summary,
         description="" if description == summary else description,
         labels=_labels(common, without=shared),
@@ -200,3 +200,7 @@ def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str
 def _annotation(alert: Alert, name: str) -> str:
     written = alert.annotations.get(name, "").strip()
     return written if len(written) <= _LONGEST_TEXT else f"{written[:_LONGEST_TEXT]}…"
+
+
+def _began(alert: Alert) -> str:
+    return f"{alert.starts_at:%H:%M} simulated time" if alert.practice_run else day_and_time(alert.starts_at)

@@ -10,6 +10,7 @@ from ..agents.plan_reason import plan_reason
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from ..domain.base import Digest, Value
 from ..domain.event import Event, Update
+from ..domain.incident import Incident
 from ..domain.plan import ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
@@ -271,7 +272,7 @@ def action_view(record: IncidentRecord) -> ActionView:
         approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}" if approval else "",
         text=text.plan_text(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
-    ).model_copy(update={**_certificate(tally), **_rollback(record)})
+    ).model_copy(update={**_certificate(record.incident, tally), **_rollback(record)})
     if order := record.order:
         said = f"{order.by} ordered it without a vote at {text.date_time(order.given_at)} UTC: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
@@ -306,7 +307,7 @@ def action_view(record: IncidentRecord) -> ActionView:
     return view
 
 
-def _certificate(tally: Tally | None) -> dict[str, str]:
+def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
     certificate = tally.certificate if tally else None
     if certificate is None:
         return {}
@@ -314,7 +315,7 @@ def _certificate(tally: Tally | None) -> dict[str, str]:
         "certificate": certificate.plan_digest,
         "certificate_text": (
             f"{len(certificate.ballots)} of {certificate.rule.n} agents signed it at "
-            f"{text.date_time(certificate.issued_at)} UTC; {certificate.rule.required} were needed."
+            f"{text.moment_in(incident, certificate.issued_at)}; {certificate.rule.required} were needed."
         ),
     }
 

@@ -165,6 +165,11 @@ def date_time(moment: datetime) -> str:
     return f"{moment:%Y-%m-%d %H:%M:%S}"
 
 
+def moment_in(incident: Incident, moment: datetime) -> str:
+    """A time on an incident's clock. A simulated one has no date, since the practice company has its own calendar."""
+    return f"{clock_time(moment)} simulated time" if incident.clock == "simulated" else f"{date_time(moment)} UTC"
+
+
 def time_between(start: datetime, end: datetime) -> str:
     """The duration from start to end."""
     return duration((end - start) / timedelta(seconds=1))

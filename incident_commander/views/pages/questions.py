@@ -63,7 +63,7 @@ def facts_of(data: IncidentData) -> list[Fact]:
     """Everything that an answer may rest on."""
     changes = (
         f"{each.kind.capitalize()} {each.reference} of {each.service or 'an unknown service'} at "
-        f"{text.date_time(each.at)} UTC: {each.summary}"
+        f"{text.moment_in(data.record.incident, each.at)}: {each.summary}"
         for each in data.snapshot.changes
     )
     return [
@@ -88,7 +88,8 @@ def search(question: str, data: IncidentData) -> Answer:
     if snapshot.window is None or not (found or snapshot.all_changes):
         return Answer(text="This is not known, because not all deploys and changes could be read.", by=by)
     count, verb = text.counted(len(found), "change") if found else "No change", "were" if found[1:] else "was"
-    read = f"from {snapshot.window.start:%d %b %H:%M} to {snapshot.window.end:%H:%M} UTC"
+    day = "" if data.record.incident.practice_run else f"{snapshot.window.start:%d %b} "
+    read = f"from {day}{snapshot.window.start:%H:%M} to {snapshot.window.end:%H:%M} UTC"
     said = f"{count} to {', '.join(asked) or 'any service'} {verb} recorded {read}. Other times were not checked."
     return Answer(text=said, by=by, facts=tuple(found[:MOST_CITED]))
 
