@@ -65,7 +65,9 @@ async def test_the_question_says_what_would_be_done_why_and_what_may_be_changed(
     assert about.reason
     assert about.blast_radius == "no other service, as far as the data shows"
     (row,) = [timeline_row(event) for event in record.of_kind("approval.requested")]
-    assert row.detail == f"Expires {about.expires_at:%Y-%m-%d %H:%M:%S} UTC"
+    assert (row.title, row.detail) == ("Approval requested", ""), "no real date among simulated times"
+    real = timeline_row(record.latest("approval.requested").updated({"clock": "wall"}))
+    assert real.detail == f"Expires {about.expires_at:%Y-%m-%d %H:%M:%S} UTC"
     assert about.votes.startswith(("4 of 5", "5 of 5"))
     assert about.expires_at - about.requested_at > timedelta(days=2)
 

@@ -1,11 +1,14 @@
 """The demo incident: paced for people, at full speed for programs, and with the same result either way."""
 
 import asyncio
+import time
+from contextlib import AsyncExitStack
 
 import httpx
 import pytest
 from pydantic import SecretStr
 
+from incident_commander.domain.base import IncidentId
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.response.demo import CASES
 from incident_commander.response.snapshots import load_alerted
@@ -16,6 +19,7 @@ from incident_commander.views.pages.demo import demo_views
 
 from ..api.acting import ACTING, TOKEN
 from ..http_server import QuietHandler, http_server
+from ..store.databases import sqlite_home
 from .serving import begun, commander, ended, first, handed_over, post
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -131,3 +135,28 @@ async def test_five_demos_in_a_row_end_like_the_same_cases_at_full_speed(home, m
             same = unpaced[run.scenario, run.seed]
             assert (record.incident.status, record.request, record.comparison) == ("resolved", None, same.comparison)
             assert memory == "shared" or course(record) == course(same)
+
+
+@pytest.mark.full
+def test_an_interrupted_demo_resumes_in_the_servers_loop_although_that_stops_after_the_start(tmp_path):
+    home = sqlite_home(tmp_path)
+
+    async def interrupt() -> IncidentId:
+        async with commander(home, demo_seconds=ENDLESS) as serving:
+            return await begun(serving, (await serving.operations.demos.start(until_read=True)).id, "detect")
+
+    async def finish() -> IncidentRecord:
+        await serving.operations.demos.hurry()
+        return await handed_over(serving, incident)
+
+    incident, loops = asyncio.run(interrupt()), set()
+    with asyncio.Runner() as runner:
+        stack = AsyncExitStack()
+        serving = runner.run(stack.enter_async_context(commander(home)))
+        serving.database.subscribe(lambda _: loops.add(asyncio.get_running_loop()))
+        time.sleep(3)  # as the web server does between its start-up and its first request
+        try:
+            assert runner.run(finish()).incident.status == "resolved"
+            assert loops == {runner.get_loop()}
+        finally:
+            runner.run(stack.aclose())

@@ -35,6 +35,7 @@ class Engine:
         self.launched = False
         self._tasks: dict[asyncio.Task[object], str | None] = {}
         self._idle: set[str] = set()
+        self._loop: asyncio.AbstractEventLoop | None = None
 
     @contextlib.asynccontextmanager
     async def running(self, executor_id: str, version: str, postponed: Postponed) -> AsyncIterator[None]:
@@ -49,6 +50,7 @@ class Engine:
                 "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
             }
         )
+        self._loop = asyncio.get_running_loop()
         try:
             DBOS.launch()
             self.launched = True
@@ -108,7 +110,9 @@ class Engine:
     def supervised(self) -> Iterator[None]:
         """Wrap the body of a workflow. If the engine stops or cannot record a step, the workflow stays pending."""
         task = asyncio.current_task()
-        if task is None or not self.launched:
+        # The web server stops the loop for a moment after its start-up. A workflow that is resumed just then is put on
+        # the engine's own loop, where our locks do not work. `resume_idle` resumes it again.
+        if task is None or not self.launched or task.get_loop() is not self._loop:
             raise asyncio.CancelledError
         self._tasks[task] = DBOS.workflow_id
         try:
