@@ -253,9 +253,6 @@ def side_effect(action: ActionName, target: str) -> str:
     return f"{target} {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else ""
 
 
-_DECISIONS = {"allow": "Allowed", "needs_approval": "Needs approval", "deny": "Denied"}
-
-
 def action_view(record: IncidentRecord) -> ActionView:
     """What was done with the certified plan."""
     tally, authorisation, approval = record.tally, record.authorisation, record.approval
@@ -266,9 +263,7 @@ def action_view(record: IncidentRecord) -> ActionView:
     )
     chosen = record.chosen
     view = ActionView(
-        policy=f"{_DECISIONS[authorisation.decision]}. {text.as_sentence(current_wording(authorisation.reason))}"
-        if authorisation
-        else "",
+        policy=text.as_sentence(current_wording(authorisation.reason)) if authorisation else "",
         approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}" if approval else "",
         text=text.plan_text(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),

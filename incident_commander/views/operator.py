@@ -14,7 +14,7 @@ from .decision import side_effect
 
 SHOWN_CHANGES = 6
 """The newest changes of a class of actions; `GET /api/trust` has all of them."""
-LEVELS: dict[TrustLevel, str] = {"observe": "Observe", "advise": "Advise", "approve": "Approve", "auto": "Automatic"}
+LEVELS: dict[TrustLevel, str] = {"observe": "Observe", "advise": "Advise", "approve": "Ask first", "auto": "Automatic"}
 """The names of the trust levels on pages."""
 _CHANGES = {
     "agreed": "A success confirmed by {by} was counted.",
@@ -236,7 +236,7 @@ def _history(changes: Sequence[TrustChange]) -> tuple[TrustChangeRow, ...]:
 def _progress(row: TrustRow) -> str:
     """What it takes to reach the next level."""
     if TRUST_LEVELS.index(row.level) >= TRUST_LEVELS.index(row.highest):
-        return "Runs automatically" if row.level == "auto" else "Always asks"
+        return "The policy decides" if row.level == "auto" else "Always asks"
     missing = max(1, row.needed - row.agreements)
     if row.level == "approve":
         return f"{text.counted(missing, 'more approval')} until automatic"

@@ -95,7 +95,7 @@ def test_the_action_stands_with_its_certificate_and_policy() -> None:
     assert action.text == "Raise the connection pool of orders-db (size 80)"
     assert action.certificate == story.RAISE_POOL.digest
     assert action.certificate_text.startswith("5 of 5 agents signed it at")
-    assert action.policy == "Allowed. Reversible."
+    assert action.policy == "Reversible."
 
 
 def test_checks_show_their_last_value_and_what_is_still_to_be_judged() -> None:

@@ -229,7 +229,7 @@ def _credentials(observations: Observations, lines: tuple[_Line, ...]) -> Iterat
         clues.append(
             Clue(
                 "logs",
-                (f"Credentials changed shortly before, at {from_epoch(at):%H:%M:%S} UTC: {redacted(what)}."),
+                f"Credentials changed shortly before, at {from_epoch(at):%H:%M:%S} UTC: {redacted(what)}.",
                 2.5,
                 at,
             )
@@ -315,7 +315,7 @@ def _nodes(observations: Observations, lines: tuple[_Line, ...], found: tuple[De
     worst = min(fewer or suffering, key=lambda d: (d.onset, -d.score))
     candidates = [d for d in suffering if d.series.service in named] or [worst]
     chosen = min(candidates, key=lambda d: (d.onset, -d.score)).series.service
-    clues = [Clue("logs", down[0].quoted, 3.5)]
+    clues = [Clue("logs", down[0].sentence, 3.5)]
     clues += [Clue("metrics", sentence(d), 1.5 * d.score, d.onset) for d in fewer if d.series.service == chosen][:1]
     yield Lead(chosen, "node_failure", min(line.since for line in down), tuple(clues), 0.7)
 

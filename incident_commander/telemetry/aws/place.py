@@ -141,7 +141,7 @@ class Place:
         if isinstance(error, Denied):
             service, colon, operation = error.permission.partition(":")
             permission = f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
-            return f"grant {permission} to these credentials ({self.name})"
+            return f"allow {permission} to these credentials ({self.name})"
         if isinstance(error, NoCredentials):
             return "provide AWS credentials through the environment, a profile or a role"
         if isinstance(error, Throttled):

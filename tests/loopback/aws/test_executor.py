@@ -145,7 +145,7 @@ async def test_another_account_than_the_files_is_never_touched(world: World, exe
 async def test_what_cannot_be_read_is_not_changed(world: World, executor_for: MakeExecutor) -> None:
     prepared = parameter(world)
     world.front.trouble("ssm:GetParameterHistory", "deny")
-    with pytest.raises(ActionFailed, match=r"present state could not be read: .* allow ssm:GetParameterHistory"):
+    with pytest.raises(ActionFailed, match=r"current state could not be read: .* allow ssm:GetParameterHistory"):
         await executor_for(prepared.resources).execute(action("raise_pool", factor=2.0), KEY)
     assert prepared.writes not in world.front.calls
 
@@ -323,7 +323,7 @@ async def test_a_silent_aws_ends_in_an_error_and_not_in_a_wait(
 ) -> None:
     prepared = parameter(world)
     world.front.trouble("ssm:GetParameterHistory", "stall_before", times=LIMITS.reads)
-    with pytest.raises(ActionFailed, match=r"present state could not be read: .* gave no answer: Read timeout"):
+    with pytest.raises(ActionFailed, match=r"current state could not be read: .* gave no answer: Read timeout"):
         await executor_for(prepared.resources, by=hasty).execute(action("raise_pool", factor=2.0), KEY)
 
 

@@ -68,7 +68,7 @@ async def test_an_aws_that_says_nothing_when_it_is_read_is_not_asked_to_change_a
         record = await incident.run()
         _, came = await told(incident)
     assert came[0] == "Action refused"
-    assert "the present state could not be read: ssm:GetParameterHistory gave no answer" in came[1]
+    assert "the current state could not be read: ssm:GetParameterHistory gave no answer" in came[1]
     assert record.incident.status == "escalated"
     assert prepared.writes not in world.front.calls
 

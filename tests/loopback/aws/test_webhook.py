@@ -185,7 +185,7 @@ async def test_an_answer_that_says_nothing_is_an_error(
     receiver: Receiver, executor_for: MakeExecutor, body: bytes
 ) -> None:
     receiver.body = body
-    with pytest.raises(ActionFailed, match=r"present state could not be read: GET .* answered") as caught:
+    with pytest.raises(ActionFailed, match=r"current state could not be read: GET .* answered") as caught:
         await executor_for(resources(receiver)).execute(ACTION, KEY)
     assert len(str(caught.value)) < 1000
 

@@ -73,7 +73,7 @@ async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost
 
 async def test_a_rollback_has_the_diff_that_undoes_the_release(host: CodeHost, repository: str) -> None:
     (_, back), _ = await added(diffs(host, repository), deploy("v1.1.0"), deploy("v1.0.0", 30))
-    assert effects_of(back)[0].what == "raises size 5 -> 50"
+    assert effects_of(back)[0].what == "raises size from 5 to 50"
 
 
 async def test_between_branches_the_commits_of_the_old_one_are_undone(

@@ -105,7 +105,7 @@ async def test_more_than_was_read_is_a_gap(cloud: Cloud, aws: Aws) -> None:
 async def test_a_query_that_fails_is_a_gap(cloud: Cloud, aws: Aws, status: str) -> None:
     cloud.log_groups = ["/ecs/cart"]
     cloud.query_status = ["Running", status]
-    assert f"is '{status}'" in (await gap_of(aws)).reason
+    assert f"ended with the status '{status}'" in (await gap_of(aws)).reason
 
 
 @pytest.mark.parametrize("call", ["logs:StartQuery", "logs:DescribeLogGroups"])
