@@ -76,7 +76,7 @@ def _no_cause(data: IncidentData) -> Obstacle:
         return Obstacle(
             reason="The agents found no cause, because they could not read the metrics.",
             remedy=text.as_sentence(one_line(unread.reason, 300)),
-            link="Check the connection",
+            link="Open the metrics setup",
             href=METRICS,
         )
     return Obstacle(

@@ -2,6 +2,7 @@
 
 import re
 
+from ...agents.event_text import closing_of, event_text
 from ...agents.updates import impact_now, one_line
 from ...domain.alert import SEVERITIES
 from ...domain.base import Value
@@ -112,9 +113,18 @@ def _doing(record: IncidentRecord) -> str:
         return done or "The agents have proposed a fix and are waiting for approval."
     if incident.status == "resolved" and done:
         return f"{done} The checks passed."
-    return " ".join(
-        part for part in (done, text.as_sentence(one_line(current_wording(record.status_reason), 400))) if part
-    )
+    return " ".join(part for part in (done, _ending(record)) if part)
+
+
+def _ending(record: IncidentRecord) -> str:
+    """Why the incident has its status, in the words of the timeline if a person ended it."""
+    changed = record.latest("incident.status_changed")
+    if changed is not None and closing_of(changed):
+        said = event_text(changed)
+        return " ".join(text.as_sentence(one_line(part, 400)) for part in (said.title, said.detail) if part)
+    if _successor(record):
+        return "Its alerts were moved to another incident."
+    return text.as_sentence(one_line(current_wording(record.status_reason), 400))
 
 
 def _needed(data: IncidentData) -> str:

@@ -92,6 +92,7 @@ async def test_closing_needs_a_reason_and_the_page_then_warns_that_an_alert_fire
     answers = (await page(team, incident)).answers
     assert answers.warning.startswith("1 alert is still firing.")
     assert "reopen the incident" in answers.needed
+    assert "false alarm" in answers.doing
 
 
 async def test_a_resolved_incident_reopens_after_15_minutes_if_its_alert_keeps_firing(team, monkeypatch):
