@@ -86,7 +86,7 @@ class Orders:
             action.target, spec, await asyncio.to_thread(deviations_seen, seen), seen, incident.services
         )
         if not checks:
-            raise NotPossible(f"no metric would show whether it helped or did harm: {text.action_text(action)}")
+            raise NotPossible("the action was not run, because no metric would show whether it helped")
         undo = self.catalogue.undo(action)
         return Plan(
             action=action, addresses=None, undo=undo, reversible=spec.reversible, checks=checks, rationale=rationale

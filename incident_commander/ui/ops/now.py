@@ -1,4 +1,4 @@
-"""The tab Now: the situation, the plots, the firing alerts, the affected services, and a question."""
+"""The tab Now: the situation, the plots, the affected services, the firing alerts, and a question."""
 
 import reflex as rx
 
@@ -28,7 +28,7 @@ def now() -> rx.Component:
         aside=add_note(),
     )
     return rx.el.div(
-        rx.el.div(_answers(), _plots(), firing(), _topology(), class_name="column"),
+        rx.el.div(_answers(), _plots(), _topology(), firing(), class_name="column"),
         rx.el.div(_why(), latest, _ask(), class_name="column"),
         class_name="main-and-side",
     )

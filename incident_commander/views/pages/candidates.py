@@ -98,9 +98,9 @@ def _ties(own: Incident, other: Incident) -> list[str]:
 
 
 def _merge(own: Incident, other: Incident, alerts: int, now: datetime) -> str:
-    moves = "Its alert moves" if alerts == 1 else f"Its {alerts:,} alerts move"
-    closed = "" if other.ended_at else ", and it is closed"
-    return f"{moves} to this incident{closed}. {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
+    moves = "alert moves" if alerts == 1 else f"{alerts:,} alerts move"
+    said = f"Its {moves} here." if other.ended_at else f"That incident is closed, and its {moves} here."
+    return f"{said} {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
 
 
 def _changes(incident: Incident, joining: Onset, which: str, now: datetime) -> str:

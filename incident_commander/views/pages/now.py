@@ -76,27 +76,24 @@ def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
     if data.is_blind and not (found and found.cause):
         return "Unknown"
-    said = cause_line(data.record).removeprefix("Root cause: ")
+    said = cause_line(data.record).removeprefix("Root cause: ").removeprefix("The root cause is ")
     return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")
 
 
 def _began(record: IncidentRecord) -> str:
     started = next(each for each in incident_times(record).moments() if each.label == "Started")
+    basis = "" if started.at == record.incident.began_at else f", when {started.meaning}"
     if record.incident.clock == "simulated":
-        return f"{started.at:%H:%M} UTC on the simulated clock, when {started.meaning}"
+        return f"{started.at:%H:%M} simulated time{basis}"
     again = f". It came back on {day_and_time(record.began_at)}." if record.began_at > record.incident.began_at else ""
-    return (
-        day_and_time(started.at)
-        + ("" if started.at == record.incident.began_at else f", when {started.meaning}")
-        + again
-    )
+    return f"{day_and_time(started.at)}{basis}{again}"
 
 
 def _affected(data: IncidentData) -> str:
     felt, named = impact_now(data.record.events), some_of([one_line(service, 60) for service in data.services], 4)
     services = f"{named}." if named else "The alerts name no service."
     if felt is None or not felt.provenance.available:
-        return f"{services} Customer impact was not measured."
+        return f"{services} Customer impact is not known."
     verb = "failed or were" if data.record.incident.ended_at else "fail or are"
     return f"{services} {felt.failed_share:.1%} of customer requests {verb} too slow."
 
@@ -119,9 +116,8 @@ def _doing(record: IncidentRecord) -> str:
 def _ending(record: IncidentRecord) -> str:
     """Why the incident has its status, in the words of the timeline if a person ended it."""
     changed = record.latest("incident.status_changed")
-    if changed is not None and closing_of(changed):
-        said = event_text(changed)
-        return " ".join(text.as_sentence(one_line(part, 400)) for part in (said.title, said.detail) if part)
+    if changed is not None and (closing := closing_of(changed)):
+        return f"{event_text(changed).title}. {text.as_sentence(one_line(closing.comment, 400))}".rstrip()
     if _successor(record):
         return "Its alerts were moved to another incident."
     return text.as_sentence(one_line(current_wording(record.status_reason), 400))
