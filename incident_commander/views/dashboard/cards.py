@@ -108,7 +108,7 @@ def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[
     # Without telemetry most agents are never asked, and in an alert storm their cards would flicker.
     lead = [each for each in running if each.incident.practice_run or each.latest("anomalies.detected")][:1]
     if lead and not _has_passed(lead[0], OWN_STAGES[name][0]):
-        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."), lead[0])
+        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."))
     for record in (*lead, *records):
         if found := finding_of(name, record.newest_investigation):
             return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)

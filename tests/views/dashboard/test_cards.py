@@ -60,7 +60,9 @@ def test_the_agents_work_one_after_another_and_wait_for_their_turn():
         worked += [card.name for card in cards if card.state == "working"]
         assert sum(card.state == "working" for card in cards) <= 1
         assert all((card.state == "waiting") == (card.name not in worked) for card in cards)
-        assert {(card.incident.id, card.incident.practice) for card in cards} == {(story.ID, True)}
+        assert {(card.incident.id, card.incident.practice) for card in cards if card.name in worked} == {
+            (story.ID, True)
+        }
     assert list(dict.fromkeys(worked)) == [card.name for card in cards]
 
 
@@ -94,7 +96,7 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
 
 def test_work_on_a_real_incident_is_shown_before_work_on_a_newer_practice_incident():
     real = record(RESPONSE[:5], IncidentId("inc-real"), practice_run=None)
-    assert {card.incident.id for card in agent_cards([record(RESPONSE[:5]), real])} == {"inc-real"}
+    assert {card.incident.id for card in agent_cards([record(RESPONSE[:5]), real])[:2]} == {"inc-real"}
 
 
 def test_an_incident_without_telemetry_changes_only_the_card_of_the_agent_that_works_on_it():
