@@ -63,7 +63,7 @@ async def test_the_question_says_what_would_be_done_why_and_what_may_be_changed(
     assert (factor.name, factor.minimum, factor.maximum) == ("factor", 1.25, 4.0)
     assert about.checks
     assert about.reason
-    assert about.blast_radius == "no other service, as far as the data shows"
+    assert about.blast_radius == "No other service is known to be affected."
     (row,) = [timeline_row(event) for event in record.of_kind("approval.requested")]
     assert (row.title, row.detail) == ("Approval requested", ""), "no real date among simulated times"
     real = timeline_row(record.latest("approval.requested").updated({"clock": "wall"}))
