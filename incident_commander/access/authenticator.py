@@ -11,6 +11,10 @@ from .token import LONGEST, KeptToken, TokenSource, digest_of
 LONGEST_NAME = 64
 _ALL = Rights.everywhere(*RIGHTS)
 MAKE_ONE = 'run "incident-commander operator-token --new" on the server, or set IC_OPERATOR_TOKEN and restart'
+_FIND_IT = (
+    "copy it from the terminal in which the server was first started, or create a new one with "
+    '"incident-commander operator-token --new"'
+)
 
 
 class Unauthenticated(Exception):
@@ -66,12 +70,8 @@ class Authenticator:
             self._attempts.admit(client)
         if not hmac.compare_digest(shown, held):
             self._attempts.failed(client)
-            raise Unauthenticated(
-                "token",
-                "this is not the operator token",
-                "copy it from the terminal in which the server was first started, or create a new one with "
-                '"incident-commander operator-token --new"',
-            )
+            remedy = _FIND_IT if isinstance(self._token, KeptToken) else "use the server's value of IC_OPERATOR_TOKEN"
+            raise Unauthenticated("token", "this is not the operator token", remedy)
         self._attempts.succeeded(client)
         return Operator(_name(name), shown)
 

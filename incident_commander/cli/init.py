@@ -113,7 +113,7 @@ class _Steps:
 
         found = on_database("the services cannot be discovered", search)
         for row in found.rows:
-            typer.echo(f"{row.name}: {row.detail}", err=row.state != "ok")
+            typer.echo(row.detail if row.name in row.detail else f"{row.name}: {row.detail}", err=row.state != "ok")
         typer.echo(_printable(found.summary) if found.rows else "No metrics are connected, so no service was found.")
         return found
 

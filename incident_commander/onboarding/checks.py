@@ -49,6 +49,8 @@ class Discovery:
     @property
     def summary(self) -> str:
         """The services that were found, as a sentence."""
+        if not self.services and any(row.state == "down" for row in self.rows):
+            return "The services could not be read."
         if not self.services:
             return f"No service was found in the metrics of the last {DISCOVERY_WINDOW.seconds // 60} minutes."
         return f"Found {counted(len(self.services), 'service')}: {some_of(self.services, _MOST_NAMED)}."

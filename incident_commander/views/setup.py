@@ -126,7 +126,7 @@ async def _alerts(operations: Operations) -> Step:
         return Step(status="No alert has arrived from your monitoring yet.")
     source, age = newest.id.partition(" ")[0], (operations.database.now() - newest.heard_at).total_seconds()
     sender = _SENDERS.get(source, text.words(source))
-    return Step(state="done", status=f"Last alert {text.duration(max(1, age))} ago, from {sender}.")
+    return Step(state="done", status=f"Last alert {text.duration(max(1, round(age)))} ago, from {sender}.")
 
 
 def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> Step:

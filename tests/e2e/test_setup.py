@@ -30,9 +30,9 @@ def fresh(browser, tmp_path):
 
 
 def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
-    page, frames = fresh.open("/ops/system"), []
+    page, frames = fresh.open("/ops/setup"), []
     page.on("websocket", lambda socket: socket.on("framereceived", lambda frame: frames.append(str(frame))))
-    page.goto(page.url.removesuffix("/").removesuffix("/system") + "/setup")
+    page.reload()
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     expect(page.locator("#setup-progress")).to_have_text("0 of 5 steps are done.")
 

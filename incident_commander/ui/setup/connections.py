@@ -17,6 +17,9 @@ from .state import SetupState
 _VIEW = SetupState.view
 _SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
 _PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHEUS_TOKEN=...  if it needs one"
+_REACHABLE = """IC_HOST=0.0.0.0
+IC_PUBLIC_URL=http://YOUR_HOST:8000
+IC_ALERT_SECRETS='{"alertmanager": "YOUR_SECRET"}'  # 20 characters or more"""
 _OTHER_SOURCES = """IC_LOKI_URL=http://loki:3100
 IC_OPENSEARCH_URL=https://opensearch:9200
 IC_TEMPO_URL=http://tempo:3200
@@ -28,10 +31,14 @@ IC_DATADOG_APP_KEY=..."""
 def alerts() -> rx.Component:
     """Where to send alerts."""
     secret = rx.el.p("Replace ", rx.el.code(snippets.SECRET), " with one of the secrets in IC_ALERT_SECRETS.")
-    local = rx.el.p(
-        "This address works only on this machine. If Alertmanager runs elsewhere or in a container, set IC_HOST to "
-        "0.0.0.0 and IC_PUBLIC_URL to an address that it can reach, and restart.",
-        class_name="muted",
+    local = expandable(
+        "Alertmanager runs on another machine or in a container",
+        rx.el.p(
+            "The address above works only on this machine. Add this to ",
+            rx.el.code(".env"),
+            " with your own address and secret, restart, and copy the configuration again.",
+        ),
+        command(_REACHABLE, label="Variables that let other machines send alerts"),
     )
     endpoints = (
         rx.el.li(f"For {each.takes}:", command(SetupState.origin, each.path, label=f"Address for {each.takes}"))
@@ -43,10 +50,10 @@ def alerts() -> rx.Component:
         rx.el.p("Merge this into ", rx.el.code("alertmanager.yml"), " and reload Alertmanager."),
         command(SetupState.alertmanager, label="Configuration for alertmanager.yml"),
         rx.cond(_VIEW.alerts_need_secret, secret),
-        rx.cond(SetupState.is_local, local),
         trial("alerts", "Send a test alert"),
         result("alerts"),
         rx.el.div(
+            rx.cond(SetupState.is_local, local),
             expandable(
                 "Send an alert through Alertmanager",
                 rx.el.p("This tests the whole path. It also reaches your other receivers, and ends after 5 minutes."),

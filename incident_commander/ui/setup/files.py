@@ -26,7 +26,7 @@ def infrastructure() -> rx.Component:
                 _variables("IC_KUBERNETES_FILE=clusters.toml", "Variable for Kubernetes"),
                 rx.el.p("Then grant the roles that it needs in the cluster."),
                 command(SetupState.program, " doctor --kubernetes | kubectl apply -f -", label="Command for the roles"),
-                open=True,
+                open=SetupState.view.infrastructure.state == "todo",
             ),
             expandable(
                 "AWS",
@@ -47,12 +47,14 @@ def actions() -> rx.Component:
     return step(
         "actions",
         "A policy says which fixes may run. Start with one that asks a person before every action.",
-        rx.el.p("Save this as ", rx.el.code("policy.toml"), "."),
-        command(ask_first_policy().strip(), label="Content of policy.toml"),
-        _variables("IC_POLICY_FILE=policy.toml", "Variable for the policy"),
-        trial("actions", "Test the policy", service),
-        result("actions"),
         rx.el.div(
+            expandable(
+                "A policy that always asks",
+                rx.el.p("Save this as ", rx.el.code("policy.toml"), "."),
+                command(ask_first_policy().strip(), label="Content of policy.toml"),
+                _variables("IC_POLICY_FILE=policy.toml", "Variable for the policy"),
+                open=SetupState.view.actions.state == "todo",
+            ),
             expandable(
                 "Generate starter files for my services",
                 rx.el.p("This writes the policy, routes and a topology for the services in your metrics."),
@@ -65,6 +67,8 @@ def actions() -> rx.Component:
                 _variables(_SLACK, "Variables for Slack"),
             ),
         ),
+        trial("actions", "Test the policy", service),
+        result("actions"),
     )
 
 

@@ -189,7 +189,8 @@ def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> Outcome:
     if not rows:
         raise ValueError(if_empty)
     passed = sum(row.state == "ok" for row in rows)
-    return Outcome(summary=f"{passed} of {text.counted(len(rows), 'test')} passed.", rows=rows)
+    of_one = "The test passed." if passed else "The test failed."
+    return Outcome(summary=of_one if len(rows) == 1 else f"{passed} of {len(rows)} tests passed.", rows=rows)
 
 
 async def _decisions(setup: Setup, service: str) -> Outcome:
