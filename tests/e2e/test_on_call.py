@@ -42,7 +42,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     page.keyboard.press("Enter")
     expect(page).to_have_url(f"{server.url}/ops?q={name.upper()}")
     expect(page.locator("#incidents li")).to_have_count(1)
-    expect(page).to_have_title(re.compile(r"^\(\d+\) Incidents"))
+    expect(page).to_have_title(re.compile(r"^\(\d+\) Operations"))
     press(page, "Acknowledge")
     page.locator("[data-group=taken]").get_by_role("link").click()
     state = page.locator("#incident .status")

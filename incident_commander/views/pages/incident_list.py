@@ -164,7 +164,8 @@ async def _practice(unit: Unit, filters: Filters, moment: Moment) -> _Section:
 
 
 def _practice_row(incident: Incident, opened_at: datetime) -> IncidentRow:
-    row = incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else "working")
+    waiting: Group = "needs_you" if incident.status == "escalated" else "working"
+    row = incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else waiting)
     return row.updated({"group": "practice", "when": f"Started {opened_at:%d %b %H:%M} UTC"})
 
 
