@@ -33,7 +33,8 @@ from .attention import News, newest_news
 from .demo import demo_views
 from .incident import tab_view, top_view
 from .incident_data import IncidentData
-from .incident_list import IncidentRow, incident_list, incident_rows
+from .incident_list import incident_list
+from .incident_row import IncidentRow, incident_rows
 from .postmortem import postmortem_view
 from .results import period_tab
 

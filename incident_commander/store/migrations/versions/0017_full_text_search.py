@@ -58,7 +58,7 @@ def _rewrite_titles(normalised: Callable[[str], str]) -> None:
                 op.execute(sa.update(_INCIDENTS).where(_INCIDENTS.c.id == row["id"]).values(words=words))
 
 
-def _batches(query: sa.Select) -> Iterator[list[sa.RowMapping]]:
+def _batches(query: sa.Select[*tuple[object, ...]]) -> Iterator[list[sa.RowMapping]]:
     """The rows of a query, in the order of its first column."""
     key = query.selected_columns[0]
     rest = query = query.order_by(key).limit(_ROWS_AT_ONCE)
