@@ -77,7 +77,7 @@ def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
     expect(other.locator("#saved")).to_be_visible()
     before = other.locator(".demo-eyebrow").inner_text()
     incidents = at_rest(server)
-    expect(ops.locator("main")).to_contain_text("MTTR")
+    expect(ops.locator("#figures")).to_contain_text("Real incidents")
     figures = ops.locator("main").inner_text()
     mine = viewer.open("/demo")
     run(mine)
