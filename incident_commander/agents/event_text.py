@@ -333,7 +333,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             ours, human = payload.get("ours_usd"), payload.get("human_usd")
             if not isinstance(ours, int | float) or not isinstance(human, int | float):
                 return EventText("Customer cost compared")
-            costs = f"{text.usd(ours)} with the agents, {text.usd(human)} with a simulated engineer"
+            costs = f"{text.whole_usd(ours)} with the agents, {text.whole_usd(human)} with a simulated engineer"
             return EventText("Simulated cost compared", costs)
         case "impact.assessed":
             return _quiet("Impact assessed")

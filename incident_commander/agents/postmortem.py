@@ -281,7 +281,9 @@ def _action(action: Action) -> str:
 
 
 def _sentence(words: str, longest: int) -> str:
-    """External text with a full stop."""
+    """External text with a full stop. A long one ends after its last sentence that fits."""
+    if len(words) > longest:
+        words = words[:longest].rpartition(". ")[0] or words
     return text.full_stop(plain(words, longest))
 
 

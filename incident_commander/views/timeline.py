@@ -60,7 +60,7 @@ def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     summaries = {run[-1].sequence: _alerts_row(run) for run in alerts}
     summaries |= {run[-1].sequence: _repeats_row(run) for run in repeats}
     rows: list[TimelineRow] = []
-    for age, event in enumerate(reversed(record.events)):
+    for age, event in enumerate(reversed(_by_time(record))):
         has_room = len(rows) < 2 * MOST_ROWS
         if has_room and event.sequence in summaries:
             rows.append(summaries[event.sequence])
@@ -88,6 +88,17 @@ def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
         detail=detail,
         tone=tone,
     )
+
+
+def _by_time(record: IncidentRecord) -> list[Event]:
+    """The events by their time. A stage writes its events when it ends, so the ledger's order can differ.
+
+    An event on another clock than the incident's stays after the event before it.
+    """
+    times, at = {}, record.incident.opened_at
+    for event in record.events:
+        times[event.sequence] = at = event.occurred_at if event.clock == record.incident.clock else at
+    return sorted(record.events, key=lambda event: times[event.sequence])
 
 
 def _actor(actor: str) -> str:
