@@ -115,7 +115,7 @@ def cause_words(hypothesis: Hypothesis) -> str:
 
 def fault_words(fault: FaultKind, service: str) -> str:
     """The same as `cause_words`, for a cause that is not a hypothesis."""
-    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ").removeprefix("the ")
+    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ")
 
 
 def cause_title(fault: FaultKind, service: str) -> str:

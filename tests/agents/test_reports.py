@@ -185,7 +185,7 @@ def stolen() -> Ledger:
 
 def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address() -> None:
     body = draft_update("diagnosed", incident(), stolen().events).body
-    assert body.startswith("Root cause likely: theft of the credentials of checkout (95%).")
+    assert body.startswith("Root cause likely: credential theft at checkout (95%).")
     assert "The diagnosis is based on logs." in body
     assert "Do not publish" in body
     assert "203.0.113.9" not in body

@@ -32,6 +32,7 @@ from incident_commander.views.ops import OpsView
 from incident_commander.views.pages.address import TABS
 from incident_commander.views.pages.incident import tab_view, top_view
 from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.views.results import TrendRow
 from tests.api.used import asked_for, called, reported
 
 BEGAN = datetime(2026, 1, 2, 14, 0, tzinfo=UTC)
@@ -295,7 +296,7 @@ def view(until: int = len(TOLD), shown: Incident | None = None) -> OpsView:
     subject = shown or incident()
     board = OpsView(
         agents=tuple(agent_row(name, [RUN] if until else []) for name in AGENTS),
-        figures=tuple(map(figure_row, FIGURES)),
+        figures=tuple(TrendRow(**dict(figure_row(each)), key=each.name) for each in FIGURES),
         health=HEALTH,
         ai=ai_view(AiState(configured({"ai": "aws"}), (), reported(Call(called())), asked_for(subject.id))),
     )
