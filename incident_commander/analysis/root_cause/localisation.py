@@ -12,6 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from ...domain.telemetry import FloatArray
+from ...domain.texts.wording import number
 from ..anomalies.departure import QUIET, Departure, departure_of
 from .blame import Calls, blame_of, callees_seen, reached_from
 from .excess_errors import Baseline, CallMetrics, Excess, Harm, baselines_of, course_of, excess_of
@@ -208,7 +209,7 @@ def _suspect(
         what = "latency" if metrics.harm == "latency" else "error rate"
         in_step = f" in step with {target}" if node != target else ""
         said.append(f"The {what} of {node} rose from {was} to {became}{in_step}.")
-        coin = f"{added:.3g} s" if metrics.harm == "latency" else f"{added:.3g} failed requests"
+        coin = f"{number(added)} s" if metrics.harm == "latency" else f"{number(added)} failed requests"
         at_target = amount[target]
         if node != target and at_target > 0.0:
             said.append(f"That added {coin} in total, which is {added / at_target:.0%} of the increase at {target}.")
@@ -219,4 +220,4 @@ def _suspect(
 
 
 def _worded(harm: Harm, value: float) -> str:
-    return f"{1000 * value:.3g} ms" if harm == "latency" else f"{value * 100:.3g}%"
+    return f"{number(1000 * value)} ms" if harm == "latency" else f"{value * 100:.3g}%"

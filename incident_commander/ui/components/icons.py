@@ -4,7 +4,7 @@ import reflex as rx
 from reflex_base.utils.imports import ImportDict
 
 
-class Typeface(rx.Fragment):
+class Typeface(rx.Fragment):  # type: ignore[misc]
     """Loads Inter for the page that contains it. A browser fetches only the alphabets that the page uses."""
 
     lib_dependencies: list[str] = ["@fontsource-variable/inter@5.3.2"]

@@ -88,7 +88,7 @@ class IncidentData:
         snapshot, source = seen.snapshot, seen.snapshot.provenance
         if source is not None and source.kind == "live":
             snapshot = snapshot.updated({"provenance": source.updated({"kind": "recorded"})})
-        counts = Counter(
+        counts = Counter[tuple[str, str, str]](
             (each.name, each.service or "", each.status) for each in latest_by_fingerprint(seen.alerts).values()
         )
         return cls(name, record, seen.alerts, snapshot, "over", counts=dict(counts))

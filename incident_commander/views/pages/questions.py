@@ -9,7 +9,7 @@ from ...agents.event_text import event_text, prediction_words
 from ...agents.updates import one_line
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
-from ...domain.base import Value
+from ...domain.base import ServiceName, Value
 from ...domain.texts import wording as text
 from ...response.ai_advisor import AiAdvisor
 from ..alerts import latest_by_fingerprint
@@ -137,7 +137,7 @@ def _health(question: str, data: IncidentData) -> str:
     if not _ABOUT_HEALTH.search(asked):
         return ""
     known = {*data.services, *(name for call in data.snapshot.calls for name in call)}
-    services = [name for name in sorted(known) if mentioned(asked, [name.lower()])]
+    services = [name for name in sorted(known) if mentioned(asked, [ServiceName(name.lower())])]
     kind = next((kind for kind, names in _KINDS.items() if names & _parts(asked)), None)
     if not services and kind is not None:
         alerted = {each.service for each in data.alerts if _KINDS[kind] & _parts(each.name)}
