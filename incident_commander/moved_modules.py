@@ -179,6 +179,7 @@ MOVED = {
     "ui.demo.telling": "ui.demo.narration",
     "ui.exhibits": "ui.recordings",
     "ui.operations": "views.operations",
+    "ui.ops.board": "ui.ops.silences",
 }
 """Earlier and current paths below the package. If a package moved, its modules are found in the new package."""
 
