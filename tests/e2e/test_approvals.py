@@ -58,7 +58,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     expect(page.locator("#ballots")).to_contain_text("Round 2")
     expect(page.locator("#action")).to_contain_text("Approved by Grace Hopper: it will grow further")
     expect(page.locator("#incident .head-marks .status")).to_have_text(
-        re.compile("Fixed|Handed to a person"), timeout=END_MS
+        re.compile("Resolved|Handed to a person"), timeout=END_MS
     )
     expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
     assert viewer.errors == []
