@@ -433,7 +433,9 @@ def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, .
 
 
 @lru_cache(maxsize=64)
-def _newest_by_kind(kinds: tuple[EventKind, ...], within: tuple[str, ...] | None) -> "CompoundSelect[EventKind, int, IncidentId]":
+def _newest_by_kind(
+    kinds: tuple[EventKind, ...], within: tuple[str, ...] | None
+) -> "CompoundSelect[EventKind, int, IncidentId]":
     query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence > bindparam("after"))
     if within is not None:
         own = col(IncidentRow.id) == _TABLE.c.incident_id, col(IncidentRow.practice_run).is_(None), of_services(within)
