@@ -70,7 +70,7 @@ class Authenticator:
             self._attempts.admit(client)
         if not hmac.compare_digest(shown, held):
             self._attempts.failed(client)
-            remedy = _FIND_IT if isinstance(self._token, KeptToken) else "use the server's value of IC_OPERATOR_TOKEN"
+            remedy = _FIND_IT if isinstance(self._token, KeptToken) else "use the token in IC_OPERATOR_TOKEN"
             raise Unauthenticated("token", "this is not the operator token", remedy)
         self._attempts.succeeded(client)
         return Operator(_name(name), shown)

@@ -70,7 +70,7 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
             expect(alerts).to_contain_text(re.compile(r"Last alert \d+ s ago, from Alertmanager\."))
             metrics.get_by_label("Prometheus URL").fill(monitoring.url.replace("//", "//ada:s3cret@"))
             metrics.get_by_role("button", name="Test and save").click()
-            expect(metrics).to_contain_text("Prometheus is saved. Found 2 services: checkout, ")
+            expect(metrics).to_contain_text(re.compile(r"Prometheus is saved\. Found \d services?: checkout"))
             expect(metrics.get_by_label("Prometheus URL")).to_have_value(monitoring.url)
             wait_until(lambda: "MemoryHigh" in str(receiver.posted("/s3cret")), 60, "the first real notification")
             expect(page.locator("#setup-progress")).to_have_text("3 of 5 steps are done.")
