@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
-from typing import cast, get_args
+from typing import get_args
 
 import structlog
 from pydantic import BaseModel, ConfigDict, ValidationError
@@ -195,7 +195,7 @@ class Ledger:
         """
         query = _newest_by_kind(tuple(kinds), None if within is None else tuple(within))
         rows = await self._session.execute(query, {"after": after})
-        return {cast(EventKind, kind): (sequence, IncidentId(incident)) for kind, sequence, incident in rows}
+        return {kind: (sequence, incident) for kind, sequence, incident in rows}
 
     async def after(self, sequence: int, limit: int) -> tuple[Event, ...]:
         """At most `limit` events after a sequence number, oldest first."""

@@ -38,9 +38,9 @@ _READ: tuple[EventKind, ...] = (
     *_LEADS, "stage.finished", "agent.ran", "round.opened", "plan.edited", "quorum.reached", "order.accepted",
     "checks.registered", "action.received", "rollback.received", "incident.opened",
 )  # fmt: skip
-_ENDINGS: tuple[EventKind, ...] = ("incident.status_changed", "postmortem.written", "outcome.remembered")
+_ENDINGS: tuple[EventKind, ...] = ("postmortem.written", "outcome.remembered")
 _CONTROLS: tuple[EventKind, ...] = ("fault.injected", "agent.quarantined", "agent.released", "agents.reset")
-_WATCHED = tuple(dict.fromkeys((*_READ, *_ENDINGS, *_CONTROLS, "incident.edited")))
+_WATCHED = tuple(dict.fromkeys((*_READ, *_ENDINGS, *_CONTROLS, "incident.edited", "incident.status_changed")))
 
 
 class Dashboard:
@@ -70,11 +70,11 @@ class Dashboard:
                 seen = await unit.milestones.newest()
                 news = await unit.ledger.newest_by_kind(_WATCHED, self._seen, self._within)
                 self._newest |= news
+                self._totals_outdated |= await self._changes_totals(unit, news)
                 if news or refresh:
                     await self._follow(unit, {incident for _, incident in news.values()}, refresh)
             if news or refresh:
                 self._work = await self._read_work()
-            self._totals_outdated |= not news.keys().isdisjoint(_ENDINGS)
             if refresh or (self._totals_outdated and time.monotonic() >= self._totals_rest_until):
                 began = time.monotonic()
                 self._totals, self._totals_outdated = await self._read_totals(), False
@@ -82,6 +82,14 @@ class Dashboard:
                 self._refresh_at = began + REFRESH_SECONDS if refresh else self._refresh_at
             self._seen = seen
             return self._work | self._totals
+
+    async def _changes_totals(self, unit: Unit, news: dict[EventKind, tuple[int, IncidentId]]) -> bool:
+        """Whether an incident has ended, or the first real one may have been opened."""
+        if not news.keys().isdisjoint(_ENDINGS) or ("incident.opened" in news and self._totals.only_practice):
+            return True
+        changed = news.get("incident.status_changed")
+        incident = await unit.incidents.find(changed[1]) if changed else None
+        return incident is not None and incident.ended_at is not None
 
     async def _follow(self, unit: Unit, changed: set[IncidentId], refresh: bool) -> None:
         """Bring the records of the shown incidents up to date, and order them newest first."""
