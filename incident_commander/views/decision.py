@@ -7,6 +7,7 @@ from typing import Literal
 from ..actions.catalogue import load_catalogue
 from ..agents.event_text import ENDED_WORDS
 from ..agents.plan_reason import plan_reason
+from ..consensus.certificate import supporters
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from ..domain.base import Digest, Value
 from ..domain.event import Event, Update
@@ -309,7 +310,7 @@ def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
     return {
         "certificate": certificate.plan_digest,
         "certificate_text": (
-            f"{len(certificate.ballots)} of {certificate.rule.n} agents signed it at "
+            f"{len(supporters(certificate))} of {certificate.rule.n} agents signed it at "
             f"{text.moment_in(incident, certificate.issued_at)}; {certificate.rule.required} were needed."
         ),
     }

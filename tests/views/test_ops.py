@@ -94,7 +94,7 @@ def test_the_action_stands_with_its_certificate_and_policy() -> None:
     assert (action.state, action.state_text) == ("applied", "Carried out")
     assert action.text == "Raise the connection pool of orders-db (size 80)"
     assert action.certificate == story.RAISE_POOL.digest
-    assert action.certificate_text.startswith("5 of 5 agents signed it at")
+    assert action.certificate_text.startswith("4 of 5 agents signed it at")
     assert action.policy == "Reversible."
 
 

@@ -18,6 +18,8 @@ from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, incid
 __all__ = ["ENDINGS", "GroupRow", "IncidentRow", "ListView", "Listed", "SectionRow", "incident_list", "incident_row"]
 
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
+OF_CALM_GROUP = 4
+"""Of low and resolved incidents on the dashboard, where on a phone the agents come after the list."""
 PRACTICE_ROWS, PRACTICE_LISTED_FOR = 3, timedelta(hours=1)
 """How many practice incidents /ops lists, and for how long after it opened an ended one stays there."""
 _FILTERS = {
@@ -108,7 +110,8 @@ async def incident_list(unit: Unit, address: Address, moment: Moment) -> Listed:
     for group in GROUPS:
         found[group] = []
         if counts[group] and only in ("", group):
-            found[group] = await unit.incident_list.page(filters, moment, group, sorting, size, (page - 1) * size)
+            most = OF_CALM_GROUP if address.href == PATHS["list"] and group in ("low", "over") else size
+            found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.changed(status=group).href
         groups.append(GroupRow(name=group, label=label, total=counts[group], href=href))
         rows = await incident_rows(unit, found[group], group)

@@ -67,7 +67,7 @@ async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
     assert [group.total for group in groups] == [2, 1, 1, 1, 1, 30]
     assert [(each.label, each.total, each.shown) for each in sections] == [
         ("Needs you", 2, 2), ("Acknowledged", 1, 1), ("Agents at work", 1, 1), ("Low severity", 1, 1),
-        ("Silenced", 1, 1), ("Resolved today", 1, 1), ("Resolved earlier", 29, 9),
+        ("Silenced", 1, 1), ("Resolved today", 1, 1), ("Resolved earlier", 29, 3),
     ]  # fmt: skip
     assert [row.id for row in rows[:7]] == ["bad", "asks", "hers", "runs", "low", "snoozed", "old-0"]
     view, _, rows, _ = await listed(database, "status=over&page=99")
