@@ -43,7 +43,7 @@ async def health(
         events = newest[0].sequence if newest else 0
         notifying = await notifications.state()
         stored = HealthRow(name="database", state="ok", detail=shown_url(settings.resolved_database_url()))
-        ledger = HealthRow(name="ledger", state="ok", detail=f"It holds {counted(events, 'event')}.")
+        ledger = HealthRow(name="ledger", state="ok", detail=f"The ledger contains {counted(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:
         stored = HealthRow(name="database", state="down", detail=f"{type(error).__name__}: {error}"[:300])
         ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")
@@ -53,7 +53,7 @@ async def health(
         stored,
         ledger,
         *exports.values(),
-        HealthRow(name="analysis", state="ok", detail=f"It runs in {counted(analysts.processes, 'worker')}."),
+        HealthRow(name="analysis", state="ok", detail=f"Analysis runs in {counted(analysts.processes, 'worker')}."),
         *notifying,
         _slack(settings, asking),
         *telemetry_rows(sources.seen()),

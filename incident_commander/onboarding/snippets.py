@@ -19,7 +19,7 @@ CLUSTERS = """[clusters.prod]
 kubeconfig = "prod.kubeconfig"
 context = "prod"
 namespaces = ["shop"]  # Read these namespaces.
-act_in = ["shop"]      # Allow actions here. They are dry runs until you list them in live."""
+act_in = ["shop"]      # Allow actions here. They are dry runs until you add them to the "live" setting."""
 
 
 def alertmanager_config(origin: str, *, with_secret: bool) -> str:

@@ -16,7 +16,7 @@ LINES = 6
 STEP_WORDS: dict[Step, str] = {
     "start": "Starting a practice company",
     "company": "Simulating the time up to the first alert",
-    "detect": "Looking for abnormal signals",
+    "detect": "Looking for abnormal metrics",
     "diagnose": "Finding the cause",
     "predict": "Predicting what breaks next",
     "propose": "Proposing plans",

@@ -203,7 +203,7 @@ def _vote(
     elif judgement.choice == leading_plan:
         state, state_text = "for", "For the leading plan"
     else:
-        state, state_text = "other", "For another plan"
+        state, state_text = "other", "Not for the leading plan"
     choice = judgement.choice if judgement else None
     return VoteRow(
         voter=voter,
@@ -297,9 +297,7 @@ def action_view(record: IncidentRecord) -> ActionView:
         return view.model_copy(update={"state": "nothing", "state_text": "Handed to a person"})
     if chosen is not None:
         over = record.incident.ended_at is not None or record.incident.status == "escalated"
-        return view.model_copy(
-            update={"state": "waiting", "state_text": "Not carried out" if over else "Waiting to run"}
-        )
+        return view.model_copy(update={"state": "waiting", "state_text": "Not applied" if over else "Waiting to run"})
     return view
 
 
@@ -319,7 +317,7 @@ def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
 def _received(receipt: Receipt) -> dict[str, str]:
     return {
         "state": "applied" if receipt.applied else "unknown" if receipt.ended == "unknown" else "not_applied",
-        "state_text": "Carried out" if receipt.applied else text.sentence(ENDED_WORDS[receipt.ended]),
+        "state_text": "Applied" if receipt.applied else text.sentence(ENDED_WORDS[receipt.ended]),
         "text": text.action_text(receipt.action),
         "detail": current_wording(receipt.detail),
         "at": text.clock_time(receipt.received_at),

@@ -236,8 +236,8 @@ def _history(changes: Sequence[TrustChange]) -> tuple[TrustChangeRow, ...]:
 def _progress(row: TrustRow) -> str:
     """What it takes to reach the next level."""
     if TRUST_LEVELS.index(row.level) >= TRUST_LEVELS.index(row.highest):
-        return "The policy decides" if row.level == "auto" else "Always asks"
+        return "The policy decides" if row.level == "auto" else "Always needs approval"
     missing = max(1, row.needed - row.agreements)
     if row.level == "approve":
-        return f"{text.counted(missing, 'more approval')} until automatic"
-    return f"{text.counted(missing, 'more confirmation')} until the next level"
+        return f"Automatic after {text.counted(missing, 'more approval')}"
+    return f"Next level after {text.counted(missing, 'more confirmation')}"

@@ -33,7 +33,7 @@ def press(page: Page, *buttons: str) -> Locator:
 
 def start_for_a_person(page: Page, scenario: str, seed: int) -> str:
     """Start a practice run whose approvals a person answers; returns the run's id."""
-    page.locator("#practice").get_by_label("I answer the approval requests").check()
+    page.locator("#practice").get_by_label("Ask me to approve actions").check()
     return start_scenario(page, scenario, seed)
 
 

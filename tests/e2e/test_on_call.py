@@ -186,7 +186,7 @@ def test_the_browser_notifies_of_a_new_incident_while_the_tab_is_in_the_backgrou
             constructor(...given) { super(...given); shown.push(this.title); }
         };
     }""")
-    press(page, "Notify me here")
+    press(page, "Notify me in this browser")
     expect(page.locator("#news")).to_contain_text("This browser notifies you")
     page.wait_for_function("name => shown.some(title => title.includes(name))", arg=opened(server)[1])
 

@@ -12,7 +12,7 @@ from tests.telemetry.json_server import Reply, json_server
 
 def test_without_a_routes_file_the_page_shows_an_example(viewer):
     page = viewer.open("/ops/on-call")
-    expect(page.locator("#example")).to_contain_text("IC_NOTIFY_FILE=notify.toml")
+    expect(page.locator("#example")).to_contain_text("IC_NOTIFY_FILE=routes.toml")
     assert viewer.errors == []
 
 

@@ -40,7 +40,7 @@ def test_every_recording_is_listed_and_one_is_shown_with_its_label(viewer: Viewe
     expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
     label = page.locator("#label")
     expect(label).to_contain_text("simulated practice company")
-    expect(label).to_contain_text("No language model was asked")
+    expect(label).to_contain_text("No language model was used")
     expect(label).to_contain_text(re.compile(r"recorded.*Case \d+"))
     expect(page.locator(".findings h2")).to_have_text(["Root cause", "Decision", "Outcome"])
     expect(page.locator(".findings")).to_contain_text("times more likely")
@@ -80,7 +80,7 @@ def test_the_reasoning_names_every_stage_and_what_produced_it(viewer: Viewer) ->
     step = page.locator("#step-diagnose")
     expect(step.locator(".claim")).to_have_count(len(RECORD.diagnosis.hypotheses if RECORD.diagnosis else ()))
     expect(step.locator(".claim").first).to_contain_text(CAUSE.service)
-    expect(step.locator(".producer").last).to_contain_text("No language model asked")
+    expect(step.locator(".producer").last).to_contain_text("No language model used")
 
 
 def test_evidence_opens_on_demand_with_weights_and_provenance(viewer: Viewer) -> None:
@@ -114,7 +114,7 @@ def test_the_decision_shows_every_plan_with_every_voters_score_and_why_not(viewe
     expect(page.locator(".alternatives > li[data-chosen=true]")).to_have_count(1)
     expect(page.locator(".alternatives > li[data-chosen=false]").first).to_contain_text("agents voted for it")
     expect(page.locator(".ballot")).to_have_count(5)
-    expect(page.locator("#carried-out")).to_contain_text("Carried out")
+    expect(page.locator("#carried-out")).to_contain_text("Applied")
 
 
 def test_verifying_passes_and_the_tampered_one_fails_with_its_reason(viewer: Viewer) -> None:

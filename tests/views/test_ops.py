@@ -91,7 +91,7 @@ def test_a_ballot_that_was_not_counted_is_shown_as_such_with_the_reason() -> Non
 
 def test_the_action_stands_with_its_certificate_and_policy() -> None:
     action = story.view().action
-    assert (action.state, action.state_text) == ("applied", "Carried out")
+    assert (action.state, action.state_text) == ("applied", "Applied")
     assert action.text == "Raise the connection pool of orders-db (size 80)"
     assert action.certificate == story.RAISE_POOL.digest
     assert action.certificate_text.startswith("4 of 5 agents signed it at")

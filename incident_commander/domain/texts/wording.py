@@ -20,10 +20,10 @@ _ACTION_VERBS: dict[str, str] = {
 }
 _ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
 AGENT_WORK = {
-    "detection": "Finds abnormal signals",
+    "detection": "Finds abnormal metrics",
     "diagnosis": "Ranks root causes by evidence",
     "prediction": "Predicts what breaks next, and when",
-    "resolution": "Proposes fixes from the list of allowed actions",
+    "resolution": "Proposes fixes from a catalogue of actions",
     "communication": "Notifies people and writes the postmortem",
     "verification": "Defines checks before an action and evaluates them after it",
 }

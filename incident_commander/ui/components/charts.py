@@ -85,7 +85,7 @@ def chart(view: ChartView, at: float = 1.0, legend: rx.Component | None = None) 
             class_name="chart-frame",
         ),
         rx.el.details(
-            rx.el.summary("The same as a table"),
+            rx.el.summary("Show as a table"),
             rx.el.div(
                 table([rx.el.th(view.axis, scope="col"), rx.foreach(view.curves, _column)], view.rows, _table_row),
                 class_name="table",

@@ -29,7 +29,9 @@ def dashboard() -> rx.Component:
 def dashboard_buttons() -> rx.Component:
     """The buttons next to the page's title."""
     return rx.el.div(
-        rx.el.button(icon("bell"), "Notify me here", type="button", class_name="quiet-button", data_notify=""),
+        rx.el.button(
+            icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
+        ),
         rx.cond(LiveState.only_practice, _connect()),
         rx.cond(LiveState.tiles, demo_button("secondary")),
         class_name="buttons",
@@ -42,12 +44,12 @@ def _first_choices() -> rx.Component:
         _choice(
             "play",
             "See the agents work",
-            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. It notifies nobody.",
+            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
             demo_button("primary"),
         ),
         _choice(
             "plug",
-            "Bring your own incidents",
+            "Use your own alerts",
             "Send alerts from Alertmanager, Prometheus, CloudWatch or Grafana. Related alerts become one incident.",
             _connect(),
         ),

@@ -61,7 +61,7 @@ def _health() -> rx.Component:
     return rx.el.li(
         rx.el.header(rx.el.h2(rx.el.a(icon("heart-pulse"), "System health", href=PATHS["system"]))),
         rx.el.dl(rx.foreach(LiveState.health_summary.groups, _group)),
-        rx.el.a("Open the set-up checklist", icon("arrow-right"), href="/ops/setup"),
+        rx.el.a("Open the setup checklist", icon("arrow-right"), href="/ops/setup"),
         class_name="panel tile",
         data_tile="health",
     )

@@ -160,7 +160,7 @@ def _came_out(outcome: PredictionOutcome | None, happened_here: bool) -> str:
     if outcome.outcome == "miss":
         return "This did not happen in time, even without a response."
     if happened_here:
-        return "This happened both with and without a response."
+        return "This happened whether or not the agents responded."
     return "This happened without a response, and was prevented here."
 
 

@@ -163,7 +163,7 @@ def predictions() -> rx.Component:
             empty("The agents made no prediction in this run."),
         ),
         name="demo-predictions",
-        aside=provenance("simulated", "checked against a run without a response"),
+        aside=provenance("simulated", "checked against a simulation in which nobody responds"),
     )
 
 

@@ -37,7 +37,7 @@ def applied() -> rx.Component:
             rx.el.section(
                 rx.el.h1("From alert to verified fix"),
                 rx.el.p(
-                    "Incident Commander is an open incident response system. Its agents find the root cause of an "
+                    "Incident Commander is an open system for incident response. Its agents find the root cause of an "
                     "outage, agree on a fix, apply it and check that it worked. When they are not sure, they page you.",
                     class_name="lead",
                 ),
@@ -46,7 +46,7 @@ def applied() -> rx.Component:
                     rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
                     class_name="ways",
                 ),
-                rx.el.p("The demo is simulated and takes about a minute. It notifies nobody.", class_name="muted"),
+                rx.el.p("The demo is simulated and takes about a minute. Nobody is notified.", class_name="muted"),
                 class_name="hero",
             ),
             rx.el.nav(*(_dashboard(*each) for each in _DASHBOARDS), class_name="dashboards", aria_label="Dashboards"),

@@ -75,11 +75,11 @@ def _without_file() -> rx.Component:
     return _example(
         "Set up who is on call",
         rx.el.p(
-            "There is no routes file yet, so there are no people or schedules. Save this example as ",
-            rx.el.code("notify.toml"),
+            "No people or schedules are set up yet. Save this example as ",
+            rx.el.code("routes.toml"),
             " with your own people, set ",
-            rx.el.code("IC_NOTIFY_FILE=notify.toml"),
-            " and restart the server. To notify a shared channel such as Slack, you need no file: ",
+            rx.el.code("IC_NOTIFY_FILE=routes.toml"),
+            " and restart the server. To notify only a shared channel such as Slack, ",
             rx.el.a("add it in Setup", href=_SETUP),
             ".",
         ),

@@ -21,7 +21,7 @@ def firing() -> rx.Component:
     """What the firing alerts say."""
     shown, rules = LiveState.firing, by_row(LiveState.rules)
     count = rx.Var.create(LiveState.rules).length()
-    rest = expandable(f"Show the other rules ({count - _UNFOLDED})", rows(rules[_UNFOLDED:], _rule))
+    rest = expandable(f"Show more alert rules ({count - _UNFOLDED})", rows(rules[_UNFOLDED:], _rule))
     return rx.cond(
         LiveState.rules,
         panel(

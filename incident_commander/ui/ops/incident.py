@@ -45,7 +45,7 @@ def hypotheses() -> rx.Component:
         rx.cond(
             LiveState.hypotheses,
             rx.el.p(
-                "The remaining probability is that nothing is wrong, or that the cause is not in the data.",
+                "It is also possible that nothing is wrong, or that the data does not show the cause.",
                 class_name="row-meta",
             ),
         ),

@@ -114,7 +114,7 @@ def _tab() -> rx.Component:
         ),
         "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
         "postmortem": (
-            "What do we learn from it?",
+            "What can we learn from this incident?",
             rx.el.div(
                 review.postmortem(),
                 rx.el.div(review.action_items(), review.versions(), class_name="column"),

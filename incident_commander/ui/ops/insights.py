@@ -17,7 +17,7 @@ def insights() -> rx.Component:
         rx.cond(
             LiveState.insights.rows,
             rx.el.div(rx.foreach(LiveState.insights.rows, insight)),
-            empty("No AI service was asked about this incident."),
+            empty("No AI service was used for this incident."),
         ),
     )
 

@@ -64,7 +64,7 @@ def _world(view: MemoryView) -> rx.Component:
             ),
             _part(
                 "Calibration over time",
-                "The confidence of diagnoses next to how often they were right. The baseline is a constant guess.",
+                "How confident diagnoses were, and how often they were right. The baseline always guesses the same.",
                 view.calibration,
                 table(
                     ("Incidents", "Confidence", "Right", "Brier", "Baseline"),

@@ -120,7 +120,7 @@ def _topology() -> rx.Component:
                 graph.hidden > 0, rx.el.p(graph.hidden, " more affected services are not shown.", class_name="muted")
             ),
             name="topology",
-            aside=rx.el.span("Callers come first", class_name="muted"),
+            aside=rx.el.span("Each service is listed before its dependencies", class_name="muted"),
         ),
     )
 

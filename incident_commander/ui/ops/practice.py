@@ -25,7 +25,7 @@ def scenario_form() -> rx.Component:
             rx.el.p("The same scenario and case number always give the same incident.", class_name="muted"),
             rx.el.label(
                 rx.el.input(type="checkbox", name="approver", value="person"),
-                rx.el.span("I answer the approval requests"),
+                rx.el.span("Ask me to approve actions"),
                 class_name="tick",
             ),
             rx.el.button(

@@ -71,7 +71,7 @@ def action_items() -> rx.Component:
         rows(
             LiveState.action_items,
             _item,
-            empty("There are no action items. They are listed here once the incident has ended."),
+            empty("The postmortem's open action items are listed here after the incident ends."),
         ),
         rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
         name="action-items",

@@ -148,7 +148,7 @@ def notifications() -> rx.Component:
             key=SetupState.saves,
         ),
         rx.el.p(
-            "The URL is stored encrypted and never shown again. A new channel is also notified of open incidents.",
+            "The URL is stored encrypted and never shown again. The channel is also notified of open incidents.",
             class_name="muted",
         ),
         rx.el.div(button("Test and save", "save notifications", rx.cond(is_next, "primary", "secondary"))),
@@ -174,7 +174,7 @@ def notifications() -> rx.Component:
             rx.el.p(
                 "For a webhook without TLS, write json:// instead of jsons://. ",
                 rx.el.a("Apprise's list", href="https://appriseit.com/services/", target="_blank", rel="noreferrer"),
-                " has more than 100 other services. To page people in turn, set up ",
+                " has more than 100 other services. To page people on a rotation, set up ",
                 rx.el.a("on-call schedules", href="/ops/on-call"),
                 ".",
             ),

@@ -21,10 +21,10 @@ def infrastructure() -> rx.Component:
         rx.el.div(
             expandable(
                 "Kubernetes",
-                rx.el.p("Save this as ", rx.el.code("clusters.toml"), " with your own names."),
+                rx.el.p("Save this as ", rx.el.code("clusters.toml"), ", and replace the example names with yours."),
                 command(snippets.CLUSTERS, label="Content of clusters.toml"),
                 _variables("IC_KUBERNETES_FILE=clusters.toml", "Variable for Kubernetes"),
-                rx.el.p("Then grant the roles that it needs in the cluster."),
+                rx.el.p("Then give Incident Commander the roles that it needs in the cluster."),
                 command(SetupState.program, " doctor --kubernetes | kubectl apply -f -", label="Command for the roles"),
                 open=SetupState.view.infrastructure.state == "todo",
             ),
@@ -76,8 +76,8 @@ def ai() -> rx.Component:
     """How to switch on the AI services."""
     return step(
         "ai",
-        "Amazon Bedrock, Nova and Q Business add explanations and similar incidents. AWS charges for each call, "
-        "including those of the test.",
+        "Amazon Bedrock, Nova and Q Business explain incidents and find similar ones. AWS charges for each call, "
+        "including test calls.",
         _variables("IC_AI=aws\nIC_AI_REGION=us-east-1\nIC_AI_BUDGET_DAY_USD=10", "Variables for the AI services"),
         rx.el.p("This prints the IAM policy that the server's AWS credentials need."),
         command(SetupState.program, " doctor --iam", label="Command that prints the IAM policy for the AI services"),

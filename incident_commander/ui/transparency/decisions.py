@@ -64,7 +64,7 @@ def _score(cell: ScoreCell) -> rx.Component:
         rx.el.span(cell.voter, class_name="score-voter"),
         rx.el.span(class_name="score-bar", style={"--share": f"{cell.score}"}, aria_hidden="true"),
         rx.el.span(cell.text, class_name="score-figure"),
-        rx.cond(cell.choice, rx.el.span("its vote", class_name="score-vote")),
+        rx.cond(cell.choice, rx.el.span("voted for this", class_name="score-vote")),
         data_choice=cell.choice,
     )
 

@@ -53,7 +53,7 @@ def _step(row: StepRow) -> rx.Component:
                     row.more, expandable(row.more_text, rx.el.ul(rx.foreach(row.more, claim), class_name="claims"))
                 ),
                 produced_by(row.producer),
-                rx.cond(row.read != "", rx.el.p("It read ", row.read, ".", class_name="read")),
+                rx.cond(row.read != "", rx.el.p("Data read: ", row.read, ".", class_name="read")),
                 class_name="panel",
             ),
         ),

@@ -57,7 +57,7 @@ class AgentCard(Value):
     Attributes:
         finding: What it found or is doing; its job if there is neither.
         confidence: In the finding, as a percentage; empty if it is not known.
-        setup: The step of the set-up that the agent lacked; empty if none.
+        setup: The step of the setup that the agent lacked; empty if none.
         shown: Whether this is the card that a phone has room for: the one that works, or else the diagnosis.
         faulty: Whether a fault is injected into it for real incidents.
     """

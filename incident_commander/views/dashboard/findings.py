@@ -17,7 +17,7 @@ class Finding(NamedTuple):
     Attributes:
         confidence: In [0, 1]; None if the agent had nothing to go on.
         shortfall: In a word or two, why its work did not help; empty if it did.
-        setup: The step of the set-up that would change that; empty if none would.
+        setup: The step of the setup that would change that; empty if none would.
     """
 
     text: str

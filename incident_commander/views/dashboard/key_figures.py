@@ -18,7 +18,7 @@ LABELS = {
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
 """The name and the short definition of each figure, by the keys of business/figures.py."""
-_WITHOUT_DATA = {"prevented": "Measured only in practice"}
+_WITHOUT_DATA = {"prevented": "Measured only for practice incidents"}
 """Shorter than the figure's own note."""
 
 

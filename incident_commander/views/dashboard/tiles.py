@@ -90,7 +90,7 @@ def _q_business(work: AiWork) -> Tile:
 
 
 def _local_search(work: AiWork) -> Tile:
-    note = "Past incidents are searched instead."
+    note = "Past incidents are searched locally instead."
     practice, recalls = _real_first(work.recalls)
     if recalls:
         similar = Recalled.model_validate(recalls[0].payload).similar
@@ -144,7 +144,7 @@ def _memory(work: AiWork) -> Tile:
     aws, world, rows = _of_aws("memory", work, "Agent memory")
     tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
     if (learned := _learned(work)) is None:
-        return tile.updated({"note": "Ended incidents are stored here."})
+        return tile.updated({"note": "Incidents are stored here after they end."})
     worked = sum(each.proven for each in learned.patterns)
     tried = worked + sum(each.refuted for each in learned.patterns)
     stored = sum(row.calls - row.failed for row in rows if row.task == "remember")

@@ -69,7 +69,9 @@ def _firing(data: IncidentData) -> str:
         return ""
     worst = min(firing, key=lambda alert: SEVERITIES.index(alert.severity))
     said = text.full_stop(one_line(worst.annotations.get("summary", "").strip() or worst.name, 160))
-    return f"1 alert is firing: {said}" if count == 1 else f"{count:,} alerts are firing. The most severe: {said}"
+    return (
+        f"1 alert is firing: {said}" if count == 1 else f"{count:,} alerts are firing. The most severe one says: {said}"
+    )
 
 
 def _cause(data: IncidentData) -> str:

@@ -254,7 +254,7 @@ def _certificate(record: IncidentRecord) -> CertificateView:
         plan=text.plan_text(record.plan(certificate.plan_digest)),
         plan_digest=certificate.plan_digest,
         round=certificate.round,
-        rule=f"{rule.required} of {rule.n} agents must choose the same plan, so {rule.f} may be faulty.",
+        rule=f"{rule.required} of {rule.n} agents must choose the same plan. Up to {rule.f} can fail safely.",
         ballots=f"{len(certificate.ballots)} signed votes, including any for other plans",
         issued=f"{text.date_time(certificate.issued_at)} UTC",
     )

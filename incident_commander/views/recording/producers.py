@@ -37,7 +37,7 @@ def _row(producer: Producer) -> ProducerRow:
         actor=producer.actor,
         label=text.sentence(producer.actor),
         what=producer.what,
-        models=f"Asked {', '.join(producer.models)}" if producer.models else "No language model asked",
+        models=f"Asked {', '.join(producer.models)}" if producer.models else "No language model used",
         kind=producer.provenance.kind,
         source=producer.provenance.source,
     )

@@ -129,7 +129,7 @@ def _decision(record: IncidentRecord) -> Finding:
     return _finding(
         text.plan_text(plan),
         quorum_view(record, rule_of(record)).text,
-        f"Reason of the resolution agent: {own.reason}" if own and own.choice == plan.digest else "",
+        f"The resolution agent's reason: {own.reason}" if own and own.choice == plan.digest else "",
         event_text(permitted).title if permitted else "",
     )
 
@@ -164,4 +164,4 @@ def _judgement(recording: Recording) -> str:
 
 def _unasked(recording: Recording) -> str:
     asked = recording.record is not None and recording.record.counsel.usage
-    return "No AI service answered" if asked else "No language model was asked"
+    return "No AI service answered" if asked else "No language model was used"

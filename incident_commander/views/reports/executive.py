@@ -160,7 +160,7 @@ def _figures(rows: Mapping[str, TrendRow]) -> str:
 def _practice(count: int, rows: Mapping[str, TrendRow]) -> Iterator[str]:
     yield f"The figures above do not include {text.counted(count, 'simulated practice incident')}."
     if rows["mttr"].known:
-        yield f"In practice, the mean time to resolve was {rows['mttr'].text}."
+        yield f"For practice incidents, the mean time to resolve was {rows['mttr'].text}."
 
 
 def _budgets(budgets: Iterable[ErrorBudget]) -> str:

@@ -55,7 +55,7 @@ async def test_now_shows_what_the_alerts_say_and_the_labels_that_tell_them_apart
     down = alert("RabbitmqNodeDown", "shop", annotations={**said, "dashboard_url": "javascript:alert(1)"})
     pods = [alert("PodNotReady", "shop", "warning", job="kube", pod=f"shop-{n}") for n in range(2)]
     view = await page(team, await fire(team, *pods, down))
-    assert view.answers.firing == "3 alerts are firing. The most severe: No node runs."
+    assert view.answers.firing == "3 alerts are firing. The most severe one says: No node runs."
     assert (view.firing.title, view.firing.labels) == ("3 firing alerts", ("cluster=eu", "service=shop"))
     first, second = view.rules
     assert (first.summary, first.description) == ("No node runs.", "Requests fail.")

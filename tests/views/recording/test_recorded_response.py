@@ -34,7 +34,7 @@ def test_the_label_says_what_was_recorded_when_and_by_what() -> None:
     assert (head.name, head.scenario, head.seed) == ("one", "database_cascade", 7)
     assert head.recorded == "2026-01-03 15:00:00"
     assert head.versions == "incident-commander 0.1.0"
-    assert (head.unasked, head.services) == ("No language model was asked", ())
+    assert (head.unasked, head.services) == ("No language model was used", ())
     assert head.judgement == (
         'The simulation injected the fault "connection pool exhaustion" into orders-db. '
         "The agents identified it correctly. Their decision was right."
@@ -107,7 +107,7 @@ def test_without_a_quorum_nothing_is_chosen_and_the_reason_stands() -> None:
 def test_the_certificate_and_what_came_of_it_are_told_in_order() -> None:
     view = decisions_view(RECORDING)
     assert view.certificate.plan_digest == story.RAISE_POOL.digest
-    assert view.certificate.rule == "4 of 5 agents must choose the same plan, so 1 may be faulty."
+    assert view.certificate.rule == "4 of 5 agents must choose the same plan. Up to 1 can fail safely."
     kinds = [row.kind for row in view.course]
     assert kinds.index("checks.registered") < kinds.index("action.received") < kinds.index("check.judged")
     assert (view.action.state, view.checks[0].state) == ("applied", "met")
