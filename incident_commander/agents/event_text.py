@@ -236,7 +236,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             services = sorted({_string(anomaly, "service") for anomaly in anomalies})
             if not services:
                 return EventText("No abnormal metrics found")
-            return EventText(f"{text.counted(len(anomalies), 'abnormal metric')} found", f"In {', '.join(services)}")
+            return EventText(
+                f"{text.counted(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}"
+            )
         case "diagnosis.made":
             diagnosis = Diagnosis.model_validate(payload)
             cause = diagnosis.cause
@@ -463,8 +465,8 @@ def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
 
 
 def _check_judged(outcome: CheckOutcome) -> EventText:
-    noun, met, unmet = ("Guard", "held", "violated") if outcome.check.guard else ("Check", "passed", "failed")
-    ended = met if outcome.met else unmet if outcome.seen else "had no data"
+    noun = "Safety check" if outcome.check.guard else "Check"
+    ended = "passed" if outcome.met else "failed" if outcome.seen else "had no data"
     title = f"{noun} {ended}: {text.check_text(outcome.check)}"
     return EventText(title, tone="good") if outcome.met else EventText(title, outcome.reason, "bad")
 

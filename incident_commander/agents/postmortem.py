@@ -273,7 +273,7 @@ def _tasks(record: IncidentRecord) -> Iterator[str]:
     if question and (cause is not None or incident_times(record).handed_over_at):
         yield f"Answer: {plain(question, 200)}" if question.endswith("?") else _sentence(question, 200)
     if missing := _missing(diagnosis):
-        yield f"Give the agents full access to {missing}, so that they can use this data in the next incident."
+        yield f"Let the agents read {missing}, so that they can use this data in the next incident."
 
 
 def _action(action: Action) -> str:

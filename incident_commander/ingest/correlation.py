@@ -213,7 +213,7 @@ class _Weighing:
         if found is None or found.weight < ENOUGH:
             return None
         when = f"within {in_words(found.gap)} of" if found.gap >= timedelta(seconds=1) else "at the same time as"
-        reason = f"{found.words} It started {when} {found.tie.rules[-1]}."
+        reason = f"{found.words} This alert started {when} {found.tie.rules[-1]}."
         after_end = COMES_AND_GOES if self._alert.name in found.tie.rules else _NOT_OVER
         return Match(incident, reason, found.weight, None if found.tie.open else after_end)
 
@@ -344,7 +344,7 @@ def _closeness(gap: timedelta) -> float:
 
 def _shared(kind: Kind, tie: str) -> str:
     value = value_of(tie)
-    return f"{value!r} in their names" if kind == "word" else f"the {name_of(tie)} {value!r}"
+    return f"the word {value!r} in their names" if kind == "word" else f"the {name_of(tie)} {value!r}"
 
 
 def in_words(gap: timedelta) -> str:

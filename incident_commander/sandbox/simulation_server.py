@@ -142,7 +142,7 @@ class _Keeper:
             raise ActionFailed(str(refusal)) from refusal
         seconds = received.completed_at - received.received_at
         entry = await self._runs.receive(
-            self._run.id, key, action, now, applied=True, detail=f"Started (about {seconds:.0f} s)."
+            self._run.id, key, action, now, applied=True, detail=f"It takes about {seconds:.0f} s to complete."
         )
         self._world.replay(received)
         return self._receipt(entry)

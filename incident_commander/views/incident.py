@@ -2,10 +2,10 @@
 
 from typing import Literal
 
+from ..agents.event_text import stage_words
 from ..domain.base import Value
 from ..domain.incident import STAGES, Stage
 from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
 
 
 class StageRow(Value):
@@ -34,4 +34,4 @@ def _stage(record: IncidentRecord, stage: Stage, over: bool) -> StageRow:
     else:
         state = "skipped" if over else "pending"
     state_text = {"done": "done", "active": "in progress", "pending": "to come", "skipped": "not needed"}
-    return StageRow(name=stage, label=text.sentence(stage), state=state, state_text=state_text[state])
+    return StageRow(name=stage, label=stage_words(stage), state=state, state_text=state_text[state])

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from ..agents.event_text import cause_title
 from ..analysis.learning.track_record import Calibration, Pattern, Reliability
 from ..domain.base import Value
 from ..domain.memory import Cause, Memory, Proof, Tried
@@ -89,10 +90,10 @@ def _summary(learned: Learned) -> str:
     if learned.mode == "off":
         return "Memory is off: incidents are neither stored nor recalled (IC_MEMORY)."
     parts = [
-        f"{learned.incidents} remembered",
+        f"{text.counted(learned.incidents, 'incident')} in memory",
         f"{learned.known} with a known cause",
         f"{learned.corrected} corrected by a person",
-        f"{learned.forgotten} forgotten",
+        f"{learned.forgotten} removed",
     ]
     return ", ".join(parts) + "."
 
@@ -104,7 +105,9 @@ def _pattern(pattern: Pattern) -> PatternRow:
         answer=_answer(pattern.tried),
         count=pattern.count,
         acted=pattern.tried is not None,
-        success=f"worked in {pattern.proven} of {decided}" if decided else "unknown whether it worked",
+        success=f"worked in {pattern.proven} of {text.counted(decided, 'incident')}"
+        if decided
+        else "unknown whether it worked",
     )
 
 
@@ -141,8 +144,8 @@ def _incident(memory: Memory) -> MemoryRow:
 
 
 def cause_text(cause: Cause | None) -> str:
-    """Describe a cause, for example `Memory leak of orders`."""
-    return f"{text.sentence(cause.fault)} of {cause.service}" if cause else "Nothing was wrong, or nothing was found"
+    """Describe a cause, for example `Memory leak in orders`."""
+    return cause_title(cause.fault, cause.service) if cause else "Nothing was wrong, or nothing was found"
 
 
 def _answer(tried: Tried | None) -> str:

@@ -86,7 +86,7 @@ def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> 
     assert update.subject == "Fix in progress (practice): HighLatency search"
     assert "4 of 5 agents agree, 4 needed. Now running: Scale out search (factor 2" in update.body
     assert "To roll back: Scale out search (factor 0.5)." in update.body
-    assert "Checks: search latency p99 below" in update.body
+    assert "Checks: search latency p99 is below" in update.body
     assert "10.0% of customer requests failed" in update.body
     assert (update.delivered_to, update.failures) == ((), ())
 

@@ -43,7 +43,8 @@ async def test_what_fails_together_in_a_namespace_is_one_incident(bench: IntakeB
     assert await services(bench) == [{"tickets-db", "tickets-api", "tickets-web"}, {"billing-api"}]
     *_, event = await bench.events((await bench.incidents())[0])
     assert event.payload["reason"].startswith(  # type: ignore[union-attr]
-        "The alerts share the namespace 'tickets' and 'tickets' in their names. It started within 7 min of"
+        "The alerts share the namespace 'tickets' and the word 'tickets' in their names. "
+        "This alert started within 7 min of"
     )
 
 

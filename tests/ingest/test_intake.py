@@ -250,11 +250,14 @@ async def test_an_alert_that_begins_anew_while_a_person_has_its_incident_goes_on
 @pytest.mark.parametrize(
     ("second", "reason"),
     [
-        (alert("Slow", "checkout", starts_at=NOON + 2 * MINUTE), "same service, checkout. It started within 2 min of"),
+        (
+            alert("Slow", "checkout", starts_at=NOON + 2 * MINUTE),
+            "same service, checkout. This alert started within 2 min of",
+        ),
         (alert("Slow", "db", starts_at=NOON + timedelta(seconds=90)), "2 hops apart (db, payments, checkout)"),
         (
             alert("Slow", "edge", starts_at=NOON),
-            "1 hop apart (edge, checkout). It started at the same time as HighErrorRate.",
+            "1 hop apart (edge, checkout). This alert started at the same time as HighErrorRate.",
         ),
         (alert("Slow", None, node="n1", zone="z"), "An affected service runs on n1."),
     ],

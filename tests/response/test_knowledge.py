@@ -37,7 +37,7 @@ async def test_a_resolved_incident_is_an_article_with_cause_action_and_proof(hom
     assert plain(max(lead.evidence, key=lambda each: each.weight).what, 100).removesuffix("…") in found.text
     assert "Action applied: Restart" in found.text
     assert (
-        len(re.findall("- (Check passed|Guard held): ", found.text))
+        len(re.findall("- (Check passed|Safety check passed): ", found.text))
         == sum(outcome.met for outcome in record.check_outcomes)
         > 0
     )

@@ -57,7 +57,7 @@ async def test_a_guard_that_gets_worse_takes_the_action_back_at_once_and_is_told
         waited = requested.occurred_at - record.receipt.completed_at
         assert waited <= timedelta(seconds=300) < timedelta(seconds=PROMISE.deadline_seconds)
         shown = await titles(world)
-        assert any(each.startswith("Guard violated: gateway error ratio stays below 15%") for each in shown)
+        assert any(each.startswith("Safety check failed: gateway error ratio stays below 15%") for each in shown)
         assert not any(each.startswith("Check failed") for each in shown)
 
 
@@ -68,7 +68,7 @@ async def test_trouble_that_was_there_before_the_action_is_no_harm_done_by_it(tm
         assert record.incident.status == "resolved"
         (guard,) = [outcome for outcome in record.check_outcomes if outcome.check.guard]
         assert (guard.check.threshold, guard.before, guard.observed) == (0.6, 0.4, 0.4)
-        assert any(each.startswith("Guard held: ") for each in await titles(world))
+        assert any(each.startswith("Safety check passed: ") for each in await titles(world))
 
 
 async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: Path) -> None:

@@ -101,8 +101,8 @@ def test_the_doors_show_the_alertmanager_configuration_and_the_events_that_are_r
 
 def test_every_way_to_fail_is_described() -> None:
     text = (REPOSITORY / "docs" / "transparency.md").read_text()
-    (table,) = re.findall(r"\| an agent made to \|.*?\n\n", text, flags=re.DOTALL)
-    assert re.findall(r"^\| (\w+) \|", table, flags=re.MULTILINE) == list(FAULT_KINDS)
+    (table,) = re.findall(r"\| fault \| the agent \|.*?\n\n", text, flags=re.DOTALL)
+    assert re.findall(r"^\| (\w+) \|", table, flags=re.MULTILINE)[1:] == list(FAULT_KINDS)
 
 
 def test_the_services_of_aws_are_shown_with_their_permissions_and_the_listed_prices() -> None:

@@ -22,7 +22,7 @@ async def test_it_is_corrected_and_forgotten_in_the_operators_name(pages: Pages)
     state = await entered(MemoryState, "/ops")
     sign_in()
     await call(state, "correct")
-    assert state.notice == "Corrected: Memory leak of orders."
+    assert state.notice == "Corrected: Memory leak in orders."
     await call(state, "correct", fault="nothing", service="")
     assert state.notice == "Corrected: Nothing was wrong, or nothing was found."
     await call(state, "forget")

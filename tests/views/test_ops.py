@@ -103,7 +103,7 @@ def test_checks_show_their_last_value_and_what_is_still_to_be_judged() -> None:
     assert (pool.state, pool.observed) == ("met", "52.4%")
     assert (latency.state, latency.text) == (
         "pending",
-        "checkout-api latency p99 below 800 ms within 7 min, held for 1 min",
+        "checkout-api latency p99 is below 800 ms within 7 min and stays there for 1 min",
     )
 
 

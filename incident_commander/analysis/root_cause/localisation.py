@@ -207,12 +207,12 @@ def _suspect(
         deviation = float(excess.deviation[i])
         was, became = _worded(metrics.harm, float(excess.usual[i])), _worded(metrics.harm, float(excess.level[i]))
         what = "latency" if metrics.harm == "latency" else "error rate"
-        in_step = f" in step with {target}" if node != target else ""
+        in_step = f", at the same time as that of {target}" if node != target else ""
         said.append(f"The {what} of {node} rose from {was} to {became}{in_step}.")
-        coin = f"{number(added)} s" if metrics.harm == "latency" else f"{number(added)} failed requests"
+        coin = f"{number(added)} s of waiting" if metrics.harm == "latency" else f"{number(added)} failed requests"
         at_target = amount[target]
         if node != target and at_target > 0.0:
-            said.append(f"That added {coin} in total, which is {added / at_target:.0%} of the increase at {target}.")
+            said.append(f"In total, that added {coin}, or {added / at_target:.0%} of the increase at {target}.")
         said.append(f"Its dependencies explain {min(1.0, below / added):.0%} of the rise.")
     else:
         said.append(f"{node} shows no such change itself, but other metrics of {target} point to it.")

@@ -295,7 +295,7 @@ def _of_load_and_waiting(candidate: Candidate, scene: CauseContext) -> Iterator[
         # A service that logs failed calls to that dependency confirms the explanation.
         said = any(p.service == service and mentioned(p.example, (by,)) for p in scene.patterns)
         weight = -(_EXPLAINED + _LOG * said) * share
-        yield Clue("topology", f"{service} depends on {by}, whose problem explains these symptoms.", weight)
+        yield Clue("topology", f"{service} depends on {by}, so a problem there could explain these symptoms.", weight)
 
 
 def _of_leads(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
@@ -370,7 +370,7 @@ def _of_traces(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         origin = requests.failing.get(service, 0.0)
         yield Clue(
             "traces",
-            f"{origin:.0%} of the failed requests fail first in {service}.",
+            f"{origin:.0%} of the failed requests had their first error in {service}.",
             _ERROR_ORIGIN if origin >= 0.5 else (-0.5 * _ERROR_ORIGIN if origin == 0 else 0.0),
         )
 

@@ -242,11 +242,11 @@ def check_text(check: Check) -> str:
     unit = metric_unit(check.metric)
     if check.guard:
         return (
-            f"{check.service} {metric_text(check.metric)} stays {check.direction} {quantity(check.threshold, unit)}, "
-            f"watched for {duration(check.deadline_seconds)} or longer"
+            f"{check.service} {metric_text(check.metric)} stays {check.direction} {quantity(check.threshold, unit)} "
+            f"for at least {duration(check.deadline_seconds)}"
         )
-    hold = f", held for {duration(check.hold_seconds)}" if check.hold_seconds else ""
+    hold = f" and stays there for {duration(check.hold_seconds)}" if check.hold_seconds else ""
     return (
-        f"{check.service} {metric_text(check.metric)} {check.direction} {quantity(check.threshold, unit)} "
+        f"{check.service} {metric_text(check.metric)} is {check.direction} {quantity(check.threshold, unit)} "
         f"within {duration(check.deadline_seconds)}{hold}"
     )

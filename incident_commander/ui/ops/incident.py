@@ -60,7 +60,7 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
         rx.el.details(
             rx.el.summary(
                 rx.el.span(row.rank, class_name="rank"),
-                rx.el.span(rx.el.strong(row.service), " ", rx.el.span(row.fault), class_name="hypothesis-what"),
+                rx.el.span(rx.el.strong(row.service), ": ", rx.el.span(row.fault), class_name="hypothesis-what"),
                 rx.el.span(row.probability_text, class_name="number"),
                 rx.el.meter(value=row.probability, min=0, max=1, aria_label="Probability"),
                 rx.el.span(row.counts, class_name="muted"),

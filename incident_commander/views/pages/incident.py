@@ -83,7 +83,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 changes=tuple(
                     ChangeRow(
                         reference=each.reference,
-                        title=f"{each.kind.capitalize()} of {each.service or 'an unknown service'}",
+                        title=f"Change to {each.service or 'an unknown service'} ({each.kind})",
                         summary=each.summary[:300],
                         at=f"{text.clock_time(each.at)} UTC",
                     )

@@ -146,6 +146,6 @@ def test_a_round_with_another_result_is_not_collapsed() -> None:
 
 def test_events_of_released_versions_are_read_in_the_words_of_today() -> None:
     lines = [event_text(event).line for event in outage(1, 1, 0).events]
-    assert lines[1].endswith("Same service 'search'. It started at the same time as TargetDown")
+    assert lines[1].endswith("Same service 'search'. This alert started at the same time as TargetDown")
     assert "No agreement on a plan. No agent had data to vote" in lines
     assert "A person is needed. No agent voted for a plan" in lines
