@@ -267,7 +267,7 @@ def _tasks(record: IncidentRecord) -> Iterator[str]:
     if cause is None:
         yield "Write down the root cause in this postmortem, and decide how to prevent it."
     elif record.incident.status == "resolved" and not fault_text(cause.fault).follow_ups:
-        yield f"Fix the {plain(cause_words(cause), 120)} permanently: the action relieved only its symptoms."
+        yield f"Make sure that the {plain(cause_words(cause), 120)} cannot happen again."
     if cause is not None:
         yield from fault_text(cause.fault).follow_ups
     if question and (cause is not None or incident_times(record).handed_over_at):

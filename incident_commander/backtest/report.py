@@ -11,8 +11,8 @@ from ..analysis.learning.calibration import wilson_interval
 from ..domain.base import Value
 from ..domain.plan import Action
 from ..domain.telemetry import Window
-from ..domain.texts.wording import action_text
 from ..sandbox import load_assumptions
+from .action_names import names_action
 from .episodes import Episode
 from .outcomes import NOBODY, Outcome, matched
 
@@ -128,7 +128,7 @@ def _together(stated: Outcome | None, found: Outcome | None) -> Outcome | None:
 
 def _row(episode: Episode, known: Outcome | None) -> Row:
     outcome, action = known or Outcome(source="changes"), episode.action
-    if action and outcome.rated and outcome.rated.casefold() != action_text(action).casefold():
+    if action and outcome.rated and not names_action(outcome.rated, action):
         outcome = outcome.updated({"rating": None})  # it was given in another backtest, about another action
     agreed = _agreed(action, outcome) if action else None
     harm = _harm(action, outcome, agreed == "yes") if action else None

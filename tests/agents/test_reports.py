@@ -84,8 +84,8 @@ def resolved() -> Ledger:
 def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> None:
     update = draft_update("acting", incident(), resolved().events)
     assert update.subject == "Fix in progress (practice): HighLatency search"
-    assert "4 of 5 agents agree, 4 needed. Now running: Scale out search (factor 2" in update.body
-    assert "To roll back: Scale out search (factor 0.5)." in update.body
+    assert "4 of 5 agents agree, 4 needed. Now running: Scale out search (by a factor of 2" in update.body
+    assert "To roll back: Scale out search (by a factor of 0.5)." in update.body
     assert "Checks: search latency p99 is below" in update.body
     assert "10.0% of customer requests failed" in update.body
     assert (update.delivered_to, update.failures) == ((), ())
@@ -99,7 +99,7 @@ def test_the_update_about_a_diagnosis_names_the_cause_and_how_sure_it_is() -> No
 def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
     body = draft_update("fixed", incident(status="resolved"), resolved().events).body
     assert body.startswith("Resolved. The fix worked. Its checks passed, and all alerts have cleared.")
-    assert "Action applied: Scale out search (factor 2" in body
+    assert "Action applied: Scale out search (by a factor of 2" in body
     assert "3 of 3 checks passed." in body
     assert "The incident ended 17 min after the first alert." in body
 
@@ -119,11 +119,11 @@ def test_the_postmortem_tells_the_story_from_the_ledger() -> None:
     assert "Time to resolve: 17 min" in told
     assert "The likely root cause was an overload of search." in told
     assert "10% of customer requests failed or were too slow" in told
-    assert '**The agents fixed it with the action "Scale out search (factor 2' in told
+    assert '**The agents fixed it with the action "Scale out search (by a factor of 2' in told
     assert "3 of 3 checks passed." in told
     assert "| 4 of 5 agents agree: Scale out search" in told
     assert "| **Resolved**: The fix worked. Its checks passed, and all alerts have cleared |" in told
-    assert "- [ ] Fix the overload of search permanently" in told
+    assert "- [ ] Make sure that the overload of search cannot happen again" in told
 
 
 def test_the_postmortem_shows_a_plan_that_a_person_changed() -> None:
@@ -136,7 +136,7 @@ def test_the_postmortem_shows_a_plan_that_a_person_changed() -> None:
         assert isinstance(plans, list)
         ledger.write(event.kind, {"plans": plans[1:]}, event.actor)
         ledger.write("plan.edited", {"plan": plans[0], "by": "Ana", "reason": "twice as many"}, "operator")
-    assert "| Ana changed the plan: Scale out search (factor 2" in postmortem(incident(), ledger.events)
+    assert "| Ana changed the plan: Scale out search (by a factor of 2" in postmortem(incident(), ledger.events)
 
 
 def test_of_what_the_ledger_does_not_tell_the_postmortem_says_so() -> None:

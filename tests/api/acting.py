@@ -115,9 +115,9 @@ def asked(title: str = "checkout fails", *, simulated: bool = False, irreversibl
         plan=PLAN,
         action="scale_out",
         target="checkout",
-        text="Scale out checkout (factor 2.0)",
+        text="Scale out checkout (by a factor of 2)",
         rationale="checkout is saturated",
-        undo="" if irreversible else "Scale out checkout (factor 0.5)",
+        undo="" if irreversible else "Scale out checkout (by a factor of 0.5)",
         irreversible=irreversible,
         arguments=(
             ArgumentField(

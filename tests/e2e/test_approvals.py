@@ -54,7 +54,9 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed plan.")
     expect(question).to_have_count(0)
     page.get_by_role("link", name="Decision").click()
-    expect(page.locator("#action .action-text")).to_have_text("Grow the storage of core-db (factor 3)", timeout=END_MS)
+    expect(page.locator("#action .action-text")).to_have_text(
+        "Grow the storage of core-db (by a factor of 3)", timeout=END_MS
+    )
     expect(page.locator("#ballots")).to_contain_text("Round 2")
     expect(page.locator("#action")).to_contain_text("Approved by Grace Hopper: it will grow further")
     expect(page.locator("#incident .head-marks .status")).to_have_text(

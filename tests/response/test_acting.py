@@ -55,7 +55,7 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         record = await world.run()
         assert record.incident.status == "escalated"
         assert await reason(world) == f"{said} Details: the world says {ended}."
-        assert f"{title}: Scale out orders (factor 2)" in await titles(world)
+        assert f"{title}: Scale out orders (by a factor of 2)" in await titles(world)
         assert record.check_outcomes == ()
         assert len(world.hands.asked) == 1
         told = communication.draft_update("escalated", record.incident, record.events)
@@ -129,7 +129,7 @@ async def test_what_did_not_help_is_taken_back_and_then_told_to_a_person(tmp_pat
         assert undone is not None
         assert undone.payload["action"] == {"name": "scale_out", "target": "orders", "arguments": {"factor": 0.5}}
         (requested,) = [row for row in await world.timeline() if row.title.startswith("Rollback requested")]
-        assert requested.title == "Rollback requested: Scale out orders (factor 0.5)"
+        assert requested.title == "Rollback requested: Scale out orders (by a factor of 0.5)"
         assert requested.detail.startswith("The fix did not work. ")
 
 

@@ -246,8 +246,8 @@ def test_quantities_carry_their_unit(value: float, unit: str, text: str) -> None
 @pytest.mark.parametrize(
     ("arguments", "text"),
     [
-        ({"direction": "back", "reference": "41c9e2"}, "Roll back checkout-api (reference 41c9e2)"),
-        ({"direction": "forward", "reference": "41c9e2"}, "Roll forward checkout-api (reference 41c9e2)"),
+        ({"direction": "back", "reference": "41c9e2"}, "Roll back checkout-api (deployment 41c9e2)"),
+        ({"direction": "forward", "reference": "41c9e2"}, "Roll forward checkout-api (deployment 41c9e2)"),
         ({}, "Roll back checkout-api"),
     ],
 )

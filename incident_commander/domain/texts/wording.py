@@ -183,8 +183,21 @@ def action_text(action: Action | None) -> str:
     verb = _ACTION_VERBS[action.name]
     if action.name == "rollback" and arguments.pop("direction", "back") == "forward":
         verb = "Roll forward"
-    given = ", ".join(f"{words(key)} {value}" for key, value in sorted(arguments.items()))
+    given = ", ".join(_argument_text(name, value) for name, value in sorted(arguments.items()))
     return f"{verb} {action.target}" + (f" ({given})" if given else "")
+
+
+def _argument_text(name: str, value: object) -> str:
+    match name, value:
+        case "reference", _:
+            return f"deployment {value}"
+        case "factor", int() | float() as factor:
+            return f"by a factor of {factor:g}"
+        case "admit", int() | float() as admitted:
+            return f"accept {100 * admitted:g}% of requests"
+        case "per_second", int() | float() as rate:
+            return f"{rate:g} messages per second"
+    return f"{words(name)} {value}"
 
 
 def plan_text(plan: Plan | None) -> str:

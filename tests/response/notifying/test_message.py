@@ -29,7 +29,7 @@ def test_it_says_everything_that_a_person_decides_by() -> None:
         "For 4 min, since 03:11 UTC",
         "Affected: checkout, orders",
         "Root cause: overload of checkout (82% confidence)",
-        "Approve or deny: Scale out checkout (factor 2.0) (until 18 Dec 04:11 UTC)",
+        "Approve or deny: Scale out checkout (by a factor of 2) (until 18 Dec 04:11 UTC)",
         f"Incident: {PAGE}",
         "Runbook: https://wiki.example/errors",
         "Dashboard: https://grafana.example/d/1",

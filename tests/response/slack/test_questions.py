@@ -82,8 +82,8 @@ async def test_a_question_that_slack_refused_is_asked_again_and_the_trouble_is_t
 def test_a_message_says_all_that_a_person_decides_by() -> None:
     written = str(question(asked(), PAGE))
     for said in (
-        "Scale out checkout (factor 2.0)", "checkout is saturated", "needs_approval", "4 of 5 voters", "payments",
-        "latency p99 below 800 ms", "Scale out checkout (factor 0.5)", "it makes the database worse",
+        "Scale out checkout (by a factor of 2)", "checkout is saturated", "needs_approval", "4 of 5 voters", "payments",
+        "latency p99 below 800 ms", "Scale out checkout (by a factor of 0.5)", "it makes the database worse",
         "2026-02-03 12:00:00 UTC", f"{PAGE}/incidents/inc-1",
     ):  # fmt: skip
         assert said in written.replace("&lt;", "<"), said

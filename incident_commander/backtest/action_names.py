@@ -1,0 +1,20 @@
+"""Recognises an action by the text that a sheet of ratings has for it."""
+
+from ..domain.plan import Action
+from ..domain.texts.wording import action_text, words
+
+_RELEASED_VERBS = {"redrive": "Redrive the dead letters of", "pause": "Pause what starts work at"}
+
+
+def names_action(written: str, action: Action) -> bool:
+    """Whether the text is that of the action, in a sheet of this version or of an earlier one."""
+    return written.casefold() in (action_text(action).casefold(), _released_text(action).casefold())
+
+
+def _released_text(action: Action) -> str:
+    given = ", ".join(f"{words(key)} {value}" for key, value in sorted(action.arguments.items()) if key != "direction")
+    direction = {key: value for key, value in action.arguments.items() if key == "direction"}
+    start = action_text(action.updated({"arguments": direction}))
+    if action.name in _RELEASED_VERBS:
+        start = f"{_RELEASED_VERBS[action.name]} {action.target}"
+    return f"{start} ({given})" if given else start
