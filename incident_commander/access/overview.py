@@ -1,5 +1,6 @@
 """What the API, the account page and the command show about people and their credentials. It has no hashes."""
 
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Literal
 
@@ -8,6 +9,7 @@ from ..domain.settings import Settings
 from ..store.accounts import Account
 from .accounts import Accounts
 from .authenticator import Operator
+from .rights import Rights, parse_roles
 
 ACCOUNT_PATH = "/ops/account"
 Status = Literal["invited", "password", "single sign-on", "revoked"]
@@ -37,6 +39,18 @@ class OwnCredential(Value):
 def account_url(settings: Settings, invitation: str = "") -> str:
     """The address of the account page. An invitation is in the fragment, which browsers send to no server."""
     return settings.resolved_public_url() + ACCOUNT_PATH + (f"#invitation={invitation}" if invitation else "")
+
+
+def limit_warning(settings: Settings, roles: Sequence[str]) -> str:
+    """A warning if valid roles cover only some services while everybody can read all of them; otherwise empty."""
+    if settings.anonymous != "viewer":
+        return ""
+    if Rights.of(parse_roles(",".join(roles), settings.teams), settings.teams).has("read"):
+        return ""
+    return (
+        "This person can still see all services, because everybody can read without signing in. "
+        "To prevent that, set IC_ANONYMOUS=none and restart the server."
+    )
 
 
 async def people(accounts: Accounts) -> list[Person]:

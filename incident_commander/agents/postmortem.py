@@ -184,8 +184,9 @@ def _a_cause(cause: Hypothesis) -> str:
 
 
 def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
-    if not has_metrics and any(gap.signal == "metrics" for gap in diagnosis.gaps):
-        return "No metrics were available, so the agents could not find the root cause."
+    # Any other gap may concern a single query, while the others were answered.
+    if not has_metrics and any(gap.reason.startswith("no source of metrics") for gap in diagnosis.gaps):
+        return "No metrics were available during the last investigation, so the agents could not find the root cause."
     said, where = ["The agents did not find the root cause."], diagnosis.location
     if where is not None and where.verdict != "inconclusive":
         said.append(f"The evidence points to {plain(where.service, 60)}, but does not show what failed there.")

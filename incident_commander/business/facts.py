@@ -11,12 +11,13 @@ from ..domain.alert import URGENT
 from ..domain.base import Digest, IncidentId, JsonObject
 from ..domain.findings import Prediction, PredictionOutcome
 from ..domain.impact import Assessment, Costs, Range
+from ..domain.practice import WAS_RESET
 from ..domain.record import Comparison
 from ..domain.times import is_response, seconds_between, start_of
 from ..store.chain import Archived
 from ..store.milestones import Milestone, Scope
 
-Ending = Literal["outage", "no_outage", "merged"]
+Ending = Literal["outage", "no_outage", "merged", "aborted"]
 Amounts = Literal["measured", "estimated", "all"]
 """Which costs of real incidents count: measured impact at the cost file's prices; that and measured impact at default
 prices; or also the upper bounds of what was not measured, which only the API reports."""
@@ -59,6 +60,7 @@ class Facts:
     onset_known: bool = True
     severity: str = "high"
     services: tuple[str, ...] = ()
+    is_test: bool = False
     acknowledged_at: datetime | None = None
     asked_at: datetime | None = None
     answered_at: datetime | None = None
@@ -77,6 +79,11 @@ class Facts:
     ai_usd: float | None = None
     default_prices: bool = False
     lost_minutes: tuple[tuple[str, Bounds], ...] = ()
+
+    @property
+    def counts(self) -> bool:
+        """Whether it is in any figure. A merged incident, an aborted practice run and a test alert are not."""
+        return self.ending not in ("merged", "aborted") and not self.is_test
 
     @property
     def is_outage(self) -> bool:
@@ -131,11 +138,11 @@ class History:
             _add(facts, event)
 
     def rescope(self, scope: Scope) -> bool:
-        """Take in an incident's current severity and services, and return whether they changed."""
+        """Take in an incident's current scope, and return whether it changed."""
         facts = self.incidents.get(scope.incident_id)
-        if facts is None or (facts.severity, facts.services) == (scope.severity, scope.services):
+        if facts is None or (facts.severity, facts.services, facts.is_test) == scope[1:]:
             return False
-        facts.severity, facts.services = scope.severity, scope.services
+        facts.severity, facts.services, facts.is_test = scope.severity, scope.services, scope.is_test
         return True
 
 
@@ -143,6 +150,8 @@ def ending_of(key: str, change: JsonObject) -> Ending:
     """What the event that ends an incident, given by its key and payload, says that it was."""
     if "/regrouped/" in key:
         return "merged"
+    if change.get("reason") == WAS_RESET:
+        return "aborted"
     return "no_outage" if change.get("closure") in ("false_alarm", "duplicate") else "outage"
 
 

@@ -193,7 +193,7 @@ def results_of(history: History, period: Period, within: Within = None, amounts:
 
 
 def _inside(history: History, period: Period, within: Within) -> list[Facts]:
-    found = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.ending != "merged"]
+    found = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.counts]
     return found if within is None else [each for each in found if any(name in within for name in each.services)]
 
 

@@ -19,7 +19,9 @@ from ..onboarding.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
 from ..onboarding.starter_files import StarterFile, starter_files
 from ..operating.data_folder import prepare_data_folder
 from ..store import Database, migrate
+from ..store.migrations import has_schema
 from ..store.upkeep.private_files import written_whole
+from ..store.url import shown_url
 from ..telemetry.unconfigured import NoTelemetry
 from .installed import on_database, person, saved_settings
 
@@ -42,8 +44,7 @@ def init(
         raise typer.BadParameter("give --prometheus-url too", param_hint="--prometheus-token")
     url, token, notify_urls = _value(prometheus_url), _value(prometheus_token), list(map(_value, notify_url or ()))
     settings, asks = read_settings(), not (no_input or url or notify_urls)
-    prepare_data_folder(settings)
-    migrate(settings.resolved_database_url())
+    is_new = _open_installation(settings)
     steps = _Steps(settings, person(by), test)
     if asks:
         steps.ask_for_prometheus()
@@ -54,8 +55,25 @@ def init(
     services = sorted({*found.services, *filter(None, map(str.strip, service or ()))})
     files = starter_files(services, found.topology)
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
-    _print_next_steps(settings, folder, written)
+    _print_next_steps(settings, folder, written, is_new=is_new)
     raise typer.Exit(0 if all(saved) else 1)
+
+
+def _open_installation(settings: Settings) -> bool:
+    """Say where the settings are saved, create the installation if there is none, and return whether it is new."""
+    url = settings.resolved_database_url()
+    is_new = not has_schema(url)
+    place = (
+        f"the database {shown_url(url)}" if settings.database_url else f"the data folder {settings.data_dir.resolve()}"
+    )
+    if is_new:
+        typer.echo(f"There is no installation in {place}, so a new one is created there.")
+        typer.echo("To set up an existing one, run this command in its folder, or set IC_DATA_DIR or IC_DATABASE_URL.")
+    else:
+        typer.echo(f"Settings are saved in {place}.")
+    prepare_data_folder(settings)
+    migrate(url)
+    return is_new
 
 
 class _Steps:
@@ -153,8 +171,11 @@ def _write(path: Path, text: str, *, overwrite: bool, asks: bool) -> bool:
     return True
 
 
-def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile]) -> None:
-    typer.echo("\nSaved connections take effect within seconds, without a restart.")
+def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile], *, is_new: bool) -> None:
+    if is_new:
+        typer.echo("\nThis installation is new. To start it, run `incident-commander up` here with the same settings.")
+    else:
+        typer.echo("\nA running server of this installation uses the saved connections within seconds.")
     if written:
         typer.echo("To use the files, review them, add these lines to .env and restart the server:\n")
         for each in written:

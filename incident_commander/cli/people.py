@@ -7,7 +7,7 @@ import typer
 
 from ..access.accounts import Accounts, BadAccount
 from ..access.identity import accounts_of
-from ..access.overview import account_url, people
+from ..access.overview import account_url, limit_warning, people
 from ..access.rights import BadRole
 from ..domain.settings import read_settings
 from .installed import on_database, person
@@ -31,6 +31,7 @@ def show() -> None:
 def invite(name: Name, roles: Roles, by: By = "") -> None:
     """Print a link with which a person chooses a password, once and within 7 days. It resets an existing account."""
     typer.echo(account_url(read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), person(by)))))
+    _warn(roles)
 
 
 @app.command("roles")
@@ -38,12 +39,18 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
     account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), person(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
+    _warn(roles)
 
 
 @app.command()
 def revoke(name: Name, by: By = "") -> None:
     """End a person's access, sessions and tokens."""
     typer.echo(f"{_run(lambda accounts: accounts.revoke(name, person(by))).name} has no access any more")
+
+
+def _warn(roles: list[str]) -> None:
+    if warning := limit_warning(read_settings(), roles):
+        typer.echo(f"Warning: {warning}", err=True)
 
 
 def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:

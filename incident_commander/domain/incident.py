@@ -22,6 +22,9 @@ SILENCE_AFTER_CLOSE = timedelta(hours=4)
 SILENCE_AFTER_RESOLVE = timedelta(minutes=15)
 """The same at most, after a person has resolved it on its page. Alerts clear within minutes of a fix that worked."""
 
+TEST_SOURCE = "setup_test"
+"""The source of the Setup page's test alerts. An incident that has no other source is in no figure and no memory."""
+
 STAGES: tuple[Stage, ...] = (
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
 )  # fmt: skip

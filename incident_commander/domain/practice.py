@@ -13,6 +13,9 @@ from .provenance import Provenance
 
 ApproverKind = Literal["modelled", "person"]
 
+WAS_RESET = "The practice run was reset before the response finished."
+"""The reason with which the incident of an aborted run is closed. Figures recognise such an incident by it."""
+
 
 class Pacing(Value):
     """How the response in a practice run is slowed down for people to watch.

@@ -68,8 +68,7 @@ class Channel:
     """
 
     def __init__(self, url: str, number: int = 1, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
-        # Apprise logs whole URLs, which contain secrets. Its results contain all that is needed.
-        logging.getLogger("apprise").disabled = True
+        silence_apprise()
         self._url = url
         self._schema = urlsplit(url).scheme.lower()
         self._timeout_seconds = timeout_seconds
@@ -158,6 +157,11 @@ def channels_of(urls: Sequence[str], remedy: str, timeout_seconds: float = TIMEO
             channel.name = f"{channel.name} ({number})"
         found[channel.name] = channel
     return tuple(found.values())
+
+
+def silence_apprise() -> None:
+    """Turn off Apprise's log, which has whole URLs with their secrets. Call this before giving it a URL."""
+    logging.getLogger("apprise").disabled = True
 
 
 def _made(url: str, parameters: str = "") -> Apprise:

@@ -10,6 +10,7 @@ from apprise import Apprise
 from apprise.plugins import url_to_dict
 from apprise.utils.parse import parse_urls
 
+from ..notify.channel import silence_apprise
 from ..telemetry.prometheus.sigv4 import Signing
 from .saved import SavedChannel, SavedPrometheus
 
@@ -94,6 +95,7 @@ def _one_url(written: str) -> str:
 def _service(url: str) -> str:
     """The kind of a notification URL. It is checked before Apprise creates its plugin, which may open a file."""
     unknown = NotSaved("This is not a supported notification URL. Compare it with the examples.")
+    silence_apprise()
     try:
         scheme = urlsplit(url).scheme
         parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)  # type: ignore[no-untyped-call]

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from ..actions.catalogue import Catalogue
 from ..domain.base import IncidentId, JsonObject, ServiceName
-from ..domain.incident import Incident
+from ..domain.incident import TEST_SOURCE, Incident
 from ..domain.plan import ActionName, Plan
 from ..domain.policy import Circumstances
 from ..domain.ports import Environment, SourceUnavailable
@@ -14,8 +14,6 @@ from ..ingest import Intake, parse_alertmanager
 from ..response.manual import ManualControl
 from ..store import Database
 
-TEST_SOURCE = "setup_test"
-"""The source of test alerts, which do not count as alerts of a monitoring system."""
 _EXPIRES_AFTER = timedelta(minutes=1)
 """A test alert ends by itself after this time, in case the process dies before it has closed the incident."""
 

@@ -18,6 +18,7 @@ from ..domain.base import Digest, IncidentId, RunId
 from ..domain.incident import Incident, Stage
 from ..domain.plan import ApprovalAnswer
 from ..domain.ports import Environments
+from ..domain.practice import WAS_RESET
 from ..domain.record import IncidentRecord
 from ..domain.texts.wording import duration
 from ..store import Database
@@ -322,7 +323,7 @@ class Lifecycle:
             context = await open_desk(self._database, self._environments, record, stage, round, part)
             context = await paced(self._database, context, part)
             if stage not in ("communicate", "learn") and await self._is_reset(record.incident):
-                following = await _close(context)
+                following = await _close(self._database, context)
             elif _is_cancelled(record, stage):
                 following = "stop"
             else:
@@ -359,8 +360,16 @@ def _why(error: dbos_error.DBOSMaxStepRetriesExceeded) -> str:
     return f"{error}{last}"
 
 
-async def _close(context: StageContext) -> Next:
-    await context.set_status("closed", "The practice run was reset before the response finished.")
+async def _close(database: Database, context: StageContext) -> Next:
+    """Close the incident of an aborted practice run. Its alerts expire, because their sender is gone."""
+    now = await context.environment.clock.now()
+    async with database.write() as unit:
+        for stored in await unit.alerts.firing_of(context.incident.id):
+            doors = tuple(each.updated({"status": "expired"}) for each in stored.doors)
+            await unit.alerts.save(
+                stored.alert.updated({"status": "expired", "ends_at": now}), context.incident.id, doors
+            )
+    await context.set_status("closed", WAS_RESET)
     return "stop"
 
 

@@ -15,7 +15,7 @@ from ..consensus.tally import tally
 from ..domain.ballot import Certificate, QuorumRule, Round
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis, Prediction
-from ..domain.incident import Incident, IncidentStatus
+from ..domain.incident import TEST_SOURCE, Incident, IncidentStatus
 from ..domain.manual import Order
 from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.model_hypotheses import NO_ADVICE
@@ -342,6 +342,8 @@ class Stages:
         await context.flush()
         markdown = communication.postmortem(context.incident, context.record.events)
         await context.note("postmortem.written", "communication", {"markdown": markdown})
+        if context.incident.sources == (TEST_SOURCE,):
+            return "go_on"
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(context.incident.id)
         await self.memory.remember(context.record, alerts)

@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
 from ..domain.base import IncidentId, RunId
-from ..domain.incident import Incident, IncidentStatus
+from ..domain.incident import TEST_SOURCE, Incident, IncidentStatus
 from ..domain.telemetry import Window
 from .dialect import insert_all
 from .incident_list import of_services, scanned
@@ -18,6 +18,8 @@ from .sqlite import SCANS
 from .tables import IncidentRow
 
 _TABLE = IncidentRow.metadata.tables["incidents"]
+IS_TEST = _TABLE.c.document.contains(f'"sources":["{TEST_SOURCE}"]', autoescape=True)
+"""Whether an incident has only test alerts. No text in a document can match, because its quotes are escaped."""
 _DOCUMENTS = select(col(IncidentRow.document))
 _DOCUMENT = select(_TABLE.c.document).where(_TABLE.c.id == bindparam("incident"))
 _TITLED = select(_TABLE.c.title, _TABLE.c.id, _TABLE.c.practice_run).where(
@@ -186,6 +188,10 @@ class Incidents:
             .where(*_filters(statuses, practice, practice_run), of_services(within), *self._matching(search))
         )
         return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
+
+    async def any_real(self) -> bool:
+        """Whether there is an incident that is neither practice nor a test of the Setup page."""
+        return bool(await self._read(_DOCUMENTS.where(*_filters((), False, None), ~IS_TEST).limit(1)))
 
     async def real_between(self, window: Window) -> tuple[Incident, ...]:
         """The real incidents that were open at some time in a window."""

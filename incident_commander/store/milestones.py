@@ -10,6 +10,7 @@ from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, 
 from ..domain.alert import Severity
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
+from .incidents import IS_TEST
 from .repository import Repository
 from .tables import EventRow, IncidentRow
 
@@ -27,11 +28,12 @@ class Milestone(NamedTuple):
 
 
 class Scope(NamedTuple):
-    """An incident's current severity, and its services in lower case."""
+    """An incident's current severity, its services in lower case, and whether it has only test alerts."""
 
     incident_id: IncidentId
     severity: Severity
     services: tuple[str, ...]
+    is_test: bool = False
 
 
 _log = structlog.get_logger(__name__)
@@ -68,9 +70,12 @@ class Milestones(Repository):
     async def scopes(self, after: int, last: int) -> list[Scope]:
         """The scopes of the incidents that have an event of any kind after one sequence number and up to another."""
         changed = select(_EVENT.incident_id).where(_EVENT.sequence > after, _EVENT.sequence <= last)
-        query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services).where(_INCIDENT.id.in_(changed))
+        query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services, IS_TEST).where(_INCIDENT.id.in_(changed))
         rows = await self._session.execute(query)
-        return [Scope(key, severity, tuple(filter(None, names.split("\n")))) for key, severity, names in rows]
+        return [
+            Scope(key, severity, tuple(filter(None, names.split("\n"))), bool(is_test))
+            for key, severity, names, is_test in rows
+        ]
 
     async def between(self, after: int, last: int) -> list[Milestone]:
         """The milestones after one sequence number and up to another, oldest first.

@@ -13,6 +13,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from ..access import Operator, TooManyAttempts, Unauthenticated
 from ..access.overview import ACCOUNT_PATH
 from ..access.rights import RIGHTS
+from ..domain.health import SETUP_PATH
 from ..ingest import CannotRegroup
 from ..response.approvals import NotAwaiting
 from ..response.manual import NotPossible
@@ -75,6 +76,7 @@ class OperatorState(rx.State):
             self.told_by = self.notice = self.problem = ""
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
+        self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
         ways = ["oidc"] if access().identity.settings.oidc_issuer else []
         # The pages say elsewhere that the database is away.
         with contextlib.suppress(DatabaseClosed, SQLAlchemyError):

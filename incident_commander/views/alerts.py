@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from itertools import accumulate
 
 from ..agents.updates import one_line
 from ..domain.alert import PRACTICE_RUN_LABEL, SEVERITIES, Alert
@@ -12,7 +13,9 @@ from ..store.alerts import RuleCounts
 
 MOST_RULES, MOST_OF_RULE = 30, 5
 """How many rules the first tab shows, and how many alerts of each."""
-_MOST_LABELS, _LONGEST_TEXT = 20, 1000
+UNFOLDED_LABELS = 20
+"""How many labels of a list are shown at once. The others are in a disclosure."""
+_MOST_LABELS, _FOLDED_CHARACTERS, _LONGEST_TEXT = 100, 3000, 1000
 _SHOWN_ELSEWHERE = frozenset(("alertname", "severity", PRACTICE_RUN_LABEL))
 
 
@@ -193,7 +196,9 @@ def _common(alerts: Sequence[Alert]) -> dict[str, str]:
 
 def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str, ...]:
     names = sorted(labels.keys() - _SHOWN_ELSEWHERE - set(without))
-    shown = tuple(one_line(f"{name}={labels[name]}", 200) for name in names[:_MOST_LABELS])
+    texts = tuple(one_line(f"{name}={labels[name]}", 200) for name in names[:_MOST_LABELS])
+    folded = sum(length <= _FOLDED_CHARACTERS for length in accumulate(map(len, texts[UNFOLDED_LABELS:])))
+    shown = texts[: UNFOLDED_LABELS + folded]
     return (*shown, f"and {len(names) - len(shown)} more") if len(names) > len(shown) else shown
 
 

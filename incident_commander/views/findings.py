@@ -125,7 +125,9 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
 
 
 def gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
-    """The telemetry that the diagnosis and the stages could not read, without duplicates."""
+    """The telemetry that the last diagnosis and the stages since then could not read, without duplicates."""
+    if record.newest_investigation.diagnosis:  # a source that an earlier investigation lacked may be connected by now
+        record = record.newest_investigation
     gaps = list(record.diagnosis.gaps) if record.diagnosis else []
     for event in record.of_kind("stage.finished"):
         found = event.payload.get("gaps")

@@ -5,12 +5,12 @@ from typing import Literal
 
 from ..domain.base import Value
 from ..domain.health import HealthRow
+from ..domain.incident import TEST_SOURCE
 from ..domain.settings import Settings
 from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
 from ..onboarding.checks import NO_POLICY, source_rows
 from ..onboarding.origins import origin_of
-from ..onboarding.trials import TEST_SOURCE
 from ..response.notifying.state import NAME as NOTIFICATIONS
 from ..telemetry.source import NOT_ASKED
 from .on_call.overview import service_of

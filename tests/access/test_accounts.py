@@ -139,6 +139,9 @@ async def test_the_command_manages_people(team, tmp_path):
         return (await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path)})).output
 
     assert "/ops/account#invitation=" in await people("invite Grace viewer")
+    assert "can still see all services" in await people("roles grace responder:checkout")
+    assert "can still see all services" in await people("invite Grace responder:checkout")
+    assert "Warning" not in await people("invite Grace viewer")
     assert "is not a role" in await people("roles grace boss")
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"

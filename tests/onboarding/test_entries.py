@@ -1,5 +1,7 @@
 """What is entered is validated without any request, and is never repeated in an error."""
 
+import logging
+
 import pytest
 import yaml
 
@@ -73,3 +75,11 @@ def test_the_snippets_have_the_address_and_a_secret_only_if_one_is_required(with
     assert (target["scheme"], target["path_prefix"]) == ("https", "/sub")
     assert webhook.get("http_config", {}).get("authorization") == target.get("authorization") == expected
     assert (snippets.SECRET in snippets.curl_command(origin, with_secret=with_secret)) == with_secret
+
+
+@pytest.mark.parametrize("url", ["http://127.0.0.1:8210/hook/s3cret", "nothing://s3cret", "tgram://s3cret", "s3cret"])
+def test_a_refused_url_is_not_logged(url, caplog, monkeypatch):
+    monkeypatch.setattr(logging.getLogger("apprise"), "disabled", False)  # as before the first channel exists
+    with caplog.at_level(1, "apprise"), pytest.raises(NotSaved):
+        channel_entry(url, "", ())
+    assert "s3cret" not in caplog.text

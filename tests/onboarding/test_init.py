@@ -54,3 +54,10 @@ def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(
     assert "policy.toml exists and was not changed" in run("init", "--no-input").stdout
     assert run("init", "--no-input", "--overwrite").exit_code == 0
     assert load_policy(tmp_path / "policy.toml").name == "starter"
+
+
+def test_it_says_where_it_saves_and_whether_that_installation_is_new(run, tmp_path):
+    new, again = (run("init", "--no-input").stdout for _ in range(2))
+    assert f"There is no installation in the data folder {tmp_path / '.data'}, so a new one is created" in new
+    assert "within seconds" not in new
+    assert again.startswith(f"Settings are saved in the data folder {tmp_path / '.data'}.")

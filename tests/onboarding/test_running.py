@@ -4,6 +4,8 @@ import asyncio
 
 import pytest
 
+from incident_commander.agents.postmortem import root_cause
+from incident_commander.business.periods import period_of
 from incident_commander.composition import build
 from incident_commander.domain.event import INSTALLATION
 from incident_commander.domain.settings import Settings
@@ -12,9 +14,11 @@ from incident_commander.onboarding.entries import NotSaved
 from incident_commander.onboarding.saved import load_saved
 from incident_commander.onboarding.starter_files import ask_first_policy
 from incident_commander.response.observe import has_telemetry
+from incident_commander.views.findings import gap_rows
+from incident_commander.views.pages.reading import Pages
 from incident_commander.views.setup import setup_view
 
-from ..response.serving import commander, first, handed_over, post
+from ..response.serving import commander, ended, first, handed_over, post
 from ..store.databases import opened, sqlite_home
 
 ALERT = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
@@ -34,6 +38,8 @@ async def test_what_another_worker_saves_investigates_and_notifies_an_open_incid
         assert "metrics were connected" in [each.payload["reason"] for each in record.of_kind("round.opened")]
         assert "orders-db" in (await leader.operations.setup.test_metrics()).services
         assert "topology" not in {gap.signal for gap in record.diagnosis.gaps}
+        assert "no source of metrics is configured" not in {row.reason for row in gap_rows(record)}
+        assert "No metrics were available" not in root_cause(record)
 
         async def paged():
             return next((each for each in receiver.posted("/s3cret") if "HighErrorRatio" in str(each)), None)
@@ -104,6 +110,9 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
         async with serving.database.read() as unit:
             assert (await unit.incidents.get(incident)).status == "closed"
             assert not await unit.alerts.any_firing(incident)
+        assert not (await ended(serving, incident)).of_kind("outcome.remembered")
+        assert (await serving.operations.results.of(period_of("7d", serving.database.now()))).live.incidents == 0
+        assert (await Pages(serving.operations, None).dashboard()).only_practice
         decided = await setup.test_actions("checkout")
         assert (decided.keys(), decided["deny"]) == ({"needs_approval", "deny"}, ["pause"])
         view = await setup_view(serving.operations)

@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.agents import communication
+from incident_commander.business.periods import period_of
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.incident import Incident, Stage
 from incident_commander.domain.plan import Action, Receipt
@@ -123,6 +124,9 @@ async def test_a_reset_closes_what_was_being_answered(home: Home, stage: Stage) 
         report = await serving.operations.run_report(run.id)
         assert report is not None
         assert report.status == "closed"
+        assert (await serving.operations.results.of(period_of("7d", serving.database.now()))).practice.incidents == 0
+        async with serving.database.read() as unit:
+            assert not await unit.alerts.any_firing(incident_id)
 
 
 async def test_hostile_texts_go_through_the_whole_lifecycle(home: Home) -> None:

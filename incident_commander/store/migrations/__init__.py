@@ -6,13 +6,13 @@ from pathlib import Path
 from alembic.config import Config
 from alembic.runtime.environment import EnvironmentContext
 from alembic.script import ScriptDirectory
-from sqlalchemy import Connection
+from sqlalchemy import Connection, inspect
 from sqlalchemy.exc import DatabaseError
 
 from .. import tables
 from ..dialect import DatabaseUnusable, migration_engine, unusable
 from ..search.index import is_part_of_index
-from ..url import make_folder
+from ..url import make_folder, sqlite_file
 
 _HERE = Path(__file__).parent
 METADATA = tables.EventRow.metadata
@@ -29,6 +29,19 @@ def migrate(url: str, revision: str = "head") -> None:
     """
     with _environment(revision, down=False) as environment:
         run_migrations(environment, url)
+
+
+def has_schema(url: str) -> bool:
+    """Whether the database was ever migrated. It creates nothing, and raises the same errors as `migrate`."""
+    if (file := sqlite_file(url)) and not file.exists():
+        return False
+    engine = migration_engine(url)
+    try:
+        return inspect(engine).has_table("alembic_version")
+    except DatabaseError as error:
+        raise unusable(url, error) from error
+    finally:
+        engine.dispose()
 
 
 def migrate_within(connection: Connection, revision: str) -> None:

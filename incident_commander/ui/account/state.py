@@ -7,7 +7,7 @@ import reflex as rx
 from pydantic import TypeAdapter
 
 from ...access.accounts import Accounts
-from ...access.overview import OwnCredential, Person, account_url, own_credentials, people
+from ...access.overview import OwnCredential, Person, account_url, limit_warning, own_credentials, people
 from ...access.rights import RIGHTS
 from ...domain.base import Value
 from ...views.operations import Operations
@@ -94,11 +94,10 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
+            advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
+            warning = limit_warning(access().identity.settings, [form["roles"]])
             async with self:
-                self.secret, self.secret_for = (
-                    link,
-                    (f"Send this link to {form['name']}. It can be used once and expires in 7 days."),
-                )
+                self.secret, self.secret_for = link, f"{advice} {warning}".strip()
             return f"{form['name']} was invited."
 
         await _apply(self, form, change)
@@ -109,7 +108,8 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.set_roles(form["name"], form["roles"], by)
-            return f"{account.name} now has these roles: {', '.join(account.roles)}."
+            warning = limit_warning(access().identity.settings, account.roles)
+            return f"{account.name} now has these roles: {', '.join(account.roles)}. {warning}".strip()
 
         await _apply(self, form, change)
 

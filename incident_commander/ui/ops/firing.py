@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...views.alerts import AlertRow, InstanceRow, LinkRow, RuleRow
+from ...views.alerts import UNFOLDED_LABELS, AlertRow, InstanceRow, LinkRow, RuleRow
 from ..components.badges import chip
 from ..components.browser import LongName
 from ..components.dialogs import opener
@@ -115,7 +115,11 @@ def _alert(row: AlertRow) -> rx.Component:
 
 
 def _labels(labels: tuple[str, ...], name: str = "") -> rx.Component:
-    return rx.el.p(*([rx.el.span(name)] if name else []), rx.foreach(labels, rx.el.code), class_name="labels")
+    first, rest = rx.foreach(labels[:UNFOLDED_LABELS], rx.el.code), rx.foreach(labels[UNFOLDED_LABELS:], rx.el.code)
+    return rx.fragment(
+        rx.el.p(*([rx.el.span(name)] if name else []), first, class_name="labels"),
+        rx.cond(labels[UNFOLDED_LABELS:], expandable("Show more labels", rx.el.p(rest, class_name="labels"))),
+    )
 
 
 def _link(link: LinkRow) -> rx.Component:

@@ -9,7 +9,7 @@ from ..components.chrome import page
 from ..components.commands import command
 from ..components.dialogs import opener
 from ..components.icons import icon
-from ..components.operator import SIGNED_IN, closed, may
+from ..components.operator import SIGNED_IN
 from ..components.panels import expandable
 from ..ops.connection import connection
 from . import connections, files
@@ -39,11 +39,9 @@ def setup() -> rx.Component:
         rx.cond(SetupState.ready, rx.el.span(data_ready="", class_name="sr-only")),
         class_name="console setup",
     )
-    # Until the server has said who is signed in, the viewer has no rights at all.
-    shown = rx.cond(may("browse") & ~may("read"), closed(), content)
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
-    return page(shown, looking, current=SETUP_PATH, status=connection())
+    return page(content, looking, current=SETUP_PATH, status=connection())
 
 
 def _checklist() -> rx.Component:

@@ -127,7 +127,7 @@ class Dashboard:
             return OpsView(key_figures=figures, tiles=(), only_practice=False, health_summary=HealthSummary())
         async with operations.database.read() as unit:
             runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
-            real = await unit.incidents.page(limit=1, practice=False)
+            real = await unit.incidents.any_real()
             recalls = await unit.ledger.recent("memory.recalled", _RECALLS)
         usage, learned = await operations.usage.report(), await operations.memory.learned()
         work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)

@@ -8,6 +8,8 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from incident_commander.access import Operator
+from incident_commander.access.identity import Identity
+from incident_commander.access.rights import Rights
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults
 from incident_commander.domain.ballot import Quarantined
@@ -16,7 +18,7 @@ from incident_commander.domain.event import INSTALLATION
 from incident_commander.response.people.events import append
 from incident_commander.ui import services
 from incident_commander.ui.dashboard.reset import ResetState
-from incident_commander.ui.operator import CALLER
+from incident_commander.ui.operator import CALLER, OperatorState
 from incident_commander.views.dashboard import reading
 from incident_commander.views.dashboard.key_figures import key_figures
 from incident_commander.views.pages.reading import Pages
@@ -161,3 +163,16 @@ async def test_actions_may_run_only_with_a_target_and_a_policy_that_allows_one(t
         with patch.object(operations, "environments", Mock(environment=AsyncMock(return_value=environment))):
             found.append((await real_actions(operations)).href)
     assert found == ["/ops/setup#infrastructure", "/ops/setup#actions", ""]
+
+
+@pytest.mark.parametrize(("role", "closed"), [("responder:cart", True), ("viewer", False)])
+async def test_setup_is_closed_to_a_role_for_some_services(team, role, closed):
+    state = await entered(OperatorState, "/ops/setup")
+    identity = Identity(team.commander.settings, team.commander.database, team.commander.access)
+    caller = CALLER.set(Operator("Lim", "", Rights.of([role], {})))
+    try:
+        with patch("incident_commander.ui.operator.access", return_value=Mock(identity=identity)):
+            await OperatorState.event_handlers["resume"].fn(state)
+    finally:
+        CALLER.reset(caller)
+    assert state.closed is closed

@@ -66,6 +66,16 @@ async def test_now_shows_what_the_alerts_say_and_the_labels_that_tell_them_apart
     )
 
 
+async def test_many_labels_can_be_read_up_to_a_limit(team):
+    few = await fire(team, alert("Down", "shop", **{f"label{n:02}": "x" for n in range(40)}))
+    (rule,) = (await page(team, few)).rules
+    assert (len(rule.labels), rule.labels[-2]) == (42, "label39=x")
+    many = await fire(team, alert("Full", "disk", cluster="us", **{f"other{n}": "y" * 150 for n in range(150)}))
+    (rule,) = [each for each in (await page(team, many)).rules if each.name == "Full"]
+    assert rule.labels[-1].endswith(" more")
+    assert sum(map(len, rule.labels)) < 7000
+
+
 async def test_500_alerts_are_all_counted_and_the_page_stays_small(team):
     incident = await fire(team, *(alert("PodNotReady", "shop", pod=f"shop-{n}") for n in range(500)))
     view = await page(team, incident)
