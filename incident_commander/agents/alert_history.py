@@ -1,7 +1,7 @@
 """When each alert of an incident fired, from its ledger events."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
@@ -39,6 +39,13 @@ def firings(record: IncidentRecord) -> list[Firing]:
                 since = event.occurred_at
             own.append(Firing(fingerprint, str(event.payload.get("name", "")), _summary(event), since))
     return sorted((each for own in periods.values() for each in own), key=lambda each: each.since)
+
+
+def around_start(record: IncidentRecord, alerts: Sequence[Firing]) -> tuple[list[Firing], list[Firing]]:
+    """The periods that are too old to count for the incident's start, and the others, of which the first marks it."""
+    start = min(record.incident.began_at, record.incident.opened_at)
+    own = [each for each in alerts if each.since >= start]
+    return ([each for each in alerts if each.since < start], own) if own else ([], list(alerts))
 
 
 def counted_names(names: Iterable[str], most: int = 3) -> str:

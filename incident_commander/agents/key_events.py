@@ -9,7 +9,7 @@ from ..domain.findings import Diagnosis
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.times import IncidentTimes, NamedTime, is_response
-from .alert_history import Firing, counted_names
+from .alert_history import Firing, around_start, counted_names
 from .event_text import cause_words, event_text
 
 MOST_KEY_EVENTS = 12
@@ -41,7 +41,7 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
     if end and event_text(end).title.startswith("Closed"):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
-    rows += _later_alerts(alerts)
+    rows += _later_alerts(around_start(record, alerts)[1])
     merged: dict[str, KeyEvent] = {}
     for event in record.of_kind(*_RANKS):
         if event is not response and event is not end and (words := _words(event, record)):

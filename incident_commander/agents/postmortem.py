@@ -16,7 +16,7 @@ from ..domain.texts import wording as text
 from ..domain.texts.fault_texts import cause_phrase, fault_text
 from ..domain.texts.stored_reasons import current_wording
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
-from .alert_history import Firing, counted_names, firings
+from .alert_history import Firing, around_start, counted_names, firings
 from .event_text import cause_words, closing_of, event_text
 from .key_events import key_events
 from .updates import impact_now, one_line
@@ -120,9 +120,12 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
     delay = times.seconds(TO_DETECT) or 0
     detected = f"{text.duration(delay)} later" if delay >= 1 else "at once"
     said = [f"At {_time(start.at, times)} UTC, {start.meaning}. The incident was detected {detected}."]
-    if alerts:
-        about = f': "{plain(alerts[0].summary.removesuffix("."), 140)}"' if alerts[0].summary else ""
-        said.append(f"The first alert was {plain(alerts[0].name, 60)}{about}.")
+    earlier, own = around_start(record, alerts)
+    if own:
+        about = f': "{plain(own[0].summary.removesuffix("."), 140)}"' if own[0].summary else ""
+        said.append(f"The first alert was {plain(own[0].name, 60)}{about}.")
+    if earlier:
+        said.append(f"{plain(earlier[0].name, 60)} had begun earlier, at {_time(earlier[0].since, times)}.")
     if (diagnosis := record.diagnosis) and diagnosis.cause:
         said.append(f"The {'likely ' * (diagnosis.verdict == 'likely')}root cause was {_a_cause(diagnosis.cause)}.")
     said.append(_ending(record))

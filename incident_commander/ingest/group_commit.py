@@ -14,6 +14,7 @@ from .backlog import Backlog, Delivery, Request
 from .events import Context
 from .grouping import RuleMatches
 from .placement import Outcome, Placement
+from .regrouping import split_left_over
 from .relations import Subject
 
 ALERTS_PER_TRANSACTION = 100
@@ -131,6 +132,8 @@ class GroupCommit:
                 self._previous = unit
                 self._fill(batch)
                 outcomes = await _place(unit, batch, self._matches)
+                if await _split_left_over(unit, batch, outcomes):
+                    self._previous = None  # what it has read about the grouping is out of date
         except Exception as error:  # noqa: BLE001 - it is raised in the waiting request, or reported in an outcome
             self._fill(batch)
             await self._recover(batch, error)
@@ -173,6 +176,13 @@ async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId |
         outcomes.append(await placement.take(new))
         await stretch.pause_if_long()
     return outcomes
+
+
+async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[Outcome]) -> bool:
+    """Runs in the transaction that resolves the alerts, so that nobody is notified of the state in between."""
+    resolved = {each.incident_id for each in outcomes if each.became == "resolved" and each.incident_id}
+    live = [each.request.contexts[None] for each in batch if None in each.request.contexts] if resolved else []
+    return bool(live) and await split_left_over(unit, max(live, key=lambda context: context.now), resolved)
 
 
 class _Stretch:

@@ -23,6 +23,7 @@ from .events import Context
 from .group_commit import GroupCommit
 from .grouping_upkeep import report_stopped_heartbeats, tidy_ties
 from .placement import Outcome, Placement, firing_alert
+from .regrouping import split_left_over
 
 MAX_WAITING = 20_000
 """The most alerts in progress at once. Further requests are refused, so that senders repeat them instead of waiting
@@ -176,7 +177,7 @@ class Intake:
         contexts = {run: await self._context(run, with_topology=False) for run in set(runs.values())}
         due = [stored for stored in ending if _is_past_end(stored, contexts[runs[stored.incident_id]].now)]
         for start in range(0, len(due), EXPIRED_PER_TRANSACTION):
-            batch = due[start : start + EXPIRED_PER_TRANSACTION]
+            batch, expired = due[start : start + EXPIRED_PER_TRANSACTION], list[IncidentId | None]()
             async with self._database.write() as unit:
                 await unit.alerts.prefetch(seen.alert.fingerprint for seen in batch)
                 for seen in batch:
@@ -185,6 +186,8 @@ class Intake:
                         # It may have been sent again between the two transactions.
                         if stored.incident_id == seen.incident_id and _is_past_end(stored, context.now):
                             await Placement(unit, context).expire(stored)
+                            expired.append(stored.incident_id)
+                await split_left_over(unit, live, {each for each in expired if each})
         if len(due) > EXPIRED_PER_TRANSACTION:
             # Thousands of alerts may stay due while their sender is silent; checking them must not delay new alerts.
             self._expire_again_at = time.monotonic() + (time.monotonic() - began) / SHARE_OF_TIME

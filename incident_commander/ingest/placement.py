@@ -333,7 +333,8 @@ class Placement:
         """
         if after_end:
             incident = await self._reopen(incident, new.alert, after_end)
-        changes = await self._widen(incident, new.alert, new)
+        moved = stored if stored and stored.incident_id != incident.id else None
+        changes = await self._widen(incident, new.alert, new, moved)
         await self._keep(new, incident, reason, stored, changes, opened=False)
         return Outcome(
             fingerprint=new.alert.fingerprint,
@@ -382,17 +383,20 @@ class Placement:
             await self._widen(incident, alert)
         return Outcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
 
-    async def _widen(self, incident: Incident, alert: Alert, new: Subject | None = None) -> tuple[str, ...]:
+    async def _widen(
+        self, incident: Incident, alert: Alert, new: Subject | None = None, moved: StoredAlert | None = None
+    ) -> tuple[str, ...]:
         """Update an incident with what an alert adds: a worse severity, another service, another start.
 
         Args:
             new: The alert with what it is about, if it is joining now.
+            moved: The alert as it was stored, if it comes from another incident.
 
         Returns:
             What changes for people, in words.
         """
         changes: list[str] = []
-        before, incident = incident, await self._with_start(incident, alert, new is not None)
+        before, incident = incident, await self._with_start(incident, alert, new is not None, moved)
         update: dict[str, object] = {"sources": _with(incident.sources, alert.source)}
         counts = new is not None or "severity" not in incident.pinned
         if counts and SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
@@ -413,7 +417,7 @@ class Placement:
             await self._unit.incidents.update(changed)
         return tuple(changes)
 
-    async def _with_start(self, incident: Incident, alert: Alert, joins: bool) -> Incident:
+    async def _with_start(self, incident: Incident, alert: Alert, joins: bool, moved: StoredAlert | None) -> Incident:
         """The incident with the start that it has together with an alert."""
         if not joins and is_worse(incident.severity, alert.severity):
             return incident  # it was judged when it joined, and a repetition must not move the start step by step
@@ -423,6 +427,7 @@ class Placement:
             return incident.updated({"began_at": min(start, incident.began_at)})
         alerts = await self._unit.alerts.stored_of_incident(incident.id)
         start = common_start((own, *(Onset(each.alert.starts_at, each.alert.severity) for each in alerts)))
+        alerts += (moved,) if moved else ()
         return restarted(incident, start, alerts, self._events) if start > incident.began_at else incident
 
     async def _title(self, new: Subject, incident: Incident) -> str:

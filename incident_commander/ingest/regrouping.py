@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from itertools import product
 
+from ..domain.alert import is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject
 from ..domain.incident import Incident
 from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
@@ -19,6 +20,10 @@ _MOST_PAIRS = 100
 
 MERGED = " merged it into "
 """Part of the reason for which a merged incident was closed."""
+
+_MERGED_HERE = " into this incident: "
+_OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
+_MOST_LEFT_OVER, _ARRIVALS_READ = 20, 200
 
 
 class CannotRegroup(Exception):
@@ -48,7 +53,7 @@ async def merge(
     """
     if into == merged:
         raise CannotRegroup(f"incident {into!r} cannot be merged with itself")
-    why = f"{by} merged {merged} into this incident: {reason}"
+    why = f"{by} merged {merged}{_MERGED_HERE}{reason}"
     while True:
         async with database.write() as unit:
             await _unfinished(unit, into)
@@ -123,6 +128,46 @@ async def split(
         return await unit.incidents.get(to)
 
 
+async def split_left_over(unit: Unit, context: Context, incidents: Collection[IncidentId]) -> bool:
+    """Let merged outages end: old, less severe alerts that are the only ones still firing get an incident of their own.
+
+    Args:
+        incidents: Those in which an alert has just stopped.
+
+    Returns:
+        Whether any alert was moved.
+    """
+    any_moved = False
+    for key, count in (await unit.alerts.counts(incidents) if incidents else {}).items():
+        if not 0 < count.firing < count.total or count.firing > _MOST_LEFT_OVER:
+            continue
+        source = await unit.incidents.get(key)
+        if not (left := await _left_over(unit, source)):
+            continue
+        to = await _move_to(unit, context, left[0], None, f"It was split from {key}. {_OUTLASTED}")
+        for stored in left[1:]:
+            await _move_to(unit, context, stored, to, f"It was split from {key}. {_OUTLASTED}")
+        await _record_moved(unit, context, source, left, to, by="ingest", reason=_OUTLASTED, any_left=True)
+        any_moved = True
+    return any_moved
+
+
+async def _left_over(unit: Unit, incident: Incident) -> Sequence[StoredAlert]:
+    """The firing alerts of an incident that a person has merged, if all are less severe and older than its start."""
+    if incident.ended_at is not None or incident.practice_run is not None:
+        return ()
+    firing = await unit.alerts.firing_of(incident.id)
+    if not all(
+        each.alert.starts_at < incident.began_at and is_worse(incident.severity, each.alert.severity) for each in firing
+    ):
+        return ()
+    arrivals = await unit.ledger.newest_of(incident.id, ("alert.grouped",), _ARRIVALS_READ)
+    reasons = (str(event.payload.get("reason")) for event in arrivals)
+    # An outage that returns may join the incident of the alerts that outlasted it, and must be able to end again.
+    by_hand = any(_OUTLASTED in why or (_MERGED_HERE in why and not why.startswith("response ")) for why in reasons)
+    return firing if by_hand else ()
+
+
 async def _real(unit: Unit, incident_id: IncidentId) -> Incident:
     incident = await unit.incidents.get(incident_id)
     if incident.practice_run is not None:
@@ -182,12 +227,12 @@ async def _record_moved(
             "fingerprint": alert.fingerprint,
             "to": to,
             "by": by,
-            "reason": f"{by} moved it to {to}: {reason}",
+            "reason": f"It was moved to {to}. {reason}" if reason == _OUTLASTED else f"{by} moved it to {to}: {reason}",
         }
         key = f"{source.id}/alert.moved/{alert.fingerprint}/{context.now.isoformat()}"
         events.append(key, "alert.moved", source.id, payload, by)
     await unit.ties.remove(source.id)
-    if any_left and any(stored.alert.starts_at <= source.began_at for stored in moved):
+    if any_left and reason != _OUTLASTED and any(stored.alert.starts_at <= source.began_at for stored in moved):
         left = await unit.alerts.stored_of_incident(source.id)
         start = common_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)
         if source.began_at < start <= (source.ended_at or context.now):

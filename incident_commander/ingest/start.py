@@ -35,10 +35,10 @@ def restarted(incident: Incident, start: datetime, alerts: Iterable[StoredAlert]
     """The incident with a later start, which is recorded. It counts as detected when its first alert since then came.
 
     Args:
-        alerts: Those that it has.
+        alerts: Those that it has, and one that is being moved to it.
     """
     received = (door.first_received_at for each in alerts if each.alert.starts_at >= start for door in each.doors)
-    detected = max(incident.opened_at, min(received, default=events.now))
+    detected = min(events.now, max(start, min(received, default=events.now)))
     change: JsonObject = {
         "field": "start",
         "from": incident.began_at.isoformat(),

@@ -2,10 +2,12 @@
 
 import pytest
 
+from incident_commander.agents.postmortem import postmortem
 from incident_commander.business.facts import History
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.times import incident_times
 from incident_commander.ingest import merge, move, split
+from incident_commander.views.pages.incident_row import incident_rows
 from incident_commander.views.reports.public_incident import public_incident
 
 from ..store.databases import opened
@@ -46,6 +48,78 @@ async def test_a_merge_in_either_direction_keeps_the_start_of_the_outage(bench, 
     await merge(bench.database, await bench.intake.live_context(), into.id, other.id, "Ada", "same problem")
     await bench.resolve({**THROTTLED, "severity": severity}, minute=DAY + 38)
     assert await starts(bench, into.id) == {at(DAY)}
+
+
+async def merged(bench, stays, by="Ada"):
+    """Merge a day-old low alert with an outage, and return the incident that stays and the other one."""
+    await bench.fire(THROTTLED)
+    await bench.fire(ERRORS, minute=DAY)
+    old, outage = await bench.incidents()
+    bench.worlds.live.at = at(DAY + 5)
+    into, other = (outage, old) if stays == "outage" else (old, outage)
+    context = await bench.intake.live_context()
+    return await merge(bench.database, context, into.id, other.id, by, "same problem", learn=True), other
+
+
+async def firing(bench):
+    """The names of the firing alerts by the id of their incident."""
+    async with bench.database.read() as unit:
+        alerts = {each.id: await unit.alerts.firing_of(each.id) for each in await unit.incidents.all()}
+    return {key: {each.alert.name for each in own} for key, own in alerts.items() if own}
+
+
+@pytest.mark.parametrize("stays", ["outage", "old"])
+async def test_a_merged_incident_is_described_as_the_outage_and_the_other_as_merged(bench, stays):
+    incident, other = await merged(bench, stays)
+    assert (incident.title.startswith("ManyErrors on seats"), incident.opened_at) == (True, at(DAY))
+    written = postmortem(incident, await bench.events(incident))
+    assert f"The first alert was ManyErrors. CPUThrottlingHigh had begun earlier, at {at(0).day} " in written
+    assert "more alert" not in written
+    async with bench.database.read() as unit:
+        (row,) = await incident_rows(unit, [await unit.incidents.get(other.id)], "over")
+    assert (row.state, "lasted" in row.when) == ("Merged", False)
+
+
+@pytest.mark.parametrize("stays", ["outage", "old"])
+async def test_an_old_alert_that_outlasts_a_merged_outage_gets_its_own_incident(bench, stays):
+    incident, _ = await merged(bench, stays)
+    for minute in (DAY + 10, DAY + 20):
+        await bench.resolve(ERRORS, began=minute - 10, minute=minute)
+        ((key, names),) = (await firing(bench)).items()
+        new = next(each for each in await bench.incidents() if each.id == key)
+        assert (names, new.severity, new.status) == ({"CPUThrottlingHigh"}, "low", "open")
+        outage = next(each for each in await bench.incidents() if each.id == incident.id)
+        assert (key != incident.id, outage.began_at) == (True, at(DAY))
+        (resent,) = await bench.fire(THROTTLED)
+        assert (resent.became, resent.incident_id) == ("resent", key)
+        await bench.end(outage, minute)
+        (back,) = await bench.fire(ERRORS, minute=minute)
+        assert "ManyErrors" in (await firing(bench))[back.incident_id]
+
+
+async def test_an_outage_whose_alert_expires_also_ends_without_the_old_alert(bench):
+    incident, _ = await merged(bench, "outage")
+    async with bench.database.write() as unit:
+        _, errors = await unit.alerts.stored_of_incident(incident.id)
+        await unit.alerts.save(errors.alert.updated({"ends_at": at(DAY + 9)}), incident.id, errors.doors)
+    bench.worlds.live.at = at(DAY + 10)
+    await bench.fire(THROTTLED)
+    await bench.intake.expire()
+    ((key, names),) = (await firing(bench)).items()
+    assert (key != incident.id, names) == (True, {"CPUThrottlingHigh"})
+
+
+async def test_an_old_alert_stays_while_any_alert_of_the_outage_fires(bench):
+    incident, _ = await merged(bench, "outage")
+    await bench.fire(FILLING, minute=DAY + 6)
+    await bench.resolve(ERRORS, began=DAY, minute=DAY + 10)
+    assert await firing(bench) == {incident.id: {"CPUThrottlingHigh", "VolumeFillingUp"}}
+
+
+async def test_an_old_alert_with_the_same_diagnosed_cause_stays(bench):
+    incident, _ = await merged(bench, "outage", by="response")
+    await bench.resolve(ERRORS, began=DAY, minute=DAY + 10)
+    assert await firing(bench) == {incident.id: {"CPUThrottlingHigh"}}
 
 
 @pytest.mark.parametrize("moves", ["old", "outage"])

@@ -9,7 +9,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import Evidence, FaultKind
 from ...domain.telemetry import Change, Observations, from_epoch
 from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.wording import listed
+from ...domain.texts.wording import clock_time, date_time, listed
 from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph, mentioned
 from ..changes.review import Review
@@ -189,7 +189,8 @@ def _of_its_own(candidate: Candidate, scene: CauseContext) -> Iterator[Clue]:
         if scene.leads.at(service, candidate.fault) is None:
             yield Clue("metrics", f"No resource of {service} is near its limit.", -0.6)
     elif scene.leads.at(service, candidate.fault) is None and service in scene.alerting:
-        since = f"{from_epoch(candidate.onset):%H:%M:%S}"
+        onset = from_epoch(candidate.onset)
+        since = clock_time(onset) if onset.date() == scene.observations.window.end.date() else date_time(onset)
         yield Clue(
             "alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.", _SYMPTOM
         )

@@ -100,7 +100,11 @@ def _ties(own: Incident, other: Incident) -> list[str]:
 def _merge(own: Incident, other: Incident, alerts: int, now: datetime) -> str:
     moves = "alert moves" if alerts == 1 else f"{alerts:,} alerts move"
     said = f"Its {moves} here." if other.ended_at else f"That incident is closed, and its {moves} here."
-    return f"{said} {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
+    said += f" {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
+    start = common_start(Onset(each.began_at, each.severity) for each in (own, other))
+    if start > min(own.began_at, other.began_at):
+        said += " Older, less severe alerts that outlast the outage return to an incident of their own."
+    return said
 
 
 def _changes(incident: Incident, joining: Onset, which: str, now: datetime) -> str:

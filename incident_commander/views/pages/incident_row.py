@@ -3,9 +3,10 @@
 import re
 from collections.abc import Sequence
 
+from ...business.facts import ending_of
 from ...domain.alert import Alert
 from ...domain.base import IncidentId, Value
-from ...domain.event import Event
+from ...domain.event import Event, EventKind
 from ...domain.incident import Incident, Stage
 from ...domain.record import IncidentRecord
 from ...domain.texts.messages import some_of
@@ -24,6 +25,7 @@ STEPS = ("Detecting", "Diagnosing", "Voting", "Fixing", "Verifying")
 _STEP_OF: dict[Stage | None, int] = {
     "detect": 1, "diagnose": 2, "predict": 2, "propose": 3, "deliberate": 3, "authorise": 3, "execute": 4, "verify": 5,
 }  # fmt: skip
+_READ: tuple[EventKind, ...] = ("incident.status_changed", *START_KINDS)
 _LONGEST_LINE, _BEFORE_MATCH = 120, 3
 """The characters of a summary that a row has, and the words that it shows before one that a search has matched."""
 
@@ -64,14 +66,16 @@ class IncidentRow(Value):
 async def incident_rows(unit: Unit, incidents: Sequence[Incident], group: Group) -> list[IncidentRow]:
     """The rows of some incidents of one group."""
     ended = [each.id for each in incidents if each.ended_at]
-    events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
+    events = await unit.ledger.of_incidents(ended, _READ) if ended else ()
     return [incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
 
 
 def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentRow:
-    """One incident, without what only its alerts say. An ended one needs its `events` of START_KINDS."""
-    times = incident_times(IncidentRecord(incident, tuple(each for each in events if each.kind in START_KINDS)))
-    lasted = f", lasted {times.duration.text}" if times.duration else ""
+    """One incident, without what only its alerts say. An ended one needs its `events` of the kinds in _READ."""
+    record = IncidentRecord(incident, tuple(each for each in events if each.kind in _READ))
+    times, end = incident_times(record), record.latest("incident.status_changed")
+    merged = end is not None and ending_of(end.key, end.payload) == "merged"
+    lasted = f", lasted {times.duration.text}" if times.duration and not merged else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The practice company has its own calendar, whose dates would only confuse.
     began = "Simulated" if incident.clock == "simulated" else f"{times.started_at:%d %b %H:%M} UTC"
@@ -80,7 +84,7 @@ def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ())
         title=incident.title,
         severity=incident.severity,
         group=group,
-        state=_state(incident, group),
+        state="Merged" if merged else _state(incident, group),
         asks=incident.status == "awaiting_approval",
         services=some_of(incident.services, 4),
         other_services=some_of([each for each in incident.services if each not in incident.title], 2),

@@ -1,12 +1,13 @@
 """What the public may know of an incident. No text of an alert, a log or a person can get into these values."""
 
 import hashlib
-from datetime import datetime
+from collections.abc import Sequence
+from datetime import datetime, timedelta
 from typing import Literal
 
 from ...business.facts import ending_of
 from ...domain.base import UtcDatetime, Value
-from ...domain.event import EventKind
+from ...domain.event import Event, EventKind
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.times import START_KINDS, incident_times
@@ -24,6 +25,7 @@ STEP_WORDS: dict[Step, tuple[str, str]] = {
     "recurred": ("Investigating", "The problem returned, and we began to investigate again."),
 }
 _ENDED = ("resolved", "closed")
+_UNDONE_WITHIN = timedelta(minutes=1)
 
 
 class PublicUpdate(Value):
@@ -90,7 +92,7 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
     spans: list[Span] = []
     start: datetime | None = incident_times(record).started_at
     updates = [PublicUpdate(at=incident.opened_at, step="investigating")]
-    for event in record.of_kind(*READ):
+    for event in _without_undone(record.of_kind(*READ)):
         if event.occurred_at < incident.opened_at:
             continue  # from before the start was moved to that of a more severe alert
         at, to = max(event.occurred_at, updates[-1].at), event.payload.get("to")
@@ -123,3 +125,18 @@ def was_an_outage(record: IncidentRecord) -> bool:
     """Whether it was not closed as a false alarm or a duplicate, or merged into another incident."""
     changed = record.latest("incident.status_changed")
     return changed is None or ending_of(changed.key, changed.payload) == "outage"
+
+
+def _without_undone(events: Sequence[Event]) -> list[Event]:
+    """The events, except a person's close that a person took back within moments, and that reopening."""
+    kept: list[Event] = []
+    closed: Event | None = None
+    for event in events:
+        reason = str(event.payload.get("reason"))
+        if closed and reason.startswith("reopened by") and event.occurred_at - closed.occurred_at <= _UNDONE_WITHIN:
+            kept.remove(closed)
+        else:
+            kept.append(event)
+        if event.kind == "incident.status_changed":
+            closed = event if reason.startswith("closed by") and event.payload.get("from") not in _ENDED else None
+    return kept

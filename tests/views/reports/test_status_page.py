@@ -17,6 +17,7 @@ from incident_commander.operating import retention
 from incident_commander.response.people.events import append
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
+from incident_commander.views.reports import public_incident
 from incident_commander.views.reports.status.file import load_status_file
 from incident_commander.views.reports.status.history import read_status
 from tests.access.team import team_in
@@ -157,7 +158,7 @@ async def test_the_time_of_archived_incidents_is_not_counted_as_free_of_incident
     assert (status.incidents, status.components[0].share_without_incident) == ((), None)
 
 
-async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_open(team):
+async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_open(team, monkeypatch):
     incident = await opened(team)
     assert "This incident is still open" in (await postmortem(team, incident)).text
     await do(team, incident, "close", reason="fixed", closure="fixed_by_hand")
@@ -165,6 +166,7 @@ async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_
     (shown,) = (await summary(team))["incidents"]
     page = f"/status/postmortem-{shown['reference']}.html"
     assert "still open" not in (await team.visitor().get(page)).text + (await postmortem(team, incident)).text
+    monkeypatch.setattr(public_incident, "_UNDONE_WITHIN", timedelta())
     await do(team, incident, "reopen", reason="again")
     (shown,) = (await summary(team))["incidents"]
     assert [update["step"] for update in shown["updates"]] == ["investigating", "resolved", "recurred"]
@@ -172,6 +174,14 @@ async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_
     served = (await team.visitor().get(page)).text
     assert "still open" in served
     assert "<script>" not in served
+
+
+async def test_a_close_that_is_undone_at_once_leaves_no_trace(team):
+    incident = await opened(team)
+    before = (await summary(team))["incidents"]
+    await do(team, incident, "close", reason="a test", closure="false_alarm")
+    await do(team, incident, "reopen", reason="it was closed by mistake")
+    assert (await summary(team))["incidents"] == before
 
 
 async def test_every_version_can_be_read_again_and_a_withdrawn_one_is_not_public(team):
