@@ -1,5 +1,6 @@
 """Who is paged and when: by each alert's own route, step by step, until somebody who saw the alert acknowledges."""
 
+import re
 from datetime import timedelta
 from itertools import pairwise
 
@@ -80,6 +81,21 @@ async def test_an_acknowledgement_does_not_cover_the_alert_of_another_team_that_
         await shop.resolve("Locks")
         assert (await shop.incident("Errors")).taken_by == "ana"
         assert await shop.wait(600) == []
+
+
+@pytest.mark.parametrize("order", [("Disk", "Errors"), ("Errors", "Disk")])
+async def test_an_old_alert_that_outlasts_a_merged_outage_pages_with_its_own_severity(tmp_path, order):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Disk", "medium", "search")
+        await shop.wait(86400)
+        await shop.fire("Errors")
+        await shop.merge(*order)
+        sent = await shop.resolve("Errors") + await shop.wait(600)
+        outage, left = await shop.incident("Errors"), await shop.incident("Disk")
+        assert (outage.title.startswith("Errors on checkout"), outage.status) == (True, "closed")
+        assert (left.severity, left.ended_at) == ("medium", None)
+        assert {"ana: MEDIUM", "ben: MEDIUM, not acknowledged"} <= set(sent)
+        assert not [each for each in shop.attempts if re.match("CRITICAL.*Disk", each.message.subject)]
 
 
 async def test_more_alerts_of_the_same_outage_do_not_release_an_acknowledgement(tmp_path):
