@@ -118,7 +118,8 @@ async def test_a_stage_that_fails_costs_one_incident_and_is_said(tmp_path: Path)
         raise KeyError("a bug")
 
     (episode,) = (await backtested(new_folder(tmp_path), Shop(before_metrics=fail).subject([firing(2, 2.5)]))).episodes
-    assert episode.held.startswith("the response failed")
+    assert episode.held.startswith("The automatic response stopped because of an internal error")
+    assert "a bug" in episode.held
 
 
 async def test_an_alert_that_never_ends_is_followed_for_two_hours_and_missing_metrics_are_said(tmp_path: Path) -> None:

@@ -48,8 +48,8 @@ def test_who_said_it_and_where_it_was_asked_stand_on_the_evidence() -> None:
     assert advice.models == (NOVA, CLAUDE)
     (witness,) = advice.testimony
     said = witness.evidence
-    assert said.what.startswith(f"{NOVA} suspects it, 1 of 1: it grows xxx")
-    assert f"; {CLAUDE} suspects it, 1 of 1: as the data shows" in said.what
+    assert said.what.startswith(f"{NOVA} ranks this cause 1 of 1: it grows xxx")
+    assert f"... {CLAUDE} ranks this cause 1 of 1: as the data shows" in said.what
     assert len(said.what) < 500
     assert (said.signal, said.when, said.service) == ("model", NOON, LEAK.service)
     assert (said.provenance.source, said.provenance.reason) == ("loopback", f"said by {NOVA}, {CLAUDE}")

@@ -128,6 +128,8 @@ def test_selected_incidents_stay_selected_and_are_silenced_and_closed_together(s
     assert ticks == ["false", "true", "true", "false"]
     assert axe(page) == []
 
+    # A confirmation does not expire in a hidden tab, so its Undo stays however long the next steps take.
+    page.evaluate("() => void Object.defineProperty(document, 'hidden', {value: true})")
     do(page, ["Silence"], {"Reason": "planned work"}, "Silenced 2 incidents")
     expect(page.locator("[data-group=quiet] li")).to_have_count(2)
     expect(bar).to_be_hidden()

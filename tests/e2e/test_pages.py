@@ -71,7 +71,8 @@ def test_hostile_text_is_shown_as_text(viewer: Viewer, server: Server) -> None:
     page.get_by_role("link", name="Evidence", exact=True).click()
     expect(page.locator("#alerts")).to_contain_text(hostile)
     assert page.locator("main img, main script").count() == 0
-    assert page.title().endswith("Incident · Incident Commander")
+    assert f"{name} {hostile}" in page.title()
+    assert page.title().endswith(" · Incident Commander")
     assert viewer.errors == []
 
 
@@ -122,6 +123,13 @@ def test_the_theme_follows_the_system_until_the_user_chooses_and_is_then_remembe
     assert is_dark(page) is not dark
 
 
+FOCUS_IS_OUTLINED = """() => {
+    const focused = document.activeElement, frame = focused.closest(".search-field") ?? focused;
+    return [getComputedStyle(frame), getComputedStyle(focused, "::before")].some((s) => s.outlineStyle !== "none");
+}"""
+"""The search field has its outline on its frame, and an incident's checkbox on the box that it draws."""
+
+
 def test_everything_can_be_reached_and_seen_by_keyboard(viewer: Viewer) -> None:
     page = viewer.open("/ops/practice")
     page.keyboard.press("Tab")
@@ -129,7 +137,7 @@ def test_everything_can_be_reached_and_seen_by_keyboard(viewer: Viewer) -> None:
     seen: set[str] = set()
     while page.evaluate("document.activeElement !== document.body") and len(seen) < 60:
         name = page.evaluate("document.activeElement.id || document.activeElement.textContent.slice(0, 30)")
-        assert page.evaluate("getComputedStyle(document.activeElement).outlineStyle") != "none", f"no focus on {name!r}"
+        assert page.evaluate(FOCUS_IS_OUTLINED), f"no focus on {name!r}"
         seen.add(name)
         page.keyboard.press("Tab")
     assert {"scenario", "seed"} <= seen

@@ -41,4 +41,4 @@ async def test_no_match_is_missed(tmp_path, monkeypatch, seed):
         for minute in range(0, 120, 8):
             outcomes = await bench.fire(*(some_labels(chance) for _ in range(15)), minute=minute)
             assert "failed" not in {outcome.became for outcome in outcomes}
-    assert any(reason.startswith("shares") for reason in reasons)
+    assert any(reason.startswith("The alerts share") for reason in reasons)

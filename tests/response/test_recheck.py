@@ -142,8 +142,8 @@ async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_p
         async with watched.serving.database.read() as unit:
             assert (await load_snapshot(unit, watched.id)).traces != plotted or shop is CALM
             checked = await last_check(unit, watched.id)
-    shown = datetime.fromisoformat(page(watched, record, "now", checked.at).answers.checked)
-    assert shown > datetime.now(UTC) + timedelta(minutes=60)
+    assert page(watched, record, "now", checked.at).answers.checked.endswith(f"{checked.at:%b %H:%M} UTC")
+    assert checked.at > datetime.now(UTC) + timedelta(minutes=60)
 
 
 async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(

@@ -93,10 +93,11 @@ def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: 
         for path in ("/ops/automation", "/ops/practice", "/ops/account"):
             visit(path, ".who:visible", "Ada Lovelace")
         visit("/ops/setup", "main", f"{api}/api/alerts/alertmanager")
+        expect(page.locator("main")).to_contain_text(f"curl {api}/api/v2/alerts")
         visit("/transparency", "#label", "simulated practice company")
         visit("/demo", "#saved", "$")
         expect(page).to_have_url(re.compile(re.escape(f"{url}/demo?")))
-        visit("/", "main", f"curl -X POST {api}/api/alerts")
+        visit("/", "main", "API reference")
         page.get_by_role("link", name="API reference").click()
         expect(page.locator("#swagger-ui")).to_contain_text("/api/incidents")
         assert [each for each in addresses if not each.startswith((f"{url}/", f"{api}/"))] == []

@@ -162,7 +162,7 @@ async def test_lines_that_were_read_count_if_the_rest_fails(loki: FakeLoki, sour
     found = await source.logs(window())
     assert Counter(each.service for each in found) == {"loud": 900, "quiet": 100}
     assert isinstance(found, Incomplete)
-    assert "of loud, quiet than" in found.gaps[0].reason
+    assert "from loud, quiet to read them all" in found.gaps[0].reason
 
 
 @pytest.mark.parametrize("line", ['msg="' + "a" * 250_000, 'msg="' + "\\" * 250_000, "msg=v " * 40_000, "a" * 250_000])
