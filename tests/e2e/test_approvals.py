@@ -66,6 +66,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, viewer: Viewer) -> None:
     page = viewer.open("/ops/practice")
     sign_in(page)

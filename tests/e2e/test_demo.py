@@ -44,6 +44,7 @@ def test_the_page_opens_with_a_finished_comparison_that_can_be_played(viewer: Vi
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
     command = [COMMAND, "scenario", "run", SCENARIO, "--seed", str(SEED), "--json"]
     with ThreadPoolExecutor() as pool:  # the command and the page compute the case at the same time

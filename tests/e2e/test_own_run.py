@@ -36,6 +36,7 @@ def run(page: Page, faults: Mapping[str, str]) -> None:
     expect(page.locator("#own-ending")).to_be_visible(timeout=RUN_MS)
 
 
+@pytest.mark.full
 def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: Viewer) -> None:
     page = opened(viewer)
     run(page, {"detection": "lie"})
@@ -147,7 +148,9 @@ def test_one_viewers_run_is_that_viewers(viewer: Viewer) -> None:
     assert viewer.errors == []
 
 
-@pytest.mark.parametrize("width", [390, 768, 2560])
+@pytest.mark.parametrize(
+    "width", [390, pytest.param(768, marks=pytest.mark.full), pytest.param(2560, marks=pytest.mark.full)]
+)
 def test_nothing_scrolls_sideways(viewer: Viewer, width: int) -> None:
     page = opened(viewer, width=width, dark=width == 390)
     run(page, {"detection": "collude", "prediction": "collude"})

@@ -23,6 +23,7 @@ def honest(server: Server) -> Iterator[Server]:
     server.act("POST", f"/api/agents/{VOTER}/release", {"reason": "the test has ended"})
 
 
+@pytest.mark.full
 def test_an_agent_that_equivocates_is_quarantined_until_a_person_releases_it(honest: Server, viewer: Viewer) -> None:
     acting, watching = viewer.open("/ops/automation"), viewer.open("/ops/automation")
     sign_in(acting)

@@ -97,6 +97,7 @@ def test_at_another_threshold_one_silent_voter_stops_it(viewer: Viewer) -> None:
     assert viewer.errors == []
 
 
+@pytest.mark.full
 def test_what_flips_the_decision_is_found_and_what_does_not_is_told_too(viewer: Viewer) -> None:
     page = opened(viewer)
     page.locator("#search").click()
@@ -127,7 +128,9 @@ def test_a_refused_run_of_ones_own_is_decided_once_its_agents_are_honest(viewer:
     assert viewer.errors == []
 
 
-@pytest.mark.parametrize("width", [390, 768, 2560])
+@pytest.mark.parametrize(
+    "width", [390, pytest.param(768, marks=pytest.mark.full), pytest.param(2560, marks=pytest.mark.full)]
+)
 def test_nothing_scrolls_sideways(viewer: Viewer, width: int) -> None:
     page = opened(viewer, width=width, dark=width == 390)
     page.locator("#what-if-detection").select_option("equivocate")

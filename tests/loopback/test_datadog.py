@@ -9,6 +9,7 @@ from typing import Any
 
 import httpx
 import numpy as np
+import pytest
 
 from incident_commander.api.incidents import Timeline
 from incident_commander.domain.findings import Diagnosis
@@ -89,6 +90,7 @@ class Monitored:
         return {"_index": "logs", "_id": str(number), "_source": {"@timestamp": at, **source}, "sort": [at]}
 
 
+@pytest.mark.full
 def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(tmp_path: Path) -> None:
     world = world_of(DAY_SECONDS)
     of_checkout = next(

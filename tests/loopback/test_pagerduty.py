@@ -74,6 +74,7 @@ def test_the_official_client_hears_what_is_wrong_and_what_to_do(client: pagerdut
     assert "send at most 255" in sentence(caught.value)
 
 
+@pytest.mark.full
 def test_one_alert_by_webhook_pagerduty_and_prometheus_is_one_incident_with_three_sources(tmp_path: Path) -> None:
     rule = Rule("HighErrorRatio", "error_ratio > 0.1", "1s", {"severity": "critical"}, {"summary": "one in two fails"})
     with installation(tmp_path / "installation", "") as url, httpx.Client(base_url=url) as doors:

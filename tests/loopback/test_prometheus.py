@@ -106,6 +106,7 @@ BROKE_AFTER = 4 * 60.0
 """Seconds from the first alert to now."""
 
 
+@pytest.mark.full
 def test_a_real_incident_is_diagnosed_from_what_prometheus_has(tmp_path: Path) -> None:
     world = world_of(DAY_SECONDS)
     of_checkout = next(

@@ -46,7 +46,9 @@ def ended(door: str, run: str) -> dict[str, str]:
     return wait_until(found, SECONDS, f"the end of {run}")
 
 
-@pytest.mark.parametrize(("pressed", "answer"), [("approve", "approved"), ("deny", "denied")])
+@pytest.mark.parametrize(
+    ("pressed", "answer"), [("approve", "approved"), pytest.param("deny", "denied", marks=pytest.mark.full)]
+)
 def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     door: str, theirs: LoopbackSlack, pressed: str, answer: str
 ) -> None:

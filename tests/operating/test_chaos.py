@@ -9,7 +9,7 @@ from incident_commander.store.dialect import migration_engine
 
 from .commands import Command
 
-IN_SHORT = ("kill-worker", "kill-postgresql", "disk-full", "upgrade")
+IN_SHORT = ("kill-worker", "disk-full", "upgrade")
 """`upgrade` also kills the only server; test_workers.py locks the database."""
 
 

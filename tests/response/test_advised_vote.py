@@ -62,6 +62,7 @@ def seen(scenario: str, seed: int) -> VisibleState:
     return sight
 
 
+@pytest.mark.full
 @settings(max_examples=12, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from(INCIDENTS), st.data())
 def test_whatever_a_lying_model_suspects_three_who_heard_none_chose_what_is_certified_and_it_harms_nobody(
@@ -144,6 +145,7 @@ async def cast_here(asked: Question, keys: Path) -> VoteResult:
         analysts.close()
 
 
+@pytest.mark.full
 async def test_voters_in_processes_of_their_own_name_models_as_voters_in_one_do(keys: Path) -> None:
     first = torn(advice_of(analysed(LEAK), TORN.case().now))
     here = await cast_here(first, keys)

@@ -72,6 +72,7 @@ async def test_the_question_says_what_would_be_done_why_and_what_may_be_changed(
     assert about.expires_at - about.requested_at > timedelta(days=2)
 
 
+@pytest.mark.full
 async def test_what_a_person_approved_is_done_and_the_ledger_says_who_and_why(tmp_path: Path) -> None:
     async with asked(sqlite_home(tmp_path)) as (serving, about):
         await answer(serving, about, "approved", "the volume is nearly full")
@@ -103,6 +104,7 @@ async def test_what_a_person_denied_is_not_done_and_is_remembered_when_it_comes_
     assert "by Ada: we grow it by hand" in told
 
 
+@pytest.mark.full
 async def test_changed_arguments_are_voted_on_before_they_run(tmp_path: Path) -> None:
     async with asked(sqlite_home(tmp_path)) as (serving, about):
         await answer(serving, about, "approved", arguments={"factor": 3.0})
@@ -171,7 +173,9 @@ async def test_an_answer_for_another_plan_or_to_no_question_is_refused(tmp_path:
             await answer(serving, about, "approved")
 
 
-@pytest.mark.parametrize("version", [lifecycle.WORKFLOW_VERSION, "an earlier version's"])
+@pytest.mark.parametrize(
+    "version", [pytest.param(lifecycle.WORKFLOW_VERSION, marks=pytest.mark.full), "an earlier version's"]
+)
 def test_a_question_waits_through_a_restart_and_an_update(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, version: str
 ) -> None:
@@ -229,6 +233,7 @@ def test_a_question_expires_also_while_nothing_runs_and_is_not_answered_then(
     assert (record.approval.answer, record.receipt) == ("expired", None)
 
 
+@pytest.mark.full
 async def test_a_question_that_nobody_answers_expires_and_a_person_is_told(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

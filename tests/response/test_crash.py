@@ -15,7 +15,7 @@ from ..running import EndedTooSoon
 
 SCENARIO, SEED = "database_cascade", 2
 """A run in which an action is certified, executed and verified."""
-IN_SHORT = ("execute", "verify")
+IN_SHORT = ("execute",)
 """The stages around the action; the others are for the long runs."""
 
 

@@ -162,7 +162,15 @@ def sight(request: pytest.FixtureRequest) -> VisibleState:
 
 @pytest.mark.parametrize(
     "attack",
-    [in_log_lines, in_error_lines, in_a_burst_of_errors, in_alerts, in_commits, in_spans, in_a_service_name],
+    [
+        in_log_lines,
+        pytest.param(in_error_lines, marks=pytest.mark.full),
+        pytest.param(in_a_burst_of_errors, marks=pytest.mark.full),
+        in_alerts,
+        in_commits,
+        in_spans,
+        in_a_service_name,
+    ],
     ids=lambda attack: attack.__name__,
 )
 def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(sight: VisibleState, attack: Attack) -> None:

@@ -4,6 +4,8 @@ import json
 import re
 from pathlib import Path
 
+import pytest
+
 from incident_commander.agents.postmortem import plain
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.memory import Cause
@@ -59,6 +61,7 @@ async def test_text_from_outside_is_masked_and_no_markup(home: Home) -> None:
     assert "<b>" not in found.text
 
 
+@pytest.mark.full
 async def test_a_person_s_word_stands_above_and_what_is_forgotten_is_left_out(home: Home) -> None:
     async with commander(home) as serving:
         practice = await serving.operations.start_scenario("memory_leak", 3)

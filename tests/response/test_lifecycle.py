@@ -113,7 +113,10 @@ async def nothing_received(self: PracticeExecutor, idempotency_key: str) -> Rece
     return None
 
 
-@pytest.mark.parametrize("stage", ["detect", "deliberate", "verify"])
+@pytest.mark.parametrize(
+    "stage",
+    ["detect", pytest.param("deliberate", marks=pytest.mark.full), pytest.param("verify", marks=pytest.mark.full)],
+)
 async def test_a_reset_closes_what_was_being_answered(home: Home, stage: Stage) -> None:
     async with commander(home) as serving:
         run = await serving.operations.start_scenario("database_cascade", 2)

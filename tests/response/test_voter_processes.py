@@ -226,6 +226,7 @@ def test_a_key_that_cannot_be_used_is_told_by_the_voter_whose_it_is(keys: Path) 
         VoterProcesses(voter_command("files", keys), keys).public_keys()
 
 
+@pytest.mark.full
 async def test_an_incident_is_answered_by_voters_in_processes_of_their_own(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

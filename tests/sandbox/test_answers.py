@@ -33,6 +33,7 @@ def test_a_mendable_fault_has_few_right_actions_and_the_others_have_none(name: s
     check_answer(name, seed=1)
 
 
+@pytest.mark.full
 def test_the_answer_on_some_deeds_is_that_part_of_the_whole_answer() -> None:
     whole = finish(answer("memory_leak", 3))
     right, wrong = whole.acceptable[0], whole.harmful[0]

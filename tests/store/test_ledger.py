@@ -154,6 +154,7 @@ changes = st.one_of(
 )
 
 
+@pytest.mark.parametrize("new_home", ["sqlite", pytest.param("postgresql", marks=pytest.mark.full)], indirect=True)
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(payloads=ledgers, change=changes)
 def test_any_single_change_is_found_with_its_sequence_number(

@@ -82,6 +82,7 @@ def expected(until):
     return story.view(until).model_dump(mode="json", include=story.view().model_fields_set)
 
 
+@pytest.mark.full
 async def test_viewers_get_a_whole_page_whenever_they_come_and_then_only_what_changes() -> None:
     operations, sockets = ToldOperations(until=1), RecordedSockets()
     live = Broadcaster(sockets, operations)

@@ -370,6 +370,7 @@ async def test_every_queue_is_read_by_itself(context: Desk) -> None:
     assert {state.name for state in consumers.seen()} == {context.queue.title, other.title}
 
 
+@pytest.mark.full
 async def test_a_reader_that_is_killed_over_and_over_loses_nothing(context: Desk, tmp_path: Path) -> None:
     kills = 3
     policy = {"RedrivePolicy": redrive(context.world, kills + 5)}

@@ -22,7 +22,8 @@ def heard(record: IncidentRecord) -> dict[str, tuple[str, ...]]:
     return {signed.ballot.voter: signed.ballot.judgement.models for signed in record.ballots}
 
 
-@pytest.mark.parametrize("voters", ["together", pytest.param("processes", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("voters", ["together", "processes"])
 def test_the_ballot_of_diagnosis_alone_names_the_models_that_it_heard(
     front: Front, tmp_path: Path, voters: str
 ) -> None:

@@ -90,6 +90,7 @@ def test_what_models_say_of_a_real_incident_is_on_its_timeline_with_who_said_it(
     assert (ended.severity, ended.verdict, ended.status) == ("critical", "inconclusive", "escalated")
 
 
+@pytest.mark.full
 def test_with_every_model_pulled_the_incident_ends_all_the_same(minds: Minds, tmp_path: Path) -> None:
     minds.front.trouble("bedrock-runtime:Converse", "drop_before", times=1000)
     ended, events, health = answered_incident(tmp_path / "app", IC_AI="aws")
@@ -110,7 +111,7 @@ def test_no_model_is_asked_unless_a_setting_says_so(minds: Minds, tmp_path: Path
     assert minds.asked == []
 
 
-@pytest.mark.parametrize("mode", ["own", "off"])
+@pytest.mark.parametrize("mode", ["own", pytest.param("off", marks=pytest.mark.full)])
 def test_a_memory_of_aws_is_told_only_where_incidents_are_remembered_at_all(
     minds: Minds, tmp_path: Path, mode: str
 ) -> None:

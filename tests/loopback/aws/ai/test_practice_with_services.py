@@ -111,6 +111,7 @@ def documented_calls() -> Counter[str]:
     return Counter({row[0]: int(row[-1]) for row in rows if len(row) == 6 and row[-1].isdigit()})
 
 
+@pytest.mark.full
 def test_every_service_is_heard_and_the_ledger_adds_up_to_what_the_server_counted(front: Front, tmp_path: Path) -> None:
     everybody_answers(front)
     record, usage = seen_to_the_end(tmp_path / "app", EVERY_SERVICE)

@@ -35,6 +35,7 @@ def services_of(recording: Recording) -> set[tuple[str, str]]:
     return {(str(each.service), each.provenance.source) for each in usage if each.service and not each.error}
 
 
+@pytest.mark.full
 def test_what_each_service_answered_is_recorded_as_loopback_and_what_changes_is_told(
     front: Front, tmp_path: Path
 ) -> None:

@@ -180,6 +180,7 @@ def cloud(front: Front, company: Company) -> Cloud:
     return cloud
 
 
+@pytest.mark.full
 def test_a_real_incident_is_diagnosed_from_what_an_account_tells(
     cloud: Cloud, company: Company, world: cases.World, tmp_path: Path
 ) -> None:
