@@ -114,6 +114,8 @@ def _events_of(incident: Incident) -> list[NewEvent]:
     happened: tuple[tuple[EventKind, datetime, JsonObject], ...] = (
         ("incident.opened", incident.opened_at, incident.model_dump(mode="json")),
         ("incident.status_changed", incident.ended_at or incident.opened_at, closed),
+        # Without a postmortem, the server would spend the whole run writing one for each of them.
+        ("postmortem.written", incident.ended_at or incident.opened_at, {"markdown": f"# {incident.title}"}),
     )
     return [
         NewEvent(
