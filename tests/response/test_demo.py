@@ -62,7 +62,6 @@ def channels(tmp_path):
         yield settings | {"notify_file": routes}, notified
 
 
-@pytest.mark.full
 async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_notifies_nobody(home, channels):
     settings, notified = channels
     async with commander(home, demo_seconds=0.5, **settings) as serving:
