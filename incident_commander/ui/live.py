@@ -39,7 +39,9 @@ BY_ROW = frozenset((
 
 PUSH_INTERVAL_SECONDS = 0.2
 REST_FACTOR = 2.0
-"""After each push, the pause is at least this many times as long as reading took, so that other work is not held up."""
+"""The pauses between pushes add up to this many times the time of reading, so that other work is not held up."""
+REST_CREDIT_SECONDS = 1.0
+"""How much earlier idle time counts as such a pause, so that one slow read does not delay the next change."""
 REFRESH_INTERVAL_SECONDS = 15.0
 """Pages are read again at least this often: health changes, and silences end, without a commit."""
 
@@ -157,7 +159,7 @@ class Broadcaster:
 
     async def run(self) -> None:
         """Push until cancelled."""
-        refresh_at = time.monotonic() + self._refresh_interval
+        refresh_at, rested_at = time.monotonic() + self._refresh_interval, 0.0
         while True:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(max(0.001, refresh_at - time.monotonic())):
@@ -169,9 +171,8 @@ class Broadcaster:
             self._changed.clear()
             self._reading_seconds = 0.0
             await self.push()
-            await asyncio.sleep(
-                max(began + self._push_interval - time.monotonic(), REST_FACTOR * self._reading_seconds)
-            )
+            rested_at = max(rested_at, began - REST_CREDIT_SECONDS) + (1 + REST_FACTOR) * self._reading_seconds
+            await asyncio.sleep(max(began + self._push_interval, rested_at) - time.monotonic())
 
     async def push(self) -> None:
         """Send each room what changed, and forget the rooms and sockets that are gone."""
