@@ -14,6 +14,7 @@ from incident_commander.domain.plan import Action
         ("scale_out", {"factor": 2.0}, "Scale out cart (factor 2.0)"),
         ("rate_limit", {"admit": 0.7}, "Rate-limit cart (admit 0.7)"),
         ("rate_limit", {"admit": 0.7}, "Rate-limit cart (accept 70% of requests)"),
+        ("block_sources", {"mode": "block"}, "Block the attacking sources at cart (mode block)"),
         ("redrive", {}, "Redrive the dead letters of cart"),
     ],
 )

@@ -255,6 +255,13 @@ def test_a_rollback_says_which_way_it_goes(arguments: dict[str, int | float | st
     assert view_text.action_text(Action(name="rollback", target=story.CHECKOUT, arguments=arguments)) == text
 
 
+@pytest.mark.parametrize(
+    ("mode", "text"), [("block", "Block the attacking sources at gateway"), ("lift", "Unblock the sources at gateway")]
+)
+def test_a_mode_chooses_the_verb(mode, text):
+    assert view_text.action_text(Action(name="block_sources", target="gateway", arguments={"mode": mode})) == text
+
+
 def test_a_probability_never_rounds_to_certainty() -> None:
     assert view_text.share(0.999) == ">99%"
     assert view_text.share(0.001) == "<1%"

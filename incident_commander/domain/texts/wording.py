@@ -27,6 +27,13 @@ AGENT_WORK = {
     "communication": "Notifies people and writes the postmortem",
     "verification": "Defines checks before an action and evaluates them after it",
 }
+_REVERSE_VERBS = {
+    "forward": "Roll forward",
+    "lift": "Unblock the sources at",
+    "resume": "Resume the trigger of",
+    "uncordon": "Uncordon a node of",
+}
+"""The verbs of actions that undo another, by their direction or mode."""
 
 
 def words(identifier: str) -> str:
@@ -181,8 +188,8 @@ def action_text(action: Action | None) -> str:
         return "Take no action and notify a person"
     arguments = dict(action.arguments)
     verb = _ACTION_VERBS[action.name]
-    if action.name == "rollback" and arguments.pop("direction", "back") == "forward":
-        verb = "Roll forward"
+    for name in ("direction", "mode"):
+        verb = _REVERSE_VERBS.get(str(arguments.pop(name, "")), verb)
     given = ", ".join(_argument_text(name, value) for name, value in sorted(arguments.items()))
     return f"{verb} {action.target}" + (f" ({given})" if given else "")
 
