@@ -11,7 +11,7 @@ from .test_mistakes import run
 def test_an_empty_memory_is_told(tmp_path: Path) -> None:
     assert run(tmp_path, "migrate").returncode == 0
     told = run(tmp_path, "memory", "list")
-    assert told.stdout.startswith("Real incidents: 0 remembered")
+    assert told.stdout.startswith("Real incidents: 0 incidents in memory")
     assert [each["world"] for each in json.loads(run(tmp_path, "memory", "list", "--json").stdout)["learned"]] == [
         "live",
         "practice",

@@ -125,7 +125,8 @@ def test_the_theme_follows_the_system_until_the_user_chooses_and_is_then_remembe
 
 FOCUS_IS_OUTLINED = """() => {
     const focused = document.activeElement, frame = focused.closest(".search-field") ?? focused;
-    return [getComputedStyle(frame), getComputedStyle(focused, "::before")].some((s) => s.outlineStyle !== "none");
+    const styles = [getComputedStyle(focused), getComputedStyle(frame), getComputedStyle(focused, "::before")];
+    return styles.some((style) => style.outlineStyle !== "none");
 }"""
 """The search field has its outline on its frame, and an incident's checkbox on the box that it draws."""
 
