@@ -11,8 +11,13 @@ pytestmark = [pytest.mark.e2e, pytest.mark.full]
 END_MS = 1_800_000
 
 
+def incident_ids(server):
+    """Only the ids: a practice incident of an earlier test may still change."""
+    return {each["id"] for each in server.get("/api/incidents").json()["incidents"]}
+
+
 def test_from_the_start_of_a_backtest_to_its_confirmation(server: Server, viewer: Viewer, axe) -> None:
-    incidents = server.get("/api/incidents").json()
+    incidents = incident_ids(server)
     page = viewer.open("/ops/automation?tab=backtest")
     sign_in(page)
     press(page, "Start")
@@ -22,7 +27,7 @@ def test_from_the_start_of_a_backtest_to_its_confirmation(server: Server, viewer
     press(page, "Start")
     expect(page.locator("#run-backtest progress")).to_be_visible(timeout=END_MS)
     expect(page.locator("#would-have")).to_contain_text("simulated", timeout=END_MS)
-    assert server.get("/api/incidents").json() == incidents
+    assert incident_ids(server) == incidents
 
     with page.expect_download() as download:
         press(page, "Download the sheet")
