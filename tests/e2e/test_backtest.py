@@ -43,6 +43,6 @@ def test_from_the_start_of_a_backtest_to_its_confirmation(server: Server, viewer
         assert axe(seen) == []
         assert seen.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
     page.locator("#episodes a").first.click()
-    expect(page.locator("#incident")).to_contain_text("Backtest: nothing was done")
+    expect(page.locator("#incident")).to_contain_text("Backtest (no action ran)")
     assert axe(page) == []
     assert viewer.errors == []
