@@ -5,6 +5,8 @@ from typing import Literal
 from .base import Value
 
 SETUP_PATH = "/ops/setup"
+STATE_NAMES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "Not set up"}
+"""The states as pages show them, the worst first. What is not set up has not failed."""
 
 
 class HealthRow(Value):

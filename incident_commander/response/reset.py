@@ -1,13 +1,11 @@
 """Resets the agents: removes injected faults and ends practice runs. Real incidents and quarantines are not changed."""
 
-import secrets
-from datetime import UTC, datetime
-
 from ..domain.ballot import Voter
-from ..domain.event import INSTALLATION, NewEvent
+from ..domain.event import INSTALLATION
 from ..store import Database
 from .demo import Demos
 from .faults import Faults
+from .people.events import append
 
 
 async def reset_agents(database: Database, faults: Faults, demos: Demos, by: str) -> tuple[Voter, ...]:
@@ -17,15 +15,5 @@ async def reset_agents(database: Database, faults: Faults, demos: Demos, by: str
         await faults.inject(voter, None, by, "The agents were reset.")
     await demos.reset()
     async with database.write() as unit:
-        await unit.ledger.append(
-            NewEvent(
-                key=f"{INSTALLATION}/agents.reset/{secrets.token_hex(8)}",
-                incident_id=INSTALLATION,
-                kind="agents.reset",
-                actor=by,
-                clock="wall",
-                occurred_at=datetime.now(UTC),
-                payload={"by": by},
-            )
-        )
+        await append(unit, INSTALLATION, "agents.reset", by, {"by": by})
     return faulty

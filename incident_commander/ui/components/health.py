@@ -4,10 +4,8 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...domain.health import HealthRow
+from ...domain.health import STATE_NAMES, HealthRow
 from .panels import rows
-
-_STATES = (("ok", "Healthy"), ("degraded", "Degraded"), ("down", "Down"))
 
 
 def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Component:
@@ -15,7 +13,7 @@ def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Co
 
     def line(row: HealthRow) -> rx.Component:
         link = rx.el.a("Set up", rx.el.span(" ", row.name, class_name="sr-only"), href=row.link)
-        state = rx.el.span(rx.match(row.state, *_STATES, "Not set up"), class_name="check-state")
+        state = rx.el.span(rx.match(row.state, *STATE_NAMES.items(), ""), class_name="check-state")
         return rx.el.li(
             rx.el.span(class_name="dot", aria_hidden="true"),
             rx.el.span(row.name, class_name="check-name"),

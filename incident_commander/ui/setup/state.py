@@ -130,7 +130,7 @@ class SetupState(OperatorState):
         try:
             view = await setup_view(running().operations)
         except NotRunning as error:
-            self.trouble = f"{sentence(str(error))}."
+            self.trouble = text.as_sentence(str(error))
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database could not answer: {type(error).__name__}."
@@ -164,7 +164,7 @@ async def _test(step: str, form: Form, setup: Setup, by: str) -> Outcome:
             return _discovered(await setup.test_metrics())
         case "notifications":
             rows = tuple(
-                HealthRow(name=each.channel, state="down", detail=f"{sentence(each.failure)}.")
+                HealthRow(name=each.channel, state="down", detail=text.as_sentence(each.failure))
                 if each.failure
                 else HealthRow(name=each.channel, state="ok", detail="It accepted the test notification.")
                 for each in await setup.test_notifications(by, _field(form, "name"))

@@ -3,12 +3,10 @@
 from collections.abc import Sequence
 
 from ...domain.base import Value
-from ...domain.health import HealthRow
+from ...domain.health import STATE_NAMES, HealthRow
 from ...domain.texts.messages import some_of
 
 MOST_NAMES = 6
-_STATES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "Not set up"}
-"""The worst first. What is not set up has not failed."""
 
 
 class HealthGroup(Value):
@@ -30,9 +28,9 @@ class HealthSummary(Value):
 
 def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
     """Summarise the health of the dependencies."""
-    names = {state: [row.name for row in rows if row.state == state] for state in _STATES}
+    names = {state: [row.name for row in rows if row.state == state] for state in STATE_NAMES}
     groups = tuple(
-        HealthGroup(state=state, text=_STATES[state], names=some_of(each, MOST_NAMES))
+        HealthGroup(state=state, text=STATE_NAMES[state], names=some_of(each, MOST_NAMES))
         for state, each in names.items()
         if each
     )
