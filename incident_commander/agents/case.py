@@ -23,6 +23,8 @@ class Case:
         recalled: What memory says about similar incidents; used by diagnosis and resolution.
         advice: The causes that models suspect; used by diagnosis only.
         hints: What people suspect; used by diagnosis only.
+        weights: The weights of evidence rules that this installation has learned, as (rule, weight); the other rules
+            keep the shipped ones.
     """
 
     incident: Incident
@@ -34,3 +36,4 @@ class Case:
     recalled: Recalled = NOTHING_RECALLED
     advice: Advice = NO_ADVICE
     hints: tuple[Witness, ...] = ()
+    weights: tuple[tuple[str, float], ...] = ()

@@ -27,6 +27,14 @@ FaultKind = Literal[
     "service_down",
     "network_fault",
     "bad_config",
+    "lock_contention",
+    "slow_queries",
+    "queue_backlog",
+    "slow_instance",
+    "resource_leak",
+    "cache_failure",
+    "authentication_failure",
+    "clock_skew",
     "unknown",
 ]
 Remediation = Literal[
@@ -66,6 +74,8 @@ class Evidence(Value):
         signal: The kind of telemetry it comes from.
         what: The observation as a sentence, with its values.
         weight: Its log-likelihood ratio, in nats; positive supports the statement, negative contradicts it.
+        rule: The evidence rule that found it; empty for testimony, and in diagnoses of earlier releases.
+        strength: How clearly that rule applies. `weight` is this times the rule's weight.
     """
 
     signal: Signal
@@ -74,6 +84,8 @@ class Evidence(Value):
     service: ServiceName | None = None
     weight: float
     provenance: Provenance
+    rule: str = Field(default="", exclude_if=lambda name: not name)
+    strength: float | None = Field(default=None, exclude_if=lambda value: value is None)
 
     def reference(self) -> Digest:
         """A stable id for this evidence, which ballots refer to."""
@@ -130,6 +142,26 @@ class Location(Value):
     since: UtcDatetime | None = None
 
 
+class ChangedMetric(Value):
+    """A series of a suspected service that changed when the problem began, whatever it measures.
+
+    Attributes:
+        instance: Empty if it is of the service as a whole.
+        help: What the metric measures, in its exporter's words. Untrusted input.
+        before: Its median before the onset, in `unit`; `after`: its median since.
+        score: The size of the change, in interquartile ranges of the values before the onset.
+    """
+
+    service: ServiceName
+    metric: str
+    instance: str = ""
+    help: str = ""
+    unit: str = ""
+    before: float
+    after: float
+    score: float
+
+
 class Diagnosis(Value):
     """Ranked hypotheses. `inconclusive` is a valid verdict: then no hypothesis counts as the cause.
 
@@ -138,6 +170,7 @@ class Diagnosis(Value):
         first_failing: The service whose own problems began first.
         blast_radius: The services affected by it, nearest first.
         next_question: What to look at next.
+        also_changed: The series of the suspects that changed most at the onset, the clearest first.
     """
 
     verdict: Verdict
@@ -147,6 +180,7 @@ class Diagnosis(Value):
     gaps: tuple[Gap, ...] = ()
     next_question: str = ""
     location: Location | None = None
+    also_changed: tuple[ChangedMetric, ...] = Field(default=(), exclude_if=lambda changed: not changed)
 
     @property
     def cause(self) -> Hypothesis | None:

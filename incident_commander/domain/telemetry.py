@@ -54,6 +54,8 @@ class MetricSeries:
         unit: `ms`, `ratio`, `percent`, `bytes`, `count`, `per_second`, ...
         source: Who answered, for provenance; empty: the source of the whole observation.
         reach: Seconds before each timestamp that its value covers, as for a rate; 0 for an instant value.
+        instance: The pod, host or process that it was measured on; empty: the service as a whole.
+        help: What the metric measures, in its exporter's words. Untrusted input.
     """
 
     service: ServiceName
@@ -63,6 +65,37 @@ class MetricSeries:
     values: FloatArray
     source: str = ""
     reach: float = 0.0
+    instance: str = ""
+    help: str = ""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class AlertSignal:
+    """What one firing alert says, and the signal that its rule watches. Its texts are untrusted input.
+
+    Attributes:
+        service: None if the alert names none.
+        text: Its summary and description.
+        labels: As (name, value).
+        expression: The query of its rule; empty if it is not known.
+        metrics: The names of the metrics that the rule reads.
+        series: The value that the rule compares with its threshold, for this alert's labels; None if it was not read.
+        threshold: In the unit of `series`; `direction`: the side of it on which the alert fires.
+        is_trusted: Whether the rule was read from the monitoring system itself, and not from the alert. Only such a
+            rule may verify a fix.
+    """
+
+    name: str
+    service: ServiceName | None
+    fired_at: datetime
+    text: str = ""
+    labels: tuple[tuple[str, str], ...] = ()
+    expression: str = ""
+    metrics: tuple[str, ...] = ()
+    series: MetricSeries | None = None
+    threshold: float | None = None
+    direction: Literal["above", "below"] | None = None
+    is_trusted: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -231,6 +264,10 @@ class Observations:
         providers: Incidents on the status pages of third parties.
         gaps: What could not be read.
         sources: Who answered, as (signal, service, source), if that is more precise than `provenance`.
+        alerts: The firing alerts, the earliest first.
+        instances: The series of `metrics` for each instance, of services that have several.
+        discovered: Every other series of the alerting services and the leading suspects. Counters are rates, and a
+            name includes the labels that tell its series apart, as in `queue_depth{queue="mail"}`.
     """
 
     window: Window
@@ -245,6 +282,9 @@ class Observations:
     gaps: tuple[Gap, ...] = ()
     provenance: Provenance = field(default_factory=lambda: Provenance(kind="live", source="local"))
     sources: tuple[tuple[Signal, ServiceName, str], ...] = ()
+    alerts: tuple[AlertSignal, ...] = ()
+    instances: tuple[MetricSeries, ...] = ()
+    discovered: tuple[MetricSeries, ...] = ()
 
     def provenance_of(self, signal: Signal, service: ServiceName | None = None) -> Provenance:
         """The source of a service's signal; of the whole signal if `service` is None or has no source of its own."""

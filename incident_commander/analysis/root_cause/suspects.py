@@ -1,0 +1,29 @@
+"""Chooses the services that are worth reading in full, from the metrics that are read for every service."""
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Observations
+from ..anomalies.deviations import deviations_seen
+from ..anomalies.metric_kinds import NO_TROUBLE
+from ..call_graph import call_graph
+
+MOST_SUSPECTS = 6
+
+
+def leading_suspects(observations: Observations) -> tuple[ServiceName, ...]:
+    """Return the alerting services, then the abnormal services connected to them, then their direct neighbours.
+
+    A queue's neighbours include its consumers. At most `MOST_SUSPECTS` are returned.
+    """
+    graph = call_graph(observations)
+    alerting = [alert.service for alert in observations.alerts if alert.service is not None]
+    below = {service for each in alerting for service in graph.dependencies(each)}
+    abnormal = [
+        d.series.service
+        for d in deviations_seen(observations)
+        if d.harmful_now and d.meaning.kind not in NO_TROUBLE and (d.series.service in below or not below)
+    ]
+    failing = [*alerting, *abnormal]
+    called = [name for each in reversed(failing) for name in sorted(graph.callees.get(each, ()))]
+    queues = [each for each in failing if observations.topology.kind_of(each) == "queue"]
+    consumers = [name for each in queues for name in sorted(graph.callers.get(each, ()))]
+    return tuple(dict.fromkeys((*failing, *consumers, *called)))[:MOST_SUSPECTS]
