@@ -4,8 +4,7 @@ import math
 from dataclasses import replace
 
 from ..actions.catalogue import load_catalogue
-from ..analysis.anomalies.deviations import Deviation, deviations_seen
-from ..analysis.anomalies.second_opinion import agreement
+from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.clues import Lead
 from ..analysis.root_cause.leads import leads_in
 from ..analysis.root_cause.resources import fault_shown, harm_now, is_symptom, own_strength, waits_for_callee
@@ -97,37 +96,18 @@ def examine(case: Case) -> DetectionFindings:
         ),
         real=harm * firing,
         series_read=len(observations.metrics),
-        evidence=(
-            *(
-                Evidence(
-                    signal="metrics",
-                    what=sentence(deviation),
-                    when=from_epoch(deviation.onset),
-                    service=deviation.series.service,
-                    weight=3.0 * deviation.score if deviation.ongoing else -1.0,
-                    provenance=observations.provenance_of("metrics", deviation.series.service),
-                )
-                for deviation in found[:_REPORTED]
-            ),
-            *_streaming_evidence(found, observations),
+        evidence=tuple(
+            Evidence(
+                signal="metrics",
+                what=sentence(deviation),
+                when=from_epoch(deviation.onset),
+                service=deviation.series.service,
+                weight=3.0 * deviation.score if deviation.ongoing else -1.0,
+                provenance=observations.provenance_of("metrics", deviation.series.service),
+            )
+            for deviation in found[:_REPORTED]
         ),
         confidence=max((d.excursion.score for d in found), default=coverage(observations)),
-    )
-
-
-def _streaming_evidence(found: tuple[Deviation, ...], observations: Observations) -> tuple[Evidence, ...]:
-    """What a streaming detector says about the strongest deviations."""
-    clue = agreement(found)
-    if clue is None or clue.at is None:
-        return ()
-    return (
-        Evidence(
-            signal=clue.signal,
-            what=clue.what,
-            when=from_epoch(clue.at),
-            weight=clue.weight,
-            provenance=observations.provenance_of(clue.signal, None),
-        ),
     )
 
 

@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from ..actions.catalogue import load_catalogue
-from ..analysis.anomalies.second_opinion import agreement
 from ..analysis.changes.effects import flags_read
 from ..analysis.learning.calibration import LogOdds
 from ..analysis.logs.database_findings import lock_question, with_database_findings
@@ -25,7 +24,7 @@ from ..domain.findings import (
 )
 from ..domain.memory import Witness
 from ..domain.plan import Plan
-from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal, from_epoch
+from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal
 from ..domain.texts.fault_texts import cause_phrase, fault_text
 from ..domain.texts.wording import share
 from .case import Case
@@ -113,9 +112,7 @@ def diagnose(
         verdict = "inconclusive"
     diagnosis = Diagnosis(
         verdict=verdict,
-        hypotheses=with_database_findings(
-            _with_second_detector(ranking, observations)[:_REPORTED], observations, alerting
-        ),
+        hypotheses=with_database_findings(ranking.hypotheses[:_REPORTED], observations, alerting),
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
@@ -134,25 +131,6 @@ def diagnose(
             for r in sorted(ranking.reviews, key=lambda review: not review.blamed)
         ),
     )
-
-
-def _with_second_detector(ranking: Ranking, observations: Observations) -> tuple[Hypothesis, ...]:
-    """The hypotheses, with the result of a streaming detector added to the evidence of the first."""
-    if not ranking.hypotheses:
-        return ()
-    lead, *others = ranking.hypotheses
-    clue = agreement([d for d in ranking.deviations if d.series.service == lead.service])
-    if clue is None or clue.at is None:
-        return ranking.hypotheses
-    seen = Evidence(
-        signal=clue.signal,
-        what=clue.what,
-        when=from_epoch(clue.at),
-        service=lead.service,
-        weight=clue.weight,
-        provenance=observations.provenance_of(clue.signal, lead.service),
-    )
-    return (lead.model_copy(update={"evidence": (*lead.evidence, seen)}), *others)
 
 
 def verdict_of(lead: Hypothesis | None, probability: float, gaps: tuple[Gap, ...]) -> Verdict:

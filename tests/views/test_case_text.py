@@ -124,18 +124,6 @@ def test_the_most_tempting_innocent_changes_are_told_whole_and_the_others_are_co
     assert told.endswith("  - and 6 more: 3 on other services, 2 after the onset, 1 in docs or tests only")
 
 
-def test_a_streaming_detector_that_agrees_is_told_of_and_weighs_nothing(folder: Path) -> None:
-    rows = [
-        f"2026-03-02T0{9 - h}:{m:02}:00Z,orders,db_pool_in_use,{10 + m % 3}" for h in range(1, 7) for m in range(60)
-    ]
-    with (folder / "metrics.csv").open("a") as file:
-        file.write("\n".join(rows))
-    lead = diagnose_folder(folder).findings.diagnosis.hypotheses[0]
-    (seen,) = [each for each in lead.evidence if each.what.startswith("A second detector confirms")]
-    assert (lead.service, seen.weight) == ("orders", 0.0)
-    assert "first, at 09:5" in seen.what
-
-
 def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> None:
     guilty = found_guilty(folder)
     lead = guilty.findings.diagnosis.hypotheses[0]
