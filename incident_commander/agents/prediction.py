@@ -139,7 +139,7 @@ def examine(case: Case) -> PredictionFindings:
     leads = leads_in(observations)
     filling = max((p.probability for p in predictions if meaning_of(p.metric, p.unit).resource == "disk"), default=0.0)
     full = max((load.fills for load in loads if load.resource == "disk" and load.began is not None), default=0.0)
-    stalls = {lead.service: lead.strength for lead in leads.leads if lead.fault == "node_failure"}
+    stalls = {lead.service: lead.strength for lead in leads.leads if lead.fault in ("node_failure", "cache_failure")}
     misused = {lead.service: lead.strength for lead in leads.leads if lead.fault == "credential_compromise"}
     stopped = {lead.service: lead.strength * lead.concern for lead in leads.leads if lead.fault == "service_down"}
     harm = harm_now(found, case.impact) * (1.0 - (1.0 - _STILL_PERSISTS) * leads.passes)

@@ -240,7 +240,7 @@ def _promising(
         key=lambda name: (
             0 if name == "rollback" and suspected else 2 if name == "rollback" else 1,
             name != "block_sources",
-            name == "restart" and hypothesis.fault in ("node_failure", "overload"),
+            name == "restart" and hypothesis.fault in ("node_failure", "cache_failure", "overload"),
             name == "failover" and hypothesis.fault == "disk_full",
             signs is not None and not _suits(name, signs.filler),
             name == "scale_out" and signs is not None and (signs.demand > _MOST_DEMAND or signs.repeated),

@@ -46,6 +46,14 @@ LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
     "service_down": "Infrastructure",
     "network_fault": "Infrastructure",
     "bad_config": "Application",
+    "lock_contention": "Database",
+    "slow_queries": "Database",
+    "queue_backlog": "Application",
+    "slow_instance": "Infrastructure",
+    "resource_leak": "Application",
+    "cache_failure": "Infrastructure",
+    "authentication_failure": "Security",
+    "clock_skew": "Infrastructure",
     "unknown": None,
 }
 """The category of each kind of fault, for the local replacement."""

@@ -10,7 +10,7 @@ from incident_commander.agents.plan_reason import plan_reason
 from incident_commander.agents.resolution import propose
 from incident_commander.agents.sharing import Reading, reconsider
 from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.texts.fault_texts import cause_phrase
+from incident_commander.domain.texts.fault_texts import cause_phrase, fault_text
 from incident_commander.domain.texts.wording import mentions_metric
 
 from .shop import CALM, OVERLOADED, SEARCH, Shop, causes
@@ -59,6 +59,7 @@ def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
 
 def test_every_kind_of_fault_has_words() -> None:
     assert all(cause_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
+    assert all("SERVICE" in fault_text(fault).next_step for fault in get_args(FaultKind))
 
 
 @pytest.mark.parametrize(

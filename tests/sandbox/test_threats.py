@@ -116,5 +116,6 @@ def test_what_is_logged_names_no_kind_of_fault(scenario: str) -> None:
         end = course.world.moment(course.world.seconds)
         seen = observe(course.world, Window(start=end - timedelta(minutes=15), end=end))
         text = " ".join([*(r.message for r in seen.logs), *(f"{c.summary} {c.detail}" for c in seen.changes)]).lower()
-        assert not [word for word in words - {"unknown", "overload"} if word in text]
+        # A harmless line about clock skew is part of every service's background noise.
+        assert not [word for word in words - {"unknown", "overload", "clock skew"} if word in text]
         assert all(np.isfinite(series.values).all() for series in seen.metrics)

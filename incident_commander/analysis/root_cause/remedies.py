@@ -27,7 +27,14 @@ _BY_FAULT: dict[FaultKind, Remediation] = {
     "network_fault": "reschedule",
     "bad_config": "config-revert",
     "bad_deploy": "rollback",
+    "queue_backlog": "reschedule",
+    "slow_instance": "reschedule",
+    "resource_leak": "reschedule",
+    "cache_failure": "failover",
+    "authentication_failure": "rotate-cert",
+    "clock_skew": "reschedule",
 }
+"""Locks and slow queries are absent: none of the classes stands for ending a transaction or adding an index."""
 _STANDBY: frozenset[ServiceKind] = frozenset(("database", "cache", "queue", "storage"))
 """Kinds of services with a standby to promote, rather than instances to reschedule."""
 _STORE_NAME = re.compile(r"(db|database|postgres|mysql|mongo|redis|memcached|cache|kafka|rabbitmq|queue|cassandra)\b")
@@ -42,7 +49,7 @@ _LOST = re.compile(r"^\+.*\b(drop\s+(column|table)|truncate|delete\s+from)\b", r
 def remedy_for(
     cause: Hypothesis, change: Change | None = None, kind: ServiceKind = "unknown", *, behind_flag: bool = False
 ) -> Remediation | None:
-    """Return the remediation for a cause; None if the cause is not known.
+    """Return the remediation for a cause; None if the cause is not known or no class of remediation fits.
 
     Args:
         change: The change that caused it.

@@ -13,6 +13,7 @@ class FaultText(Value):
     """The texts about a kind of fault; the file explains them. An empty one has nothing to say."""
 
     cause: str
+    next_step: str
     prevention: str = ""
     withheld: str = ""
     public: str = ""
