@@ -5,6 +5,7 @@ from functools import partial
 
 from ..domain.alert import Alert
 from ..domain.telemetry import Window
+from ..sandbox.alarm_signals import PracticeRules
 from ..telemetry.unconfigured import live_environment
 from .episodes import Episode
 from .history import alerts_of
@@ -21,7 +22,9 @@ def practice_subject(past: PracticePast) -> Subject:
         return [alert for incident in past.incidents for firing in incident.firings for alert in alerts_of(firing)]
 
     return Subject(
-        environment=live_environment(ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past),
+        environment=live_environment(
+            ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past, rules=(PracticeRules(),)
+        ),
         firings=firings,
         truth=partial(_truth, past.incidents),
         patience=Patience(pause_seconds=0),

@@ -141,7 +141,7 @@ def at_first_alarm(episode: Episode) -> variations.Question | None:
     began = world.moment(fired)
     window = Window(start=began - LOOKBACK, end=world.moment(world.seconds))
     alerting = {alarm.service: world.moment(alarm.fired_at) for alarm in course.alarms.alarms if alarm.fired_at}
-    return variations.Question(observe(world, window, began), alerting, _impact(course))
+    return variations.Question(observe(world, window, began, course.alarms), alerting, _impact(course))
 
 
 def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: Sequence[Signal]) -> DiagnosisScores:

@@ -59,6 +59,7 @@ def without(question: Question, *signals: Signal) -> Question:
         changes=() if "changes" in signals else seen.changes,
         topology=Topology() if "topology" in signals else seen.topology,
         gaps=(*seen.gaps, *gaps),
+        alerts=tuple(each.without_series() if "metrics" in signals else each for each in seen.alerts),
     )
     return Question(seen, question.alerting, None if "impact" in signals else question.impact)
 
@@ -83,6 +84,15 @@ def _services_renamed(question: Question) -> Question:
         ),
         traces=tuple(replace(each, service=alias(each.service)) for each in seen.traces),
         changes=tuple(changes),
+        alerts=tuple(
+            replace(
+                each,
+                service=each.service and alias(each.service),
+                labels=tuple((name, text(value)) for name, value in each.labels),
+                series=each.series and replace(each.series, service=alias(each.series.service)),
+            )
+            for each in seen.alerts
+        ),
         topology=Topology(
             services=tuple(each.updated({"name": alias(each.name)}) for each in seen.topology.services),
             calls=tuple((alias(caller), alias(callee)) for caller, callee in seen.topology.calls),

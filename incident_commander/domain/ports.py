@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Protocol
 
+from .alert import Alert
 from .base import RunId
 from .event import Update
 from .findings import Impact
@@ -16,7 +17,7 @@ from .incident import ClockKind, Incident
 from .memory import Remembered, Similar
 from .plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from .policy import Circumstances, Notice
-from .telemetry import Change, Gap, LogRecord, MetricSeries, Span, Topology, Window
+from .telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, Span, Topology, Window
 
 
 class SourceUnavailable(Exception):
@@ -55,6 +56,18 @@ class Clock(Protocol):
 class MetricsPort(Protocol):
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """All series with a sample inside the window."""
+        ...
+
+
+class AlertRulesPort(Protocol):
+    async def signals(
+        self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
+    ) -> tuple[AlertSignal | None, ...]:
+        """For each alert, the signal that its rule watches inside the window; None if the rule is not known here.
+
+        Args:
+            metrics: What was already read for this window.
+        """
         ...
 
 
@@ -167,6 +180,7 @@ class Environment:
         approver: None if a real person must answer.
         stage_seconds: Assumed duration of each stage, for a simulated clock that is stopped; else {}.
         offers: Whether this environment has a resource that the action applies to.
+        rules: The sources that know the rules of alerts, in order of preference.
     """
 
     clock: Clock
@@ -181,6 +195,7 @@ class Environment:
     approver: Approver | None
     stage_seconds: dict[str, float]
     offers: Callable[[Action], bool] = lambda _: True
+    rules: tuple[AlertRulesPort, ...] = ()
 
 
 class UnknownPracticeRun(Exception):

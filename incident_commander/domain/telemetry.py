@@ -5,7 +5,7 @@ of them, and they are sent to worker processes.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Literal, Self, TypeVar
 
@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 from pydantic import Field
 
+from .alert import Alert
 from .base import ServiceName, UtcDatetime, Value
 from .provenance import Provenance
 
@@ -28,6 +29,8 @@ LAST_WORDS = "last_words_of"
 DATABASE_FINDING = "database_finding"
 """The attribute of a log record that reports a database's `event`, `load`, `sql`, `locks` or `storage`. SQL is in the
 attribute `detail`, so that its words are not taken for those of an error message."""
+_LONGEST_ALERT_TEXT = 1000
+"""In characters. What follows in a longer description is usually a runbook or a list of labels."""
 FloatArray = npt.NDArray[np.float64]
 T = TypeVar("T")
 
@@ -96,6 +99,17 @@ class AlertSignal:
     threshold: float | None = None
     direction: Literal["above", "below"] | None = None
     is_trusted: bool = False
+
+    @classmethod
+    def of(cls, alert: Alert) -> Self:
+        """What an alert says by itself, without its rule."""
+        texts = dict.fromkeys(alert.annotations.get(name, "").strip() for name in ("summary", "description", "message"))
+        text = "\n".join(filter(None, texts))[:_LONGEST_ALERT_TEXT]
+        return cls(alert.name, alert.service, alert.starts_at, text, tuple(sorted(alert.labels.items())))
+
+    def without_series(self) -> Self:
+        """The same alert, as if metrics could not be read."""
+        return replace(self, series=None)
 
 
 @dataclass(frozen=True, slots=True)

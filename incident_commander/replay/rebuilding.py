@@ -210,7 +210,7 @@ def _case(course: Course, run: RunId, now: datetime) -> Case:
     return Case(
         incident=incident,
         alerts=alerts,
-        observations=observe(world, window, incident.began_at),
+        observations=observe(world, window, incident.began_at, course.alarms),
         impact=impact_of(world.archive, felt, world.assumptions),
         now=now,
     )
@@ -256,5 +256,11 @@ def keep_back(case: Case, withheld: Withheld) -> Case:
         changes=() if "changes" in signals else seen.changes,
         topology=Topology() if "topology" in signals else seen.topology,
         gaps=(*seen.gaps, *gaps),
+        alerts=tuple(
+            each.without_series()
+            if "metrics" in signals or (each.series and (each.series.service, each.series.metric) in withheld.metrics)
+            else each
+            for each in seen.alerts
+        ),
     )
     return replace(case, observations=observations, impact=None if "impact" in signals else case.impact)

@@ -14,6 +14,7 @@ from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
 from ..telemetry.unconfigured import NoTelemetry
+from .alert_signals import alert_signals, firing_at
 
 LOOKBACK = timedelta(minutes=60)
 """How far before the start of an incident telemetry is read: enough for a baseline, but less than a season."""
@@ -62,8 +63,13 @@ def wave_began(incident: Incident, alerts: Sequence[Alert]) -> datetime:
     return began
 
 
-async def observe(environment: Environment, began_at: datetime, now: datetime) -> tuple[Observations, Impact | None]:
+async def observe(
+    environment: Environment, began_at: datetime, now: datetime, alerts: Sequence[Alert] = ()
+) -> tuple[Observations, Impact | None]:
     """Read all telemetry from `LOOKBACK` before `began_at` until `now`, but at most `LONGEST_WAVE` after `began_at`.
+
+    Args:
+        alerts: Those of the incident; the ones that fire at `now` are read with the signals of their rules.
 
     Returns:
         The observations, whose `gaps` name each source that could not answer, and the current impact on customers.
@@ -96,6 +102,7 @@ async def observe(environment: Environment, began_at: datetime, now: datetime) -
         read(environment.topology.topology(), Topology()),
         read_impact(),
     )
+    signals = await read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ())
     kind = "simulated" if environment.clock.kind == "simulated" else "live"
     observations = Observations(
         window=window,
@@ -105,6 +112,7 @@ async def observe(environment: Environment, began_at: datetime, now: datetime) -
         traces=traces,
         changes=changes,
         topology=topology,
+        alerts=tuple(signals),
         gaps=tuple(sorted(dict.fromkeys(gaps), key=lambda gap: gap.signal)),
         provenance=Provenance(kind=kind, source="practice company" if kind == "simulated" else "local"),
         sources=(

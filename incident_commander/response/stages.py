@@ -424,7 +424,7 @@ class Stages:
         incident, found = record.incident, record.newest_investigation
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
-        observations, impact = await observe(environment, wave_began(incident, alerts), now)
+        observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
         notices = environment.policy.notices(now)
         case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
         return with_hints(case, record.hints)

@@ -12,6 +12,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, ApprovalAnswer, Plan, Receipt
 from ..domain.ports import Environment, Policy
 from ..domain.telemetry import Change, LogRecord, MetricSeries, Span, Topology, Window
+from .alarm_signals import PracticeRules
 from .answers import cost_of
 from .archive import Archive
 from .assumptions import Assumptions, assumed
@@ -41,6 +42,7 @@ def environment_of(dial: Dial, line: Line, archive: Archive, policy: Policy, ass
         policy=policy,
         approver=PracticeOperator(assumptions.operator_answer_seconds.value),
         stage_seconds=assumptions.stage_seconds() if dial.pace is None else {},
+        rules=(PracticeRules(),),
     )
 
 

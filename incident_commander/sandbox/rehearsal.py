@@ -5,6 +5,8 @@ from datetime import datetime, timedelta
 from ..domain.plan import Action
 from ..domain.provenance import Provenance
 from ..domain.telemetry import LogRecord, Observations, Span, Window
+from .alarm_signals import alarm_signal
+from .alarms import Alarms
 from .scenarios import draw, scenario_named
 from .signals.logs import lines
 from .signals.traces import spans
@@ -24,19 +26,28 @@ def build_world(scenario: str, seed: int) -> World:
     return World(company, draw(company, scenario_named(scenario), seed))
 
 
-def observe(world: World, window: Window, onset_hint: datetime | None = None) -> Observations:
+def observe(
+    world: World, window: Window, onset_hint: datetime | None = None, alarms: Alarms | None = None
+) -> Observations:
     """Return everything the telemetry ports would return for a window; the simulation must have passed its end."""
     logs: list[LogRecord] = [record for chunk in lines(world.archive, window) for record in chunk]
     traced: list[Span] = [span for chunk in spans(world.archive, window) for span in chunk]
+    metrics = world.archive.series(window)
+    firing = [
+        alarm_signal(alarm.rule, alarm.service, world.moment(alarm.fired_at), metrics)
+        for alarm in (alarms.alarms if alarms else ())
+        if alarm.fired_at is not None
+    ]
     return Observations(
         window=window,
         onset_hint=onset_hint or window.end,
-        metrics=world.archive.series(window),
+        metrics=metrics,
         logs=tuple(logs),
         traces=tuple(traced),
         changes=tuple(c for c in world.archive.changes if window.start <= c.at < window.end),
         topology=world.archive.topology,
         provenance=SIMULATED,
+        alerts=tuple(sorted(firing, key=lambda each: (each.fired_at, each.name, each.service))),
     )
 
 

@@ -9,6 +9,7 @@ from ..domain.base import utc_now
 from ..domain.findings import Impact
 from ..domain.incident import ClockKind
 from ..domain.ports import (
+    AlertRulesPort,
     ChangesPort,
     Clock,
     Environment,
@@ -97,12 +98,14 @@ def live_environment(
     traces: TracesPort | None = None,
     topology: TopologyPort | None = None,
     clock: Clock | None = None,
+    rules: tuple[AlertRulesPort, ...] = (),
 ) -> Environment:
     """The environment of live alerts, without an executor, and with the policy that controls actions.
 
     Args:
         changes, metrics, logs, traces, topology: The source of each; None: there is none.
         clock: None for the system's.
+        rules: The sources that know the rules of alerts.
     """
     nothing = NoTelemetry()
     return Environment(
@@ -117,6 +120,7 @@ def live_environment(
         policy=policy,
         approver=None,
         stage_seconds={},
+        rules=rules,
     )
 
 

@@ -1,0 +1,45 @@
+"""Reads what the firing alerts of an incident say, and the signals that their rules watch."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from ..domain.alert import Alert
+from ..domain.ports import AlertRulesPort, SourceUnavailable
+from ..domain.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window
+
+MOST_ALERTS = 50
+"""The most alerts that a diagnosis reads. In a storm, the later ones repeat what the first ones say."""
+
+
+async def alert_signals(
+    rules: Sequence[AlertRulesPort], alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
+) -> Incomplete[AlertSignal]:
+    """One signal for each alert, in their order. An alert whose rule no source knows has only its name and text."""
+    found: dict[int, AlertSignal] = {}
+    gaps: list[Gap] = []
+    for source in rules:
+        unread = [number for number in range(len(alerts)) if number not in found]
+        if not unread:
+            break
+        try:
+            read = await source.signals([alerts[number] for number in unread], window, metrics)
+        except SourceUnavailable as error:
+            gaps.extend(error.gaps)
+            continue
+        gaps.extend(read.gaps if isinstance(read, Incomplete) else ())
+        found.update((number, signal) for number, signal in zip(unread, read, strict=True) if signal is not None)
+    return Incomplete((found.get(number) or AlertSignal.of(alert) for number, alert in enumerate(alerts)), gaps)
+
+
+def firing_at(alerts: Sequence[Alert], now: datetime) -> list[Alert]:
+    """The alerts that fired at a time, the earliest first. Of too many, the first of each name are preferred."""
+    firing = sorted(
+        (each for each in alerts if each.status == "firing" or each.starts_at <= now < (each.ends_at or now)),
+        key=_order,
+    )
+    first = {each.name: each.fingerprint for each in reversed(firing)}
+    return sorted(sorted(firing, key=lambda each: first[each.name] != each.fingerprint)[:MOST_ALERTS], key=_order)
+
+
+def _order(alert: Alert) -> tuple[datetime, str, str]:
+    return alert.starts_at, alert.name, alert.service or ""

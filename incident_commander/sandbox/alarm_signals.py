@@ -1,0 +1,41 @@
+"""Presents the practice company's alarms with the metrics that their rules watch."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from ..domain.alert import Alert
+from ..domain.base import ServiceName
+from ..domain.telemetry import AlertSignal, MetricSeries, Window
+from .alarms import Rule, load_rules
+
+
+class PracticeRules:
+    """See AlertRulesPort."""
+
+    async def signals(
+        self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
+    ) -> tuple[AlertSignal | None, ...]:
+        """See AlertRulesPort."""
+        rules = {rule.alertname: rule for rule in load_rules()}
+        return tuple(
+            alarm_signal(rules[alert.name], alert.service, alert.starts_at, metrics)
+            if alert.name in rules and alert.service is not None
+            else None
+            for alert in alerts
+        )
+
+
+def alarm_signal(rule: Rule, service: ServiceName, fired_at: datetime, metrics: Sequence[MetricSeries]) -> AlertSignal:
+    """The signal of one alarm. It leaves out the run and the current value, so that a replay sees the same."""
+    return AlertSignal(
+        name=rule.alertname,
+        service=service,
+        fired_at=fired_at,
+        text=f"{rule.metric} above {rule.above:g}",
+        labels=(("alertname", rule.alertname), ("service", service), ("severity", rule.severity)),
+        metrics=(rule.metric,),
+        series=next((each for each in metrics if (each.service, each.metric) == (service, rule.metric)), None),
+        threshold=rule.above,
+        direction="above",
+        is_trusted=True,
+    )
