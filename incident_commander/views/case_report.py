@@ -3,12 +3,13 @@
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 
 from ..agents.diagnosis import DiagnosisFindings, diagnose
 from ..domain.base import ServiceName, UtcDatetime, Value
-from ..domain.findings import Evidence, FaultKind, Hypothesis, Location, Remediation, Verdict
-from ..domain.telemetry import Change, Gap, Signal
+from ..domain.findings import Evidence, FaultKind, Hypothesis, Impact, Location, Remediation, Verdict
+from ..domain.telemetry import Change, Gap, Observations, Signal
 from ..telemetry.case_folder import CaseFolder, read_case
 
 NO_COMMIT = "none"
@@ -80,9 +81,14 @@ def diagnose_folder(folder: Path) -> DiagnosedCase:
     """
     begun = time.perf_counter()
     case = read_case(folder)
-    alert = case.alert
-    findings = diagnose(case.observations, {} if alert.service is None else {alert.service: alert.fired_at})
+    findings = diagnose(*diagnosis_input(case))
     return DiagnosedCase(case, findings, time.perf_counter() - begun)
+
+
+def diagnosis_input(case: CaseFolder) -> tuple[Observations, Mapping[ServiceName, datetime], Impact | None]:
+    """Return what a diagnosis is given of a case, by `diagnose FOLDER` and by the benchmarks alike."""
+    alert = case.alert
+    return case.observations, {} if alert.service is None else {alert.service: alert.fired_at}, None
 
 
 def commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:

@@ -42,11 +42,12 @@ class MetricTable:
 
 
 class Target(BaseModel):
-    """The metric that is alerted on."""
+    """The metric that is alerted on. `timestamp`: when the issue began, in seconds since the epoch."""
 
     node: str
     metric: str
     agg: str
+    timestamp: float | None = None
 
 
 class RootCause(BaseModel):

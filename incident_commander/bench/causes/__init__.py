@@ -1,0 +1,1 @@
+"""`bench causes`: scores the diagnosis on labelled incidents, and fits its weights."""

@@ -1,0 +1,107 @@
+"""Reads labelled case folders: `<case>/data/` as `diagnose` reads it, and the answer in `<case>/ground_truth.json`."""
+
+import lzma
+import shutil
+import tarfile
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from pydantic import AliasChoices, BaseModel, Field, TypeAdapter
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
+from ...telemetry.case_folder import CaseFolderError, read_case
+from ...views.case_report import diagnosis_input
+from ..reading import BadData, read_json
+from .labelled import LabelledCase
+
+TRUTH = "ground_truth.json"
+ARCHIVE = "cases.tar.xz"
+MOST_UNPACKED_BYTES = 4 * 2**30
+"""Twenty times the largest public set. A larger archive is refused before it fills the temporary folder."""
+
+
+class _Truth(BaseModel):
+    """RootCauseBench labels the first failing service and the commit that caused the failure, and no kind."""
+
+    service: ServiceName | None = Field(validation_alias=AliasChoices("service", "first_failing_service"))
+    also_right: tuple[ServiceName, ...] = ()
+    kinds: tuple[FaultKind, ...] = ()
+    group: str | None = None
+    root_cause_commit: str | None = None
+
+
+def holds_cases(folder: Path) -> bool:
+    """Whether there are labelled case folders directly in a folder."""
+    return any(folder.glob(f"*/{TRUTH}"))
+
+
+def folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
+    """Yield the cases directly in a folder, sorted by name.
+
+    Raises:
+        BadData: a case or its answer cannot be read.
+    """
+    for path in sorted(folder.glob(f"*/{TRUTH}")):
+        truth = read_json(path, TypeAdapter(_Truth))
+        try:
+            observations, alerting, impact = diagnosis_input(read_case(path.parent / "data"))
+        except CaseFolderError as error:
+            raise BadData(str(error)) from error
+        deployed_to = (
+            change.service
+            for change in observations.changes
+            if change.kind == "deploy" and change.reference == truth.root_cause_commit and change.service
+        )
+        yield LabelledCase(
+            set=set_name,
+            name=path.parent.name,
+            observations=observations,
+            alerting=alerting,
+            impact=impact,
+            service=truth.service,
+            also_right=tuple(sorted({*truth.also_right, *deployed_to})),
+            kinds=truth.kinds,
+            group=truth.group or "",
+        )
+
+
+def packed_cases(set_name: str, archive: Path) -> Iterator[LabelledCase]:
+    """Yield the cases in a .tar.xz archive, which is unpacked into a temporary folder meanwhile.
+
+    Raises:
+        BadData: the archive is damaged, unsafe, too large or without cases, or a case cannot be read.
+    """
+    with tempfile.TemporaryDirectory(prefix="incident-commander-cases-") as temporary:
+        folder = Path(temporary)
+        try:
+            _unpack(archive, folder)
+        except (tarfile.TarError, lzma.LZMAError, EOFError, OSError) as error:
+            raise BadData(f"{archive} cannot be unpacked: {error}. Check the file and the free space.") from error
+        root = folder if holds_cases(folder) else folder / "cases"
+        if not holds_cases(root):
+            raise BadData(f"{archive} holds no <case>/{TRUTH}. Pack the case folders at the top of the archive.")
+        yield from folder_cases(set_name, root)
+
+
+def _unpack(archive: Path, folder: Path) -> None:
+    """Write only plain files below the folder. The extraction filters of `tarfile` need Python 3.11.4."""
+    unpacked_bytes = 0
+    with tarfile.open(archive, "r:xz") as packed:
+        for member in packed:
+            if member.isdir():
+                continue
+            target = (folder / member.name).resolve()
+            inside = member.isfile() and target.is_relative_to(folder.resolve())
+            content = packed.extractfile(member) if inside else None
+            if content is None:
+                raise BadData(f"{archive}: {member.name!r} is not a plain file inside the archive's folder. Remove it.")
+            unpacked_bytes += member.size
+            if unpacked_bytes > MOST_UNPACKED_BYTES:
+                raise BadData(
+                    f"{archive} holds more than {MOST_UNPACKED_BYTES:,} bytes. Unpack it, and give the folder instead."
+                )
+            target.parent.mkdir(parents=True, exist_ok=True)
+            with content, target.open("wb") as file:
+                shutil.copyfileobj(content, file)

@@ -1,0 +1,107 @@
+"""Converts the PetShop data set into ordinary observations, as CloudWatch and X-Ray would return them."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.provenance import Provenance
+from ...domain.telemetry import AlertSignal, Gap, MetricSeries, Observations, Service, Topology, Window, from_epoch
+from ..public_data.petshop_data import MetricTable, PetShopScenario, Target, read_petshop
+from ..reading import BadData
+from .labelled import LabelledCase
+
+PERIOD_SECONDS = 300.0
+"""Each row of the data set summarises this much time, from its timestamp on."""
+ALARM_PERIODS = 2
+"""The alert fires after this many periods of an issue, as a CloudWatch alarm would. Later rows are not shown."""
+NORMAL_WINDOWS_AT = (0.6, 0.9)
+"""Where in the normal recording an alert is raised without a fault, for each target. A third of the cases are such."""
+_UNITS = {"latency": "seconds", "availability": "percent", "requests": "count"}
+_GAPS = tuple(
+    Gap(signal=signal, reason=f"the data set has no {signal}", remedy=f"use a data set with {signal}")
+    for signal in ("logs", "traces", "changes")
+)
+
+
+def holds_petshop(folder: Path) -> bool:
+    """Whether a folder has PetShop's layout."""
+    return any(folder.glob("dataset/*/graph.csv")) or any(folder.glob("*/graph.csv"))
+
+
+def petshop_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
+    """Yield every issue, and some windows of the normal recording as cases in which nothing is wrong.
+
+    Raises:
+        BadData: the folder cannot be read, or an issue has no rows or no column for its alert.
+    """
+    for scenario in read_petshop(folder).scenarios:
+        targets: dict[str, Target] = {}
+        for issue in scenario.issues:
+            name, target = f"{scenario.name}/{issue.split}/{issue.name}", issue.target
+            targets[f"{target.node}-{_metric_name(target.metric, target.agg)}"] = target
+            if target.timestamp is None or (target.node, target.metric, target.agg) not in issue.metrics.columns:
+                raise BadData(f"{folder}: {name}/target.json needs a timestamp, and a target that metrics.csv has.")
+            # The first period that lies mostly after the start of the issue.
+            first = int(np.searchsorted(issue.metrics.timestamps, target.timestamp - PERIOD_SECONDS / 2))
+            seen = _observations(scenario, target, scenario.normal, issue.metrics.rows(0, first + ALARM_PERIODS))
+            yield _case(set_name, name, seen, ServiceName(issue.label.node), target.metric)
+        for label, target in sorted(targets.items()):
+            for share in NORMAL_WINDOWS_AT:
+                row = int(share * scenario.normal.timestamps.size)
+                window = scenario.normal.rows(row, row + ALARM_PERIODS)
+                seen = _observations(scenario, target, scenario.normal.rows(0, row), window)
+                yield _case(set_name, f"{scenario.name}/noissue/{label}-{row}", seen, None, "normal")
+
+
+def _case(set_name: str, name: str, seen: Observations, service: ServiceName | None, group: str) -> LabelledCase:
+    alerting = {alert.service: alert.fired_at for alert in seen.alerts if alert.service}
+    return LabelledCase(set_name, name, seen, alerting, None, service, group=group)
+
+
+def _observations(
+    scenario: PetShopScenario, target: Target, reference: MetricTable, window: MetricTable
+) -> Observations:
+    """The reference was recorded on other days, so it is moved to end where the window begins."""
+    earlier = window.timestamps[0] - PERIOD_SECONDS * np.arange(reference.timestamps.size, 0, -1)
+    ends = np.concatenate((earlier, window.timestamps)) + PERIOD_SECONDS
+    metrics: dict[tuple[str, str, str], MetricSeries] = {}
+    for key in sorted(reference.columns.keys() | window.columns.keys()):
+        node, metric, statistic = key
+        values = np.concatenate([
+            part.values[:, part.columns[key]] if key in part.columns else np.full(part.timestamps.size, np.nan)
+            for part in (reference, window)
+        ])  # fmt: skip
+        if (known := np.isfinite(values)).any():
+            name, unit = _metric_name(metric, statistic), _UNITS.get(metric, "")
+            metrics[key] = MetricSeries(ServiceName(node), name, unit, ends[known], values[known], reach=PERIOD_SECONDS)
+    fired_at, watched = from_epoch(ends[-1]), _metric_name(target.metric, target.agg)
+    alert = AlertSignal(
+        name=watched,
+        service=ServiceName(target.node),
+        fired_at=fired_at,
+        metrics=(watched,),
+        series=metrics.get((target.node, target.metric, target.agg)),
+    )
+    return Observations(
+        window=Window(start=from_epoch(ends[0]), end=from_epoch(ends[-1] + 1)),
+        onset_hint=fired_at,
+        metrics=tuple(metrics.values()),
+        topology=_topology(scenario),
+        gaps=_GAPS,
+        provenance=Provenance(kind="recorded", source="local"),
+        alerts=(alert,),
+    )
+
+
+def _topology(scenario: PetShopScenario) -> Topology:
+    calls = sorted((caller, callee) for caller, callees in scenario.calls.items() for callee in callees)
+    return Topology(
+        services=tuple(Service(name=ServiceName(name), kind="unknown") for name in sorted(scenario.calls)),
+        calls=tuple((ServiceName(caller), ServiceName(callee)) for caller, callee in calls),
+    )
+
+
+def _metric_name(metric: str, statistic: str) -> str:
+    return f"{metric}_{statistic.lower()}" if metric == "latency" else metric

@@ -1,0 +1,80 @@
+"""Finds labelled sets of incidents. A set is recognised by its layout, and nothing is read until it is used."""
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from ..reading import BadData
+from .folders import ARCHIVE, TRUTH, folder_cases, holds_cases, packed_cases
+from .labelled import LabelledCase, LabelledSet
+from .petshop import holds_petshop, petshop_cases
+from .practice import practice_cases
+
+__all__ = ["PRACTICE", "RECORDINGS", "LabelledCase", "LabelledSet", "find_sets", "sets_in"]
+
+PRACTICE = "practice"
+RECORDINGS = Path(__file__).parents[3] / "tests" / "analysis" / "recorded"
+"""Our own recordings of real systems. They exist in a checkout only."""
+
+
+def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequence[str] = ()) -> list[LabelledSet]:
+    """Return the sets in the given folders, the recordings of a checkout, and the practice company, sorted by name.
+
+    Args:
+        data: Each is one set, or a folder of sets.
+        seeds: Of each practice scenario; without any, the practice company is left out.
+        only: If given, the names of the sets to return.
+
+    Raises:
+        BadData: a folder holds no set, two sets have the same name, a name in `only` is unknown, or no set is left.
+    """
+    given: dict[Path, LabelledSet] = {}
+    for folder in data:
+        if not (inside := sets_in(folder)):
+            raise BadData(
+                f"{folder} holds no labelled incidents. Give a folder with <case>/{{data/,{TRUTH}}}, with these under "
+                f"cases/ or in {ARCHIVE}, a folder in PetShop's layout, or a folder of such folders."
+            )
+        given |= inside
+    names = {each.name for each in given.values()}
+    found = [*given.values(), *(each for each in sets_in(RECORDINGS).values() if each.name not in names)]
+    if seeds:
+        found.append(LabelledSet(PRACTICE, partial(practice_cases, PRACTICE, tuple(seeds))))
+    counts = Counter(each.name for each in found)
+    if twice := sorted(name for name, count in counts.items() if count > 1):
+        raise BadData(f"Two sets are named {twice[0]!r}. Give only one of them, or rename its folder.")
+    if not found:
+        raise BadData("There is no set to score. Give a folder with --data, or at least one seed with --seeds.")
+    if unknown := sorted(set(only) - counts.keys()):
+        raise BadData(f"There is no set named {unknown[0]!r}. The sets are: {', '.join(sorted(counts))}.")
+    return sorted((each for each in found if not only or each.name in only), key=lambda each: each.name)
+
+
+def sets_in(folder: Path) -> dict[Path, LabelledSet]:
+    """Return the set that a folder or archive is, or else the sets directly in it, by their resolved paths.
+
+    Raises:
+        BadData: the folder cannot be listed.
+    """
+    try:
+        folder = folder.resolve()
+        if found := _as_set(folder):
+            return {folder: found}
+        children = sorted(folder.iterdir()) if folder.is_dir() else []
+        return {child: found for child in children if child.is_dir() and (found := _as_set(child))}
+    except OSError as error:
+        raise BadData(f"{error.filename or folder} cannot be read: {error.strerror}. Check its permissions.") from error
+
+
+def _as_set(path: Path) -> LabelledSet | None:
+    name = path.parent.name if path.name in ("cases", "dataset", ARCHIVE) else path.name.removesuffix(".tar.xz")
+    for folder in (path, path / "cases"):
+        if holds_cases(folder):
+            return LabelledSet(name, partial(folder_cases, name, folder))
+    for archive in (path, path / ARCHIVE):
+        if archive.name.endswith(".tar.xz") and archive.is_file():
+            return LabelledSet(name, partial(packed_cases, name, archive))
+    if holds_petshop(path):
+        return LabelledSet(name, partial(petshop_cases, name, path))
+    return None
