@@ -64,8 +64,7 @@ def recorded_questions(data: Path) -> Iterator[tuple[str, Question]]:
             case = read_case(folder)
         except CaseFolderError as error:
             raise BadData(str(error)) from error
-        alerting = {case.alert.service: case.alert.fired_at} if case.alert.service else {}
-        yield str(folder.relative_to(data)), Question(case.observations, alerting)
+        yield str(folder.relative_to(data)), Question(case.observations, dict(case.alerting))
 
 
 def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:

@@ -87,8 +87,7 @@ def diagnose_folder(folder: Path) -> DiagnosedCase:
 
 def diagnosis_input(case: CaseFolder) -> tuple[Observations, Mapping[ServiceName, datetime], Impact | None]:
     """Return what a diagnosis is given of a case, by `diagnose FOLDER` and by the benchmarks alike."""
-    alert = case.alert
-    return case.observations, {} if alert.service is None else {alert.service: alert.fired_at}, None
+    return case.observations, case.alerting, case.impact
 
 
 def commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:

@@ -20,8 +20,7 @@ def test_a_practice_incident_is_diagnosed_from_its_folder_as_in_the_company(
     write_case(tmp_path, case)
     here = diagnose(case.observations, {case.alert.service: case.alert.fired_at}).diagnosis
     there = diagnose_folder(tmp_path).findings.diagnosis
-    assert (there.verdict, there.gaps) == (here.verdict, here.gaps)
-    assert [(h.service, h.fault) for h in there.hypotheses[:1]] == [(h.service, h.fault) for h in here.hypotheses[:1]]
+    assert there == here
 
 
 def test_a_scenario_that_is_none_is_refused() -> None:

@@ -1,8 +1,10 @@
 """Reads the alert of a case from alert.json, the only required file."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 from ...domain.base import ServiceName, UtcDatetime, Value
+from ...domain.telemetry import AlertSignal, MetricSeries
 from .documents import CaseFolderError, Unusable, read_object
 from .fields import SERVICES, moment, number, others, pick, service, shown, text
 
@@ -11,6 +13,7 @@ _TIMES = ("fired_at", "firedAt", "starts_at", "startsAt", "started_at", "trigger
 _METRICS = ("metric", "metric_name")
 _OBSERVED = ("observed", "value", "current_value")
 _SUMMARIES = ("summary", "description", "title", "message")
+_NAMES = ("alertname", "name", "alert", "monitor", "rule")
 _REMEDY = 'give one JSON object with at least "fired_at" (such as "2026-01-31T12:00:00Z") and "service"'
 
 
@@ -31,6 +34,23 @@ class CaseAlert(Value):
     severity: str = ""
     summary: str = ""
     other: tuple[tuple[str, str], ...] = ()
+
+    def signal(self, metrics: Sequence[MetricSeries]) -> AlertSignal:
+        """This alert with the series of its metric, if exactly one of `metrics` is that."""
+        other = dict(self.other)
+        own = [each for each in metrics if each.metric == self.metric and self.service in (None, each.service)]
+        excess = 0.0 if self.observed is None or self.threshold is None else self.observed - self.threshold
+        return AlertSignal(
+            name=next((other[key] for key in _NAMES if other.get(key)), self.metric),
+            service=self.service,
+            fired_at=self.fired_at,
+            text=self.summary,
+            labels=self.other,
+            metrics=(self.metric,) if self.metric else (),
+            series=own[0] if len(own) == 1 else None,
+            threshold=self.threshold,
+            direction="above" if excess > 0 else "below" if excess < 0 else None,
+        )
 
 
 def read_alert(path: Path) -> CaseAlert:

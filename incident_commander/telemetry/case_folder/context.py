@@ -11,6 +11,8 @@ from ...domain.telemetry import Change, ChangeKind, Service, ServiceKind, Topolo
 from .documents import Entry, Skipped, Unusable, read_document, read_entries
 from .fields import SERVICES, TIMES, Fields, moment, number, pick, service, shown, text
 
+SOURCE, FAILURE = "read_from", "rollout_failure"
+"""The keys of `Change.source` and `Change.failure`."""
 _COMMITS = ("sha", "commit_sha", "commit", "id", "hash", "revision")
 _DEPLOYED = ("commit_sha", "sha", "commit", "revision", "version", "id")
 _AUTHORS = ("author", "actor", "user", "by", "deployed_by")
@@ -77,6 +79,9 @@ def _deploy(entry: Entry, skipped: Skipped) -> Change | None:
         summary=text(fields.get("summary")) or told,
         author=text(pick(fields, _AUTHORS)),
         detail=text(pick(fields, _DIFFS)),
+        files=_files(fields),
+        source=text(fields.get(SOURCE)),
+        failure=text(fields.get(FAILURE)),
     )
 
 
@@ -86,7 +91,6 @@ def _commit(entry: Entry, skipped: Skipped) -> Change | None:
     if at is None or not reference:
         _skip(entry, skipped, "sha")
         return None
-    files = pick(fields, _FILES)
     return Change(
         at=at,
         service=service(pick(fields, SERVICES)),
@@ -95,7 +99,8 @@ def _commit(entry: Entry, skipped: Skipped) -> Change | None:
         summary=text(pick(fields, _MESSAGES)),
         author=text(pick(fields, _AUTHORS)),
         detail=text(pick(fields, _DIFFS)),
-        files=tuple(text(name) for name in files if isinstance(name, str)) if isinstance(files, list) else (),
+        files=_files(fields),
+        source=text(fields.get(SOURCE)),
     )
 
 
@@ -114,7 +119,13 @@ def _flag(entry: Entry, skipped: Skipped) -> Change | None:
         summary=text(fields.get("summary")) or f"flag {reference} {turned}".rstrip(),
         author=text(pick(fields, _AUTHORS)),
         detail=turned,
+        source=text(fields.get(SOURCE)),
     )
+
+
+def _files(fields: Fields) -> tuple[str, ...]:
+    files = pick(fields, _FILES)
+    return tuple(text(name) for name in files if isinstance(name, str)) if isinstance(files, list) else ()
 
 
 def _skip(entry: Entry, skipped: Skipped, key: str) -> None:

@@ -1,8 +1,10 @@
 """Opens the files of a case folder and splits them into entries, each with its line number."""
 
 import codecs
+import gzip
 import json
 import re
+import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,6 +13,11 @@ from pydantic import JsonValue
 
 from ...domain.telemetry import Gap, Signal
 
+COMPRESSED = ".gz"
+"""The ending of a file that is compressed with gzip."""
+MOST_UNPACKED_BYTES = 2**30
+"""A small compressed file must not fill the memory. An hour of 1,000 services is about half of this."""
+_BLOCK_BYTES = 8 * 2**20
 _DECODER = json.JSONDecoder()
 _SPACE = re.compile(r"[ \t\r\n]*")
 
@@ -100,9 +107,26 @@ def read_bytes(path: Path) -> bytes:
     Raises:
         Unusable: it is not a regular file or cannot be opened.
     """
+    return b"".join(read_blocks(path, _BLOCK_BYTES))
+
+
+def read_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
+    """A file in blocks, unpacked if its name ends in `.gz`.
+
+    Raises:
+        Unusable: it is not a regular file, or cannot be opened or unpacked.
+    """
     check_regular(path)
+    is_packed, n_bytes = path.suffix == COMPRESSED, 0
     try:
-        return path.read_bytes()
+        with gzip.open(path) if is_packed else path.open("rb") as file:
+            while block := file.read(size_bytes):
+                n_bytes += len(block)
+                if is_packed and n_bytes > MOST_UNPACKED_BYTES:
+                    raise Unusable(f"it unpacks to more than {MOST_UNPACKED_BYTES:,} bytes; unpack it with gunzip")
+                yield block
+    except (gzip.BadGzipFile, EOFError, zlib.error) as error:
+        raise Unusable("the file cannot be unpacked: it is cut off, or was not compressed with gzip") from error
     except OSError as error:
         raise Unusable(f"the file cannot be opened: {error.strerror or error}") from error
 

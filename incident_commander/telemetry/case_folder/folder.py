@@ -1,26 +1,34 @@
 """Reads a whole case folder, with a gap for each missing or broken file."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from operator import itemgetter
 from pathlib import Path
 from typing import TypeVar
 
+from ...domain.base import ServiceName
+from ...domain.findings import Impact
 from ...domain.provenance import Provenance
 from ...domain.telemetry import Gap, LogRecord, MetricSeries, Observations, Signal, Span, Topology, Window, from_epoch
 from .alert import FILE as ALERT
 from .alert import CaseAlert, read_alert
 from .context import read_commits, read_deploys, read_flags, read_topology
-from .documents import CaseFolderError, Skipped
+from .documents import COMPRESSED, CaseFolderError, Skipped
+from .instances import by_service
 from .logs import read_logs, read_patterns
 from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
+from .reading import Reading, read_reading, read_series, read_signals
 from .status import read_status
 from .traces import read_traces
 
 METRICS, LOGS, PATTERNS = "metrics.csv", "logs.ndjson", "patterns.json"
 TRACES, STATUS, CONTEXT = "traces.json", "status_feed.json", "context"
 DEPLOYS, COMMITS, FLAGS, TOPOLOGY = (f"context/{name}.json" for name in ("deploys", "commits", "flags", "topology"))
-KNOWN = frozenset((ALERT, METRICS, LOGS, PATTERNS, TRACES, STATUS, DEPLOYS, COMMITS, FLAGS, TOPOLOGY))
+READING, SIGNALS, SERIES = "reading.json", "alert_signals.ndjson", "series.ndjson"
+KNOWN = frozenset(
+    (ALERT, METRICS, LOGS, PATTERNS, TRACES, STATUS, DEPLOYS, COMMITS, FLAGS, TOPOLOGY, READING, SIGNALS, SERIES)
+)
 _ANSWERS = ("ground_truth", "ground-truth")
 """The prefixes of files with the ground truth, which are never opened."""
 _DATA = (".json", ".ndjson", ".jsonl", ".csv", ".log", ".txt")
@@ -37,10 +45,21 @@ class CaseFolder:
 
     Attributes:
         observations: Their window covers metrics, logs and traces; changes may lie outside it.
+        impact: The impact on customers at the time; None if it is not known.
+        diagnosed_at: The moment that an exported case shows; None if the folder does not say.
     """
 
     alert: CaseAlert
     observations: Observations
+    impact: Impact | None = None
+    diagnosed_at: datetime | None = None
+
+    @property
+    def alerting(self) -> Mapping[ServiceName, datetime]:
+        """Since when alerts fire, by service."""
+        fired = [(each.service, each.fired_at) for each in self.observations.alerts]
+        latest_first = sorted(fired or [(self.alert.service, self.alert.fired_at)], key=itemgetter(1), reverse=True)
+        return {service: since for service, since in latest_first if service is not None}
 
 
 def read_case(folder: Path) -> CaseFolder:
@@ -53,28 +72,49 @@ def read_case(folder: Path) -> CaseFolder:
     alert = read_alert(folder / ALERT)
     fired_at = alert.fired_at
     files = _Files(folder)
-    metrics = files.read(METRICS, lambda path: read_metrics(path, fired_at.timestamp()))
+    reading = next(iter(files.read(READING, read_reading)), None)
+    metrics, instances = by_service(files.read(METRICS, lambda path: read_metrics(path, fired_at.timestamp())))
     logs = files.read(LOGS, lambda path: _near(read_logs(path), fired_at, lambda record: record.at))
     summaries = files.read(PATTERNS, read_patterns)
     traces = files.read(TRACES, lambda path: _near(read_traces(path), fired_at, lambda span: span.start))
     providers = files.read(STATUS, read_status)
     changes = (*files.read(DEPLOYS, read_deploys), *files.read(COMMITS, read_commits), *files.read(FLAGS, read_flags))
     topologies = files.read(TOPOLOGY, read_topology)
-    return CaseFolder(
-        alert=alert,
-        observations=Observations(
-            window=_window(fired_at, metrics, (*(record.at for record in logs), *(span.start for span in traces))),
-            onset_hint=fired_at,
-            metrics=metrics,
-            logs=logs,
-            traces=traces,
-            changes=tuple(sorted(changes, key=lambda change: change.at)),
-            log_summaries=summaries,
-            providers=providers,
-            topology=topologies[0] if topologies else Topology(),
-            gaps=(*files.gaps, *files.missing(traced=any(span.parent_id for span in traces)), *files.unknown()),
-            provenance=Provenance(kind="recorded", source="local"),
-        ),
+    signals, more = files.read(SIGNALS, read_signals), files.read(SERIES, read_series)
+    empty = reading.empty if reading else ()
+    missing = files.missing(traced=any(span.parent_id for span in traces), empty=empty)
+    observations = Observations(
+        window=_window(fired_at, metrics, (*(record.at for record in logs), *(span.start for span in traces))),
+        onset_hint=fired_at,
+        metrics=metrics,
+        logs=logs,
+        traces=traces,
+        changes=tuple(sorted(changes, key=lambda change: change.at)),
+        log_summaries=summaries,
+        providers=providers,
+        topology=topologies[0] if topologies else Topology(),
+        gaps=(*files.gaps, *missing, *files.unknown()),
+        provenance=Provenance(kind="recorded", source="local"),
+        alerts=signals if signals or SIGNALS in empty else (alert.signal(metrics),),
+        instances=(*instances, *(each.series() for each in more if each.group == "instances")),
+        discovered=tuple(each.series() for each in more if each.group == "discovered"),
+    )
+    if reading is None:
+        return CaseFolder(alert, observations)
+    return CaseFolder(alert, _as_exported(observations, reading), reading.impact, reading.diagnosed_at)
+
+
+def _as_exported(observations: Observations, reading: Reading) -> Observations:
+    """The observations with what the export states about them."""
+    origin = reading.provenance
+    return replace(
+        observations,
+        window=reading.window,
+        onset_hint=reading.onset_hint,
+        metrics=reading.described(observations.metrics),
+        gaps=(*reading.gaps, *observations.gaps),
+        provenance=origin.updated({"kind": "recorded"}) if origin.kind == "live" else origin,
+        sources=reading.sources,
     )
 
 
@@ -83,18 +123,19 @@ class _Files:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._present = frozenset(_names(folder))
+        # If a file is there in both forms, the uncompressed one is read.
+        self._present = {name.removesuffix(COMPRESSED): name for name in sorted(_names(folder), reverse=True)}
         self.gaps: list[Gap] = []
 
     def read(self, name: str, reader: Callable[[Path], tuple[tuple[T, ...], Skipped]]) -> tuple[T, ...]:
         """The content of a file; empty if there is no such file."""
         if name not in self._present:
             return ()
-        found, skipped = reader(self._folder / name)
+        found, skipped = reader(self._folder / self._present[name])
         self.gaps.extend(skipped.found())
         return found
 
-    def missing(self, traced: bool) -> tuple[Gap, ...]:
+    def missing(self, traced: bool, empty: Sequence[str]) -> tuple[Gap, ...]:
         """A gap for each kind of telemetry with a missing file; traces with parent spans replace the topology."""
         wanted: tuple[tuple[Signal, tuple[str, ...], str], ...] = (
             ("metrics", (METRICS,), "no metrics are available"),
@@ -105,7 +146,7 @@ class _Files:
         )
         found = []
         for signal, names, harm in wanted:
-            absent = [name for name in names if name not in self._present]
+            absent = [name for name in names if name not in self._present and name not in empty]
             if absent:
                 listed = " and ".join((", ".join(absent[:-1]), absent[-1])) if len(absent) > 1 else absent[0]
                 reason = f"there is no {listed}: {harm}"
@@ -117,10 +158,10 @@ class _Files:
         return tuple(
             Gap(
                 signal="changes" if name.startswith(CONTEXT) else "alerts",
-                reason=f"{name!a} was not read: it is not a known file name",
+                reason=f"{self._present[name]!a} was not read: it is not a known file name",
                 remedy=f"check it yourself, or rename it to one of {', '.join(sorted(KNOWN))}",
             )
-            for name in sorted(self._present - KNOWN)
+            for name in sorted(self._present.keys() - KNOWN)
             if name.endswith(_DATA)
         )
 

@@ -8,7 +8,7 @@ import pyarrow as pa
 from pyarrow import csv
 
 from .fields import seconds, service
-from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name
+from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name, with_instance
 
 _NO_SAMPLE = sorted({spelling for word in MISSING for spelling in (word, word.upper(), word.title())} | {"NaN", "N/a"})
 _PARSE_BYTES = 2 * 2**20
@@ -20,14 +20,15 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
     """The rows of a block, the same as `read_row_by_row` returns; None if a row needs that to be checked."""
     columns = [str(place) for place in range(layout.width)]
     clock, owner, kind, value = (str(place) for place in (layout.time, layout.service, layout.metric, layout.value))
+    texts = [clock, owner, kind, *(() if layout.instance is None else (str(layout.instance),))]
     words = pa.dictionary(pa.int32(), pa.binary())
     try:
         table = csv.read_csv(
             pa.py_buffer(block.content),
             read_options=csv.ReadOptions(column_names=columns, block_size=_PARSE_BYTES),
             convert_options=csv.ConvertOptions(
-                include_columns=[clock, owner, kind, value],
-                column_types={clock: words, owner: words, kind: words, value: pa.float64()},
+                include_columns=[*texts, value],
+                column_types={**dict.fromkeys(texts, words), value: pa.float64()},
                 null_values=_NO_SAMPLE,
             ),
             memory_pool=_POOL,
@@ -46,6 +47,7 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
         clocks, at = _column(table.column(clock))
         owners, of_service = _column(table.column(owner))
         names, of_metric = _column(table.column(kind))
+        instances = None if layout.instance is None else _column(table.column(str(layout.instance)))
     except UnicodeDecodeError:
         return None
     times = [time for text in clocks if (time := seconds(text)) is not None]
@@ -53,6 +55,11 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
     metrics = [metric for text in names if (metric := metric_name(text)) is not None]
     if len(times) + len(services) + len(metrics) < len(clocks) + len(owners) + len(names):
         return None
+    if instances is not None:
+        cells, of_instance = instances
+        pairs, places = np.unique(of_metric.astype(np.int64) * len(cells) + of_instance, return_inverse=True)
+        metrics = [with_instance(metrics[pair // len(cells)], cells[pair % len(cells)]) for pair in pairs.tolist()]
+        of_metric = places.astype(np.int32)
     there = slice(None) if not missing.any() else ~missing
     return Rows(
         times=np.array(times, dtype=np.float64),

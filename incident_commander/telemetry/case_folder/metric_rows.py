@@ -16,6 +16,8 @@ PlaceArray = npt.NDArray[np.int32]
 
 MISSING = frozenset(("", "nan", "null", "none", "na", "n/a"))
 """The values that mean "no sample" in a CSV file."""
+OF_INSTANCE = "\0"
+"""Joins the name of a metric and that of an instance. No file that is read holds this character."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +29,7 @@ class Layout:
     metric: int
     value: int
     width: int
+    instance: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +47,7 @@ class Rows:
 
     Attributes:
         times: Distinct times, seconds since the epoch, float64[n_times].
-        services, metrics: Distinct names.
+        services, metrics: Distinct names; a metric's is followed by `OF_INSTANCE` and the instance, if there is one.
         at, of_service, of_metric: Indexes into `times`, `services` and `metrics`, int32[n_rows].
         values: float64[n_rows], finite.
     """
@@ -95,6 +98,8 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
         elif read is None:
             skipped.skip(place, f"value {shown(value)} is not a finite number")
         else:
+            if layout.instance is not None:
+                of_metric = with_instance(of_metric, cells[layout.instance])
             places = (times.setdefault(at, len(times)), services.setdefault(of_service, len(services)))
             found.append((*places, metrics.setdefault(of_metric, len(metrics))))
             values.append(read)
@@ -108,6 +113,11 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
         of_metric=columns[:, 2],
         values=np.array(values, dtype=np.float64),
     )
+
+
+def with_instance(metric: str, cell: str) -> str:
+    """The name of a metric of the instance in a cell, which may be empty."""
+    return f"{metric}{OF_INSTANCE}{instance}" if (instance := metric_name(cell)) else metric
 
 
 def metric_name(cell: str) -> str | None:

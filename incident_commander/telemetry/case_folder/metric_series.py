@@ -10,7 +10,7 @@ import numpy.typing as npt
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import FloatArray, MetricSeries
-from .metric_rows import PlaceArray, Rows
+from .metric_rows import OF_INSTANCE, PlaceArray, Rows
 
 IntArray = npt.NDArray[np.int64]
 Name = TypeVar("Name", bound=str)
@@ -38,8 +38,9 @@ class _Names:
 
     def series(self, of: int, times: FloatArray, values: FloatArray) -> MetricSeries:
         """The series with that number."""
-        service, metric = self.services[of // len(self.metrics)], self.metrics[of % len(self.metrics)]
-        return MetricSeries(service, metric, unit_of(metric), times, values)
+        service = self.services[of // len(self.metrics)]
+        metric, _, instance = self.metrics[of % len(self.metrics)].partition(OF_INSTANCE)
+        return MetricSeries(service, metric, unit_of(metric), times, values, instance=instance)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -88,7 +89,7 @@ class SeriesBuilder:
         names = _Names(list(self._services), list(self._metrics))
         dense = n_cells <= _SPARSEST * sum(block.values.size for block in samples)
         found = _laid_out(samples, times, names) if dense else _sorted(samples, times, names)
-        return tuple(sorted(found, key=lambda series: (series.service, series.metric))), n_outside
+        return tuple(sorted(found, key=lambda series: (series.service, series.metric, series.instance))), n_outside
 
 
 def _laid_out(samples: Sequence[_Samples], times: FloatArray, names: _Names) -> Iterator[MetricSeries]:

@@ -4,6 +4,7 @@ The file is read in blocks of lines. A large block is parsed as columns if all i
 report which line is wrong and why; both give the same rows. Columns need Arrow, of the extra `bench`.
 """
 
+import codecs
 import csv
 from collections.abc import Iterator
 from importlib.util import find_spec
@@ -12,13 +13,15 @@ from pathlib import Path
 import numpy as np
 
 from ...domain.telemetry import MetricSeries
-from .documents import Skipped, Unusable, check_regular
+from .documents import Skipped, Unusable, read_blocks
 from .fields import TIMES, shown
 from .metric_rows import Block, Layout, Rows, read_row_by_row
 from .metric_series import SeriesBuilder
 
 COLUMNS = (TIMES, ("service", "service_name", "component"), ("metric", "metric_name", "name"), ("value", "val"))
 """The required columns with their alternative names; others are ignored."""
+INSTANCES = ("instance", "pod")
+"""The names of the optional column that tells the instances of a service apart."""
 DAYS_BEFORE, DAYS_AFTER = 366, 1
 """How far from the alert a sample may be; a wrong clock would distort every window."""
 SMALL_BYTES = 2**20
@@ -29,7 +32,7 @@ _DAY = 86400.0
 
 
 def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...], Skipped]:
-    """The series of a file by service and metric, and the skipped rows; of duplicate samples the last counts.
+    """The series of a file by service, metric and instance, and the skipped rows; of duplicates the last counts.
 
     Args:
         fired_at: When the alert fired, seconds since the epoch.
@@ -77,27 +80,23 @@ def _blocks(path: Path) -> Iterator[Block]:
     Raises:
         Unusable: it cannot be read, is empty, or is not text.
     """
-    check_regular(path)
     line, rest = 1, b""
-    try:
-        with path.open("rb") as file:
-            rest = file.read(3).removeprefix(b"\xef\xbb\xbf")
-            while (more := file.read(_BLOCK_BYTES)) or b"\0" in rest:
-                content = rest + more
-                if b"\0" in content:
-                    at = line + content.count(b"\n", 0, content.index(b"\0"))
-                    raise Unusable(f"line {at} holds a NUL byte: the file is binary, or was cut off by a crash")
-                end = content.rfind(b"\n") + 1
-                rest = content[end:]
-                if len(rest) > _LONGEST_LINE:
-                    at = line + content.count(b"\n")
-                    raise Unusable(f"line {at} is longer than {_LONGEST_LINE:,} bytes, so this is not a CSV file")
-                if end:
-                    lines = int(np.count_nonzero(np.frombuffer(content, np.uint8) == ord("\n")))  # faster than count
-                    yield Block(content[:end], line, lines)
-                    line += lines
-    except OSError as error:
-        raise Unusable(f"the file cannot be read: {error.strerror or error}") from error
+    for number, more in enumerate(read_blocks(path, _BLOCK_BYTES)):
+        content = rest + more if number else more.removeprefix(codecs.BOM_UTF8)
+        if not number and content.isspace() and len(more) < _BLOCK_BYTES:
+            break
+        if b"\0" in content:
+            at = line + content.count(b"\n", 0, content.index(b"\0"))
+            raise Unusable(f"line {at} holds a NUL byte: the file is binary, or was cut off by a crash")
+        end = content.rfind(b"\n") + 1
+        rest = content[end:]
+        if len(rest) > _LONGEST_LINE:
+            at = line + content.count(b"\n")
+            raise Unusable(f"line {at} is longer than {_LONGEST_LINE:,} bytes, so this is not a CSV file")
+        if end:
+            lines = int(np.count_nonzero(np.frombuffer(content, np.uint8) == ord("\n")))  # faster than count
+            yield Block(content[:end], line, lines)
+            line += lines
     if rest.strip():
         yield Block(rest + b"\n", line, 1)
     elif line == 1:
@@ -118,4 +117,5 @@ def _layout(header: bytes) -> Layout:
             raise Unusable(f"line 1 has no column {spellings[0]!r} among {found}; begin with a header line")
         places.append(place)
     clock, of_service, of_metric, value = places
-    return Layout(clock, of_service, of_metric, value, len(names))
+    instance = next((names.index(name) for name in INSTANCES if name in names), None)
+    return Layout(clock, of_service, of_metric, value, len(names), instance)

@@ -1,5 +1,6 @@
 """Writes an incident as a case folder, in the layout that `read_case` reads."""
 
+import gzip
 import json
 from collections.abc import Iterable, Iterator
 from datetime import datetime
@@ -7,17 +8,37 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
+from ...domain.base import Value
 from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Span, from_epoch
 from .alert import FILE as ALERT
 from .alert import CaseAlert
+from .context import FAILURE, SOURCE
+from .documents import COMPRESSED
 from .fields import Fields
-from .folder import COMMITS, CONTEXT, DEPLOYS, FLAGS, LOGS, METRICS, PATTERNS, STATUS, TOPOLOGY, TRACES, CaseFolder
+from .folder import (
+    COMMITS,
+    CONTEXT,
+    DEPLOYS,
+    FLAGS,
+    LOGS,
+    METRICS,
+    PATTERNS,
+    READING,
+    SERIES,
+    SIGNALS,
+    STATUS,
+    TOPOLOGY,
+    TRACES,
+    CaseFolder,
+)
+from .reading import Described, Reading, StoredAlert, StoredSeries
 
 
-def write_case(folder: Path, case: CaseFolder) -> None:
-    """Write a case into a folder, which is created if needed. Gaps are not written.
+def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
+    """Write a case into a folder, which is created if needed. Reading it gives the same diagnosis.
 
-    Units, and all other data without a place in the layout, are lost.
+    Args:
+        compress: Whether to compress the files that can be large with gzip.
 
     Raises:
         OSError: the folder cannot be written.
@@ -25,15 +46,22 @@ def write_case(folder: Path, case: CaseFolder) -> None:
     observed = case.observations
     (folder / CONTEXT).mkdir(parents=True, exist_ok=True)
     _write(folder / ALERT, _alert(case.alert))
-    (folder / METRICS).write_text("".join(_rows(observed.metrics)), encoding="utf-8")
-    (folder / LOGS).write_text("".join(f"{json.dumps(_line(record))}\n" for record in observed.logs), encoding="utf-8")
-    _write(folder / TRACES, [_span(span) for span in observed.traces])
+    large = {
+        METRICS: "".join(_rows(observed.metrics)) if any(each.values.size for each in observed.metrics) else "",
+        LOGS: _lines(_line(record) for record in observed.logs),
+        TRACES: "[\n" + ",\n".join(json.dumps(_span(span)) for span in observed.traces) + "\n]\n",
+        SIGNALS: _lines(_stated(StoredAlert.of(alert)) for alert in observed.alerts),
+        SERIES: _lines(_series(observed)),
+    }
+    reading = _reading(case, empty=tuple(name for name, content in large.items() if not content))
+    for name, content in (large | {READING: json.dumps(_stated(reading), indent=1) + "\n"}).items():
+        _write_large(folder / name, content, compress)
     for name, kinds, entry in (
         (COMMITS, ("commit",), _commit),
         (DEPLOYS, ("deploy", "config", "scaling"), _deploy),
         (FLAGS, ("flag",), _flag),
     ):
-        _write(folder / name, [entry(change) for change in observed.changes if change.kind in kinds])
+        _write(folder / name, [entry(change) | _origin(change) for change in observed.changes if change.kind in kinds])
     _write(folder / TOPOLOGY, _topology(observed))
     if observed.log_summaries:
         _write(folder / PATTERNS, _patterns(observed))
@@ -43,6 +71,49 @@ def write_case(folder: Path, case: CaseFolder) -> None:
 
 def _write(path: Path, document: JsonValue) -> None:
     path.write_text(json.dumps(document, indent=2) + "\n", encoding="utf-8")
+
+
+def _write_large(path: Path, content: str, compress: bool) -> None:
+    """Write a file in one of its two forms, or not at all if it is empty. An earlier one is removed."""
+    packed = path.with_name(path.name + COMPRESSED)
+    path.unlink(missing_ok=True)
+    packed.unlink(missing_ok=True)
+    if content and compress:
+        packed.write_bytes(gzip.compress(content.encode(errors="replace"), mtime=0))
+    elif content:
+        path.write_bytes(content.encode(errors="replace"))
+
+
+def _lines(entries: Iterable[Fields]) -> str:
+    return "".join(json.dumps(entry, separators=(",", ":")) + "\n" for entry in entries)
+
+
+def _stated(value: Value) -> Fields:
+    return value.model_dump(mode="json", exclude_defaults=True)
+
+
+def _reading(case: CaseFolder, empty: tuple[str, ...]) -> Reading:
+    observed = case.observations
+    return Reading(
+        window=observed.window,
+        onset_hint=observed.onset_hint,
+        diagnosed_at=case.diagnosed_at,
+        impact=case.impact,
+        gaps=observed.gaps,
+        provenance=observed.provenance,
+        sources=observed.sources,
+        empty=empty,
+        metrics=tuple(Described.model_validate(each, from_attributes=True) for each in observed.metrics),
+    )
+
+
+def _series(observed: Observations) -> Iterator[Fields]:
+    for group, members in (("instances", observed.instances), ("discovered", observed.discovered)):
+        yield from ({"group": group, **_stated(StoredSeries.of(each))} for each in members)
+
+
+def _origin(change: Change) -> Fields:
+    return {key: text for key, text in ((SOURCE, change.source), (FAILURE, change.failure)) if text}
 
 
 def _alert(alert: CaseAlert) -> Fields:
@@ -69,16 +140,20 @@ def _cell(text: str) -> str:
 
 
 def _line(record: LogRecord) -> Fields:
-    fields: Fields = dict(record.attributes)
-    fields |= {"timestamp": _stamp(record.at), "service": record.service}
-    return fields | {"severity_text": record.level, "msg": record.message}
+    fields: Fields = {"timestamp": _stamp(record.at), "service": record.service}
+    return _with_attributes(fields | {"severity_text": record.level, "msg": record.message}, record.attributes)
+
+
+def _with_attributes(fields: Fields, attributes: tuple[tuple[str, str], ...]) -> Fields:
+    """Attributes are nested, because their names may be those of the fields."""
+    return fields | {"attributes": dict(attributes)} if attributes else fields
 
 
 def _span(span: Span) -> Fields:
-    fields: Fields = dict(span.attributes)
-    fields |= {"trace_id": span.trace_id, "span_id": span.span_id, "parent_id": span.parent_id}
+    fields: Fields = {"trace_id": span.trace_id, "span_id": span.span_id, "parent_id": span.parent_id}
     fields |= {"service": span.service, "name": span.name, "start": _stamp(span.start)}
-    return fields | {"duration_ms": span.duration_ms, "status": "ERROR" if span.error else "OK"}
+    fields |= {"duration_ms": span.duration_ms, "status": "ERROR" if span.error else "OK"}
+    return _with_attributes(fields, span.attributes)
 
 
 def _commit(change: Change) -> Fields:
@@ -89,6 +164,8 @@ def _commit(change: Change) -> Fields:
 
 def _deploy(change: Change) -> Fields:
     fields: Fields = {"timestamp": _stamp(change.at), "service": change.service, "commit_sha": change.reference}
+    if change.files:
+        fields["files_changed"] = list(change.files)
     return fields | {
         "kind": change.kind,
         "summary": change.summary,

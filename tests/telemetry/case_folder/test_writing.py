@@ -1,6 +1,6 @@
 """What is written as a case folder is read back as it was."""
 
-from dataclasses import replace
+from dataclasses import fields, is_dataclass, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -15,12 +15,17 @@ from incident_commander.telemetry.case_folder import CaseFolder, read_case, writ
 from .cases import given_cases, small_case
 
 
+def plain(value: object) -> object:
+    """Telemetry as values that are compared by their content."""
+    if is_dataclass(value):
+        return {field.name: plain(getattr(value, field.name)) for field in fields(value)}
+    if isinstance(value, tuple):
+        return [plain(each) for each in value]
+    return value.tolist() if isinstance(value, np.ndarray) else value
+
+
 def assert_same(one: Observations, other: Observations) -> None:
-    assert replace(one, metrics=()) == replace(other, metrics=())
-    for first, second in zip(one.metrics, other.metrics, strict=True):
-        assert (first.service, first.metric, first.unit) == (second.service, second.metric, second.unit)
-        assert np.array_equal(first.timestamps, second.timestamps)
-        assert np.array_equal(first.values, second.values)
+    assert plain(one) == plain(other)
 
 
 def test_a_case_is_read_back_as_it_was(tmp_path: Path) -> None:

@@ -1,0 +1,47 @@
+"""Combines the series of a service's instances, for a metrics.csv with an `instance` column."""
+
+import re
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ...domain.telemetry import MetricSeries
+
+_ADDS_UP = re.compile(r"(^|[_.])(total|count|requests|errors|throughput|request_rate)$", re.IGNORECASE)
+"""The endings of metrics that count events. The service's value is their sum, and for other metrics the mean."""
+
+
+def by_service(series: Sequence[MetricSeries]) -> tuple[tuple[MetricSeries, ...], tuple[MetricSeries, ...]]:
+    """One series for each service and metric, and the series of the instances of services that have several.
+
+    Rows without an instance are the service's own value. If there are none, it is computed from the instances.
+    """
+    groups: dict[tuple[str, str], list[MetricSeries]] = defaultdict(list)
+    for each in series:
+        groups[each.service, each.metric].append(each)
+    whole, instances = [], []
+    for group in groups.values():
+        named = [each for each in group if each.instance]
+        whole.append(next((each for each in group if not each.instance), None) or _combined(named))
+        instances.extend(named if len(named) > 1 else ())
+    return tuple(whole), tuple(instances)
+
+
+def _combined(instances: Sequence[MetricSeries]) -> MetricSeries:
+    """The sum or the mean of the instances that exist at each time, which need not be scraped at the same moments."""
+    first = replace(instances[0], instance="")
+    if len(instances) == 1:
+        return first
+    steps = np.concatenate([np.diff(each.timestamps) for each in instances])
+    step = float(np.median(steps)) if steps.size else 1.0
+    times = np.unique(np.concatenate([each.timestamps for each in instances]))
+    times = times[np.unique(np.round((times - times[0]) / step), return_index=True)[1]]
+    total, present = np.zeros(times.size), np.zeros(times.size)
+    for each in instances:
+        exists = (times > each.timestamps[0] - step) & (times < each.timestamps[-1] + step)
+        total += np.where(exists, np.interp(times, each.timestamps, each.values), 0.0)
+        present += exists
+    adds_up = first.unit == "per_second" or _ADDS_UP.search(first.metric)
+    return replace(first, timestamps=times, values=total if adds_up else total / np.maximum(present, 1.0))

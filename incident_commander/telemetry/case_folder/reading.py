@@ -1,0 +1,169 @@
+"""The files that an export adds, so that a case is diagnosed as it was live: reading.json, alerts and more series."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Literal, Self, TypeVar
+
+import numpy as np
+from pydantic import ConfigDict, ValidationError, model_validator
+
+from ...domain.base import ServiceName, UtcDatetime, Value
+from ...domain.findings import Impact
+from ...domain.provenance import Provenance
+from ...domain.telemetry import AlertSignal, Gap, MetricSeries, Signal, Window
+from .documents import Skipped, Unusable, read_lines, read_object
+from .fields import seconds, shown
+
+
+class _Stored(Value):
+    """Part of an exported file. Fields that a later release adds are ignored."""
+
+    model_config = ConfigDict(extra="ignore")
+
+
+class Described(_Stored):
+    """What is known about a series besides its samples; the fields are those of `MetricSeries`."""
+
+    service: ServiceName
+    metric: str
+    unit: str = ""
+    source: str = ""
+    reach: float = 0.0
+    instance: str = ""
+    help: str = ""
+
+
+class StoredSeries(Described):
+    """A series with its samples: at `timestamps`, or every `step` seconds from `start`, in seconds since the epoch."""
+
+    start: float = 0.0
+    step: float = 0.0
+    timestamps: tuple[float, ...] | None = None
+    values: tuple[float, ...]
+
+    @classmethod
+    def of(cls, series: MetricSeries) -> Self:
+        """The shortest form that gives the same finite samples."""
+        finite = np.isfinite(series.values)
+        times, values = series.timestamps[finite], series.values[finite].tolist()
+        about = {name: getattr(series, name) for name in Described.model_fields}
+        step = float(times[1] - times[0]) if times.size > 1 else 0.0
+        if step and np.array_equal(times, times[0] + step * np.arange(times.size)):
+            return cls(**about, start=float(times[0]), step=step, values=values)
+        return cls(**about, timestamps=times.tolist(), values=values)
+
+    def series(self) -> MetricSeries:
+        """The series as telemetry."""
+        regular = self.start + self.step * np.arange(len(self.values))
+        return MetricSeries(
+            **{name: getattr(self, name) for name in Described.model_fields},
+            timestamps=np.array(regular if self.timestamps is None else self.timestamps, dtype=np.float64),
+            values=np.array(self.values, dtype=np.float64),
+        )
+
+    @model_validator(mode="after")
+    def _has_a_time_for_each_value(self) -> Self:
+        times = self.series().timestamps
+        ends = (*times[:1].tolist(), *times[-1:].tolist())
+        if times.size != len(self.values) or (np.diff(times) <= 0).any() or any(seconds(at) != at for at in ends):
+            raise ValueError("each value needs one time, in seconds since the epoch and in ascending order")
+        return self
+
+
+class GroupedSeries(StoredSeries):
+    """A line of series.ndjson; `group` is the field of `Observations` that holds it."""
+
+    group: Literal["instances", "discovered"] = "discovered"
+
+
+class StoredAlert(_Stored):
+    """A line of alert_signals.ndjson; the fields are those of `AlertSignal`."""
+
+    name: str
+    service: ServiceName | None = None
+    fired_at: UtcDatetime
+    text: str = ""
+    labels: tuple[tuple[str, str], ...] = ()
+    expression: str = ""
+    metrics: tuple[str, ...] = ()
+    series: StoredSeries | None = None
+    threshold: float | None = None
+    direction: Literal["above", "below"] | None = None
+    is_trusted: bool = False
+
+    @classmethod
+    def of(cls, alert: AlertSignal) -> Self:
+        """The stored form of an alert."""
+        fields = {name: getattr(alert, name) for name in cls.model_fields}
+        return cls(**fields | {"series": alert.series and StoredSeries.of(alert.series)})
+
+    def signal(self) -> AlertSignal:
+        """The alert as telemetry."""
+        return AlertSignal(**dict(self) | {"series": self.series and self.series.series()})
+
+
+class Reading(_Stored):
+    """The content of reading.json: when and from where the telemetry was read, and what could not be read.
+
+    Attributes:
+        empty: The files that were left out because their source had nothing. They are not reported as missing.
+        metrics: The series of metrics.csv, in their original order.
+    """
+
+    window: Window
+    onset_hint: UtcDatetime
+    diagnosed_at: UtcDatetime | None = None
+    impact: Impact | None = None
+    gaps: tuple[Gap, ...] = ()
+    provenance: Provenance
+    sources: tuple[tuple[Signal, ServiceName, str], ...] = ()
+    empty: tuple[str, ...] = ()
+    metrics: tuple[Described, ...] = ()
+
+    def described(self, metrics: tuple[MetricSeries, ...]) -> tuple[MetricSeries, ...]:
+        """The series of metrics.csv with their descriptions, in their original order; other series follow."""
+        rest = {(each.service, each.metric): each for each in metrics}
+        known = [(rest.pop((about.service, about.metric), None), about) for about in self.metrics]
+        return (*(replace(series, **dict(about)) for series, about in known if series is not None), *rest.values())
+
+
+Line = TypeVar("Line", bound=_Stored)
+
+
+def read_reading(path: Path) -> tuple[tuple[Reading, ...], Skipped]:
+    """The content of reading.json; nothing if the file is broken."""
+    skipped = Skipped(path.name, "alerts", "entries")
+    try:
+        return (Reading.model_validate(read_object(path)),), skipped
+    except Unusable as error:
+        skipped.break_off(error)
+    except ValidationError as error:
+        skipped.break_off(Unusable(_first_mistake(error)))
+    return (), skipped
+
+
+def read_signals(path: Path) -> tuple[tuple[AlertSignal, ...], Skipped]:
+    """The firing alerts with their rules and signals, and the skipped lines."""
+    skipped = Skipped(path.name, "alerts", "lines")
+    return tuple(alert.signal() for alert in _valid_lines(path, StoredAlert, skipped)), skipped
+
+
+def read_series(path: Path) -> tuple[tuple[GroupedSeries, ...], Skipped]:
+    """The series of instances and the discovered series, and the skipped lines."""
+    skipped = Skipped(path.name, "metrics", "lines")
+    return tuple(each for each in _valid_lines(path, GroupedSeries, skipped) if each.values), skipped
+
+
+def _valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:
+    for entry in read_lines(path, skipped):
+        try:
+            yield model.model_validate(entry.fields)
+        except ValidationError as error:
+            skipped.skip(entry.place, _first_mistake(error))
+
+
+def _first_mistake(error: ValidationError) -> str:
+    first = error.errors()[0]
+    field, mistake = ".".join(map(str, first["loc"])), first["msg"].removeprefix("Value error, ")
+    return f"{shown(field)} is not valid ({mistake})" if field else mistake
