@@ -106,6 +106,27 @@ def month(
 
 
 @app.command()
+def causes(
+    data: Annotated[
+        list[Path] | None, typer.Option(help="A set of labelled incidents, or a folder of sets; may be repeated.")
+    ] = None,
+    only: Annotated[list[str] | None, typer.Option("--set", help="Use only this set; may be repeated.")] = None,
+    seeds: Annotated[int, typer.Option(min=0, help="Number of seeds of each practice scenario; 0 for none.")] = 10,
+    first_seed: FirstSeed = 1,
+    misses: Annotated[bool, typer.Option("--misses", help="List the cases that were not solved.")] = False,
+    as_json: Json = False,
+) -> None:
+    """Measure how often the diagnosis finds the labelled cause, compared with two simple baselines."""
+    from .causes.report import report_text
+    from .causes.run import run_causes
+    from .causes.sets import find_sets
+
+    with _bad_data_told():
+        report = run_causes(find_sets(data or (), range(first_seed, first_seed + seeds), only or ()))
+    typer.echo(report.model_dump_json(indent=2) if as_json else report_text(report, misses=misses))
+
+
+@app.command()
 def diagnoses(seeds: Seeds = 20, first_seed: FirstSeed = 1, without: Without = None, as_json: Json = False) -> None:
     """Measure how often the diagnosis alone is right when the first alarm fires; much faster than `scenarios`."""
     from .diagnoses import Diagnosed, diagnose_worlds, diagnoses_table, summarise

@@ -1,0 +1,88 @@
+"""Two simple rankings of the services by their metrics alone. A diagnosis should be right more often than both."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import FloatArray, MetricSeries, Observations
+
+RECENT_SECONDS = 120.0
+"""The z-score compares this time before the alert, or two samples if that is longer, with everything earlier."""
+_LEAST_SPREAD, _LEAST_RELATIVE_SPREAD = 1e-9, 1e-3
+"""Added to every spread, so that a series that was constant gets a finite score."""
+_LEAST_ROWS_BEFORE = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Baselines:
+    """The services by each method, the most suspect first; empty without enough metrics.
+
+    Attributes:
+        zscore: By the metric whose recent mean is furthest from its earlier mean, in standard deviations.
+        baro: A small version of BARO (Pham et al., FSE 2024): one change point over all latencies, then the metric
+            that goes furthest from its earlier median, in interquartile ranges.
+    """
+
+    zscore: tuple[ServiceName, ...] = ()
+    baro: tuple[ServiceName, ...] = ()
+
+
+def baselines(observations: Observations) -> Baselines:
+    """Rank the services by their metrics up to the first alert."""
+    series = [each for each in observations.metrics if each.values.size]
+    gaps = [np.median(np.diff(each.timestamps)) for each in series if each.timestamps.size > 1]
+    if not gaps:
+        return Baselines()
+    step, fired = max(1, int(np.median(gaps))), observations.onset_hint.timestamp()
+    times = np.unique(np.concatenate([each.timestamps // step * step for each in series]))
+    times = times[times <= fired]
+    if times.size < 2:
+        return Baselines()
+    values = np.array([_on_grid(each, times, step) for each in series])
+    recent = int(np.count_nonzero(times <= fired - max(RECENT_SECONDS, 2 * step)))
+    changed = _change_point(values[["lat" in each.metric.lower() for each in series]])
+    return Baselines(
+        zscore=_ranked(series, _zscores(values, recent)) if 1 < recent < times.size else (),
+        baro=_ranked(series, _robust_scores(values, changed)) if changed > 0 else (),
+    )
+
+
+def _on_grid(series: MetricSeries, times: FloatArray, step: int) -> FloatArray:
+    """The mean of each step. A step without samples repeats the one before it, or else the first."""
+    steps, of_sample = np.unique(series.timestamps // step * step, return_inverse=True)
+    means = np.bincount(of_sample, weights=series.values) / np.bincount(of_sample)
+    return np.asarray(means[np.maximum(np.searchsorted(steps, times, side="right") - 1, 0)])
+
+
+def _zscores(values: FloatArray, cut: int) -> FloatArray:
+    usual = values[:, :cut].mean(axis=1)
+    return np.asarray(abs(values[:, cut:].mean(axis=1) - usual) / _spread(values[:, :cut].std(axis=1, ddof=1), usual))
+
+
+def _robust_scores(values: FloatArray, cut: int) -> FloatArray:
+    low, median, high = np.quantile(values[:, :cut], (0.25, 0.5, 0.75), axis=1)
+    return np.asarray(abs(values[:, cut:] - median[:, None]).max(axis=1) / _spread(high - low, median))
+
+
+def _spread(spread: FloatArray, level: FloatArray) -> FloatArray:
+    return np.asarray(spread + _LEAST_SPREAD + abs(level) * _LEAST_RELATIVE_SPREAD)
+
+
+def _change_point(latencies: FloatArray) -> int:
+    """The row, after the first third, at which two means fit the standardised latencies [series, row] best."""
+    rows = latencies.shape[1]
+    cuts = np.arange(max(_LEAST_ROWS_BEFORE, rows // 3), rows - 1)
+    if not cuts.size:
+        return int(rows - 2)
+    centred = latencies - np.median(latencies, axis=1, keepdims=True)
+    sums = np.cumsum(centred / (latencies.std(axis=1, ddof=1, keepdims=True) + _LEAST_SPREAD), axis=1)
+    before = sums[:, cuts - 1]
+    explained = before**2 / cuts + (sums[:, -1:] - before) ** 2 / (rows - cuts)
+    return int(cuts[np.argmax(explained.sum(axis=0))])
+
+
+def _ranked(series: Sequence[MetricSeries], scores: FloatArray) -> tuple[ServiceName, ...]:
+    finite = [(-score, each.service) for each, score in zip(series, scores, strict=True) if np.isfinite(score)]
+    return tuple(dict.fromkeys(service for _, service in sorted(finite)))

@@ -1,0 +1,219 @@
+"""Compares diagnoses with their labels, and summarises the comparisons."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from statistics import fmean
+from typing import Self
+
+from ...domain.base import ServiceName, Value
+from ...domain.findings import Diagnosis, FaultKind, Verdict
+from .baselines import Baselines, baselines
+from .labelled import LabelledCase
+
+TOP = 3
+"""Top-3 counts the first three different services."""
+BIN_EDGES = (0.0, 0.3, 0.5, 0.7, 0.85, 1.0)
+"""Of stated probabilities. Few enough that a few hundred cases fill them, and with the thresholds of the verdicts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Label:
+    """What is kept of a `LabelledCase` to score it, without its telemetry. `right`: every service that is right."""
+
+    set: str
+    name: str
+    group: str
+    service: ServiceName | None
+    right: frozenset[ServiceName]
+    kinds: tuple[FaultKind, ...]
+    baselines: Baselines
+
+    @classmethod
+    def of(cls, case: LabelledCase) -> Self:
+        """Return the label of a case, with the answers of the baselines."""
+        right = frozenset(() if case.service is None else (case.service, *case.also_right))
+        return cls(case.set, case.name, case.group, case.service, right, case.kinds, baselines(case.observations))
+
+
+class CaseScore(Value):
+    """One diagnosis beside its label.
+
+    Attributes:
+        service: The labelled service; None if nothing was wrong. `kinds`: the labelled kinds.
+        answer: The first three different services of the hypotheses, whatever the verdict.
+        kind: That of the first hypothesis; `probability`: its probability, or 0 without one.
+        service_probability: That the cause is at the first service; `service_verdict`: how certain that is.
+        kind_right: Whether the first hypothesis has the right service and a right kind; None if no kind is labelled.
+        zscore: Whether this baseline is right at top-1 and at top-3; `baro` likewise.
+    """
+
+    set: str
+    case: str
+    group: str
+    service: ServiceName | None
+    kinds: tuple[FaultKind, ...]
+    answer: tuple[ServiceName, ...]
+    kind: FaultKind | None
+    probability: float
+    verdict: Verdict
+    service_probability: float
+    service_verdict: Verdict
+    top1: bool
+    top3: bool
+    kind_right: bool | None
+    zscore: tuple[bool, bool]
+    baro: tuple[bool, bool]
+    cpu_seconds: float
+
+    @property
+    def cause_right(self) -> bool:
+        """Whether the first hypothesis is right in its service, and in its kind if one is labelled."""
+        return self.top1 and self.kind_right is not False
+
+    @property
+    def solved(self) -> bool:
+        """Whether the cause is right or, if nothing was wrong, no cause is called likely or confirmed."""
+        return self.cause_right if self.service else self.verdict == "inconclusive"
+
+
+class Count(Value):
+    """How many of some cases are right."""
+
+    right: int
+    of: int
+
+    @property
+    def share(self) -> float | None:
+        """None without cases."""
+        return self.right / self.of if self.of else None
+
+
+class Confident(Value):
+    """The answers with one verdict. `wrong`: in the service, or nothing was wrong. `wrong_kind`: in the kind only."""
+
+    answers: int
+    wrong: int
+    wrong_kind: int
+
+
+class Calibration(Value):
+    """The mean stated probability of some answers, and the share of them that are right. The two should be alike."""
+
+    answers: int
+    stated: float
+    right: float
+
+
+class Bin(Calibration):
+    """The calibration of the answers whose stated probability is from `low` to `high`."""
+
+    low: float
+    high: float
+
+
+class Summary(Value):
+    """The scores of one set, or of all cases together.
+
+    Attributes:
+        top1: Over the cases with a fault, like `top3` and the baselines `zscore` and `baro` (top-1, top-3).
+        kind: Over the cases with a labelled kind.
+        left_alone: The cases without a fault in which no cause is called likely or confirmed.
+        confident_service: The answers whose service is called likely or confirmed, even if the kind is unknown.
+        service_calibration: Of the probability of the first service; `cause_calibration`: of the first hypothesis.
+        cpu_seconds: The mean for one diagnosis, without reading the case.
+    """
+
+    name: str
+    cases: int
+    top1: Count
+    top3: Count
+    kind: Count
+    left_alone: Count
+    likely: Confident
+    confirmed: Confident
+    confident_service: Confident
+    service_calibration: Calibration
+    cause_calibration: Calibration
+    zscore: tuple[Count, Count]
+    baro: tuple[Count, Count]
+    cpu_seconds: float
+
+
+def score(label: Label, diagnosis: Diagnosis, cpu_seconds: float = 0.0) -> CaseScore:
+    """Compare a diagnosis with its label."""
+
+    def hits(services: Sequence[ServiceName]) -> tuple[bool, bool]:
+        return not label.right.isdisjoint(services[:1]), not label.right.isdisjoint(services[:TOP])
+
+    first, place = next(iter(diagnosis.hypotheses), None), diagnosis.location
+    answer = tuple(dict.fromkeys(each.service for each in diagnosis.hypotheses))[:TOP]
+    top1, top3 = hits(answer)
+    kind = first.fault if first else None
+    return CaseScore(
+        set=label.set,
+        case=label.name,
+        group=label.group,
+        service=label.service,
+        kinds=label.kinds,
+        answer=answer,
+        kind=kind,
+        probability=first.probability if first else 0.0,
+        verdict=diagnosis.verdict,
+        service_probability=place.probability if place else 0.0,
+        service_verdict=place.verdict if place else "inconclusive",
+        top1=top1,
+        top3=top3,
+        kind_right=top1 and kind in label.kinds if label.kinds else None,
+        zscore=hits(label.baselines.zscore),
+        baro=hits(label.baselines.baro),
+        cpu_seconds=cpu_seconds,
+    )
+
+
+def summarise(name: str, cases: Sequence[CaseScore]) -> Summary:
+    """Summarise at least one case."""
+    faults = [each for each in cases if each.service]
+    return Summary(
+        name=name,
+        cases=len(cases),
+        top1=_count(each.top1 for each in faults),
+        top3=_count(each.top3 for each in faults),
+        kind=_count(each.kind_right for each in cases if each.kind_right is not None),
+        left_alone=_count(each.solved for each in cases if not each.service),
+        likely=_confident([each for each in cases if each.verdict == "likely"]),
+        confirmed=_confident([each for each in cases if each.verdict == "confirmed"]),
+        confident_service=_confident([each for each in cases if each.service_verdict != "inconclusive"]),
+        service_calibration=_calibration([(each.service_probability, each.top1) for each in cases]),
+        cause_calibration=_calibration([(each.probability, each.cause_right) for each in cases]),
+        zscore=(_count(each.zscore[0] for each in faults), _count(each.zscore[1] for each in faults)),
+        baro=(_count(each.baro[0] for each in faults), _count(each.baro[1] for each in faults)),
+        cpu_seconds=fmean(each.cpu_seconds for each in cases),
+    )
+
+
+def in_bins(answers: Sequence[tuple[float, bool]]) -> tuple[Bin, ...]:
+    """Return the calibration of (stated probability, is right) in each bin that has answers."""
+    bins = []
+    for low, high in pairwise(BIN_EDGES):
+        if inside := [each for each in answers if low <= each[0] and (each[0] < high or high == BIN_EDGES[-1])]:
+            bins.append(Bin(low=low, high=high, **_calibration(inside).model_dump()))
+    return tuple(bins)
+
+
+def _count(results: Iterable[bool]) -> Count:
+    listed = list(results)
+    return Count(right=sum(listed), of=len(listed))
+
+
+def _confident(cases: Sequence[CaseScore]) -> Confident:
+    return Confident(
+        answers=len(cases),
+        wrong=sum(not each.top1 for each in cases),
+        wrong_kind=sum(each.top1 and not each.cause_right for each in cases),
+    )
+
+
+def _calibration(answers: Sequence[tuple[float, bool]]) -> Calibration:
+    stated, right = zip(*answers, strict=True)
+    return Calibration(answers=len(answers), stated=fmean(stated), right=fmean(right))
