@@ -16,6 +16,7 @@ from ..domain.override import Override
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
 from ..domain.reasoning import AiAnswers
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import place_text
 from ..domain.texts.fault_texts import cause_phrase
 from ..domain.texts.stored_reasons import current_wording
 from .ai_answers_text import ai_answers_text
@@ -244,7 +245,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             cause = diagnosis.cause
             if cause is None:
                 advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
-                return EventText("Root cause unknown", advice, "warn")
+                return EventText(
+                    place_text(diagnosis.place) if diagnosis.place else "Root cause unknown", advice, "warn"
+                )
             return EventText(
                 f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
                 f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",

@@ -8,6 +8,7 @@ from ..domain.event import PAGER, Event, EventKind
 from ..domain.findings import Diagnosis
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import place_text
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
 from .event_text import cause_words, event_text
@@ -79,6 +80,8 @@ def _words(event: Event, record: IncidentRecord) -> str:
     match event.kind:
         case "diagnosis.made":
             diagnosis = Diagnosis.model_validate(payload)
+            if diagnosis.place:
+                return place_text(diagnosis.place, ended=True)
             if diagnosis.cause is None:
                 return "The agents found no root cause"
             return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"

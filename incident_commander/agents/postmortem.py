@@ -13,6 +13,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import changed_text, place_text
 from ..domain.texts.fault_texts import cause_phrase, fault_text
 from ..domain.texts.stored_reasons import current_wording
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
@@ -22,6 +23,7 @@ from .key_events import key_events
 from .updates import impact_now, one_line
 
 _MOST_EVIDENCE, _MOST_SERVICES, _MOST_IMPACTS, _MOST_ACTIONS, _MOST_NOTES = 3, 4, 5, 4, 5
+_MOST_CHANGED = 3
 _NOTE_CHARACTERS = 1000
 """For all notes together."""
 _CLOSURES = {
@@ -67,22 +69,22 @@ def plain(words: str, longest: int = 300) -> str:
 
 
 def root_cause(record: IncidentRecord) -> str:
-    """The cause with its strongest evidence, or why none was found."""
+    """The cause or the failing service with its strongest evidence, or why none was found; then what else changed."""
     diagnosis = record.diagnosis
     if diagnosis is None:
         return "No diagnosis was made."
-    cause = diagnosis.cause
-    if cause is None:
-        return _no_cause(diagnosis, has_metrics=bool(record.anomalies))
-    change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
-    sure = f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}."
-    evidence = sorted(cause.evidence, key=lambda each: -each.weight)[:_MOST_EVIDENCE]
-    against = sorted(cause.against, key=lambda each: each.weight)[:1]
-    lines = [f"- {_sentence(each.what, 180)}" for each in evidence]
-    lines += [f"- Evidence against it: {_sentence(each.what, 160)}" for each in against]
-    words = _a_cause(cause)
-    named = f"**{words[0].upper()}{words[1:]}.**{change} {sure}"
-    return "\n\n".join(part for part in (named, "\n".join(lines)) if part)
+    if cause := diagnosis.cause:
+        change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
+        sure = f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}."
+        words = _a_cause(cause)
+        parts = [f"**{words[0].upper()}{words[1:]}.**{change} {sure}", _evidence(cause)]
+    elif diagnosis.place:
+        parts = [f"**{_place(record)}**{_unread(diagnosis)}", *map(_evidence, diagnosis.hypotheses[:1])]
+    else:
+        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies))]
+    if changed := diagnosis.also_changed[:_MOST_CHANGED]:
+        parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
+    return "\n\n".join(part for part in parts if part)
 
 
 def what_fixed_it(record: IncidentRecord) -> str:
@@ -128,6 +130,8 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
         said.append(f"{plain(earlier[0].name, 60)} had begun earlier, at {_time(earlier[0].since, times)}.")
     if (diagnosis := record.diagnosis) and diagnosis.cause:
         said.append(f"The {'likely ' * (diagnosis.verdict == 'likely')}root cause was {_a_cause(diagnosis.cause)}.")
+    elif place := _place(record):
+        said.append(place)
     said.append(_ending(record))
     if times.resolved_at and times.duration:
         again = ", including the time until it was reopened" if _was_reopened(record) else ""
@@ -190,12 +194,25 @@ def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
     # Any other gap may concern a single query, while the others were answered.
     if not has_metrics and any(gap.reason.startswith("no source of metrics") for gap in diagnosis.gaps):
         return "No metrics were available during the last investigation, so the agents could not find the root cause."
-    said, where = ["The agents did not find the root cause."], diagnosis.location
-    if where is not None and where.verdict != "inconclusive":
-        said.append(f"The evidence points to {plain(where.service, 60)}, but does not show what failed there.")
-    if missing := _missing(diagnosis):
-        said.append(f"They had no data, or only partial data, on {missing}.")
-    return " ".join(said)
+    return f"The agents did not find the root cause.{_unread(diagnosis, 'They')}"
+
+
+def _place(record: IncidentRecord) -> str:
+    """A sentence on the failing service, if only that is known; otherwise empty."""
+    place = record.diagnosis.place if record.diagnosis else None
+    return f"{plain(place_text(place, ended=record.incident.ended_at is not None))}." if place else ""
+
+
+def _evidence(suspect: Hypothesis) -> str:
+    evidence = sorted(suspect.evidence, key=lambda each: -each.weight)[:_MOST_EVIDENCE]
+    against = sorted(suspect.against, key=lambda each: each.weight)[:1]
+    lines = [f"- {_sentence(each.what, 180)}" for each in evidence]
+    return "\n".join((*lines, *(f"- Evidence against it: {_sentence(each.what, 160)}" for each in against)))
+
+
+def _unread(diagnosis: Diagnosis, who: str = "The agents") -> str:
+    missing = _missing(diagnosis)
+    return f" {who} had no data, or only partial data, on {missing}." if missing else ""
 
 
 def _missing(diagnosis: Diagnosis) -> str:

@@ -9,8 +9,9 @@ from ..consensus.certificate_file import CertificateFile
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, RunId
 from ..domain.event import Event
+from ..domain.findings import Diagnosis
 from ..domain.incident import Incident, IncidentStatus
-from ..domain.record import grouping_reasons
+from ..domain.record import IncidentRecord, grouping_reasons
 from ..store import EndpointReport
 from ..store.search.finding import LONGEST_SEARCH
 from .problems import Problem, Refused
@@ -55,6 +56,7 @@ class IncidentDetail(BaseModel):
         alerts: At most 200. The first alerts of each rule, service and status come first.
         alerts_total: How many alerts it has.
         alerts_firing: How many of them are firing.
+        diagnosis: The newest one, with the service at fault (`location`) and what else changed (`also_changed`).
     """
 
     incident: Incident
@@ -64,6 +66,7 @@ class IncidentDetail(BaseModel):
     certificates: tuple[CertificateFile, ...]
     timeline_url: str
     taken_by: str = ""
+    diagnosis: Diagnosis | None = None
 
 
 class Timeline(BaseModel):
@@ -141,6 +144,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             certificates=tuple(CertificateFile(certificate=one, plan=plan) for one, plan in certificates),
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
+            diagnosis=IncidentRecord(found, tuple(events)).diagnosis,
         )
 
     @router.get("/api/incidents/{incident_id}/timeline", responses=missing, summary="What happened, from the ledger")

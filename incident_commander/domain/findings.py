@@ -187,6 +187,12 @@ class Diagnosis(Value):
         """The leading hypothesis; None if the verdict is inconclusive."""
         return self.hypotheses[0] if self.hypotheses and self.verdict != "inconclusive" else None
 
+    @property
+    def place(self) -> Location | None:
+        """The service at fault if it is known but the cause is not; otherwise None."""
+        known = self.location is not None and self.location.verdict != "inconclusive"
+        return self.location if known and self.cause is None else None
+
 
 class Prediction(Value):
     """What breaks next if nobody acts: `metric` of `service` crosses `threshold` (in `unit`) by the time `by`.

@@ -51,6 +51,7 @@ class Remembered(Value):
         verdict: The verdict of its diagnosis.
         leading: The leading hypothesis, whatever the verdict; None if there was none or its kind is unknown.
         stated: The probability of the leading hypothesis.
+        failing: The service at fault, if the diagnosis found it but not the cause.
         addressed: The cause that the action was meant to fix; None if nothing was done.
         tried: The action; None if nothing was done.
         votes: Of the deciding round, if something was done.
@@ -63,6 +64,7 @@ class Remembered(Value):
     verdict: Verdict | None = None
     leading: Cause | None = None
     stated: Probability | None = Field(default=None, ge=0, le=1)
+    failing: ServiceName | None = Field(default=None, exclude_if=lambda service: service is None)
     addressed: Cause | None = None
     tried: Tried | None = None
     proof: Proof = "open"

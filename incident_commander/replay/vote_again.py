@@ -227,6 +227,7 @@ def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tupl
         bears=2 * required - installed.n - 1 if 2 * required > installed.n else None,
         verdict=rebuilt.diagnosis.verdict,
         cause=None if cause is None else f"{text.words(cause.fault)} of {cause.service}",
+        failing=rebuilt.diagnosis.place.service if rebuilt.diagnosis.place else "",
         plans=tuple(text.plan_text(each) for each in rebuilt.plans),
         rounds=tuple(_round(held, rebuilt) for held in decision.rounds[: last + 1]),
         ending=ending,

@@ -94,6 +94,7 @@ class Replayed(Value):
         bears: The number of arbitrary voters up to which this threshold prevents two plans from being certified in one
             round; None: it cannot prevent it even without any.
         cause: The diagnosed cause, in words; None if there was none.
+        failing: The service at fault, if it was found but the cause was not.
         plans: The candidate plans in words, the most promising first.
         action: The action that would run; None if none would.
         decision, why: In words.
@@ -106,6 +107,7 @@ class Replayed(Value):
     bears: int | None
     verdict: Verdict
     cause: str | None
+    failing: str = Field(default="", exclude_if=lambda service: not service)
     plans: tuple[str, ...]
     rounds: tuple[ReplayedRound, ...]
     ending: Ending

@@ -6,6 +6,7 @@ from ..domain.findings import Diagnosis
 from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import place_text
 from .ending import attempts
 
 
@@ -16,6 +17,8 @@ def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
         found: The diagnosis of the current investigation.
         record: What was tried and answered in the incident before.
     """
+    if not diagnosis.justifies(found, plan) and found is not None and found.place is not None:
+        return f"The agents took no action and notified a person: {place_text(found.place)}."
     if plan.action is None:
         return "The agents decided to take no action and to notify a person."
     if not diagnosis.justifies(found, plan):

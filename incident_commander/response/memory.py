@@ -210,6 +210,7 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
         verdict=incident.verdict,
         leading=leading,
         stated=lead.probability if lead is not None and leading is not None else None,
+        failing=diagnosis.place.service if diagnosis and diagnosis.place else None,
         addressed=_addressed(record, plan) if done and plan else None,
         tried=Tried(action=plan.action.name, target=plan.action.target) if done and plan and plan.action else None,
         proof=proof,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from ..agents.diagnosis import DiagnosisFindings, diagnose
 from ..domain.base import ServiceName, UtcDatetime, Value
-from ..domain.findings import Evidence, FaultKind, Hypothesis, Impact, Location, Remediation, Verdict
+from ..domain.findings import ChangedMetric, Evidence, FaultKind, Hypothesis, Impact, Location, Remediation, Verdict
 from ..domain.telemetry import Change, Gap, Observations, Signal
 from ..telemetry.case_folder import CaseFolder, read_case
 
@@ -47,6 +47,7 @@ class CaseReport(Value):
     gaps: tuple[Gap, ...]
     seconds: float
     location: Location | None = None
+    also_changed: tuple[ChangedMetric, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +71,7 @@ class DiagnosedCase:
             gaps=diagnosis.gaps,
             seconds=round(self.seconds, 3),
             location=diagnosis.location,
+            also_changed=diagnosis.also_changed,
         )
 
 

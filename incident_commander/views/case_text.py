@@ -9,6 +9,7 @@ from datetime import datetime
 from ..analysis.changes.diffs import is_quiet
 from ..domain.findings import Evidence, Hypothesis, Remediation, ReviewedChange
 from ..domain.telemetry import Change
+from ..domain.texts.diagnosis_texts import changed_text, place_text
 from ..domain.texts.fault_texts import cause_phrase
 from ..telemetry.case_folder import CaseAlert
 from .case_report import DiagnosedCase, commits_by_reference
@@ -60,6 +61,8 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
         # Evidence that clears changes is listed with the changes below.
         against = tuple(each for each in lead.against if each.signal != "changes")
         yield from _section("Evidence against it", _evidence_lines(against), "-")
+    changed = [_short(printable(changed_text(each)), _MOST_OF_EVIDENCE) for each in diagnosis.also_changed]
+    yield from _section("What else changed", changed, "-")
     yield from _section("Changes ruled out", list(_innocent(diagnosed, lead)), "-")
     yield from _section("Other causes considered", list(_others(diagnosis.hypotheses[1:])), "-")
     yield from _section("Could not be seen", [_gap(gap.reason, gap.remedy) for gap in diagnosis.gaps], "-")
@@ -82,6 +85,9 @@ def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
     if lead is None:
         return "INCONCLUSIVE: no data is abnormal now, so no cause is named."
     day = diagnosed.case.alert.fired_at
+    if place := findings.diagnosis.place:
+        guess = "" if lead.fault == "unknown" else f" Best guess, {_percent(lead.probability)}: {_fault(lead)}."
+        return f"LOCATED: {place_text(place)}.{guess}"
     if verdict == "inconclusive":
         return f"INCONCLUSIVE: no cause is certain enough. Most likely, {_percent(lead.probability)}: {_fault(lead)}."
     since = f", since {_clock(lead.onset, day)} UTC" if lead.onset is not None else ""

@@ -4,11 +4,13 @@ import math
 from typing import Literal
 
 from ..agents.event_text import prediction_words
+from ..agents.updates import one_line
 from ..domain.base import Value
 from ..domain.findings import Evidence, Hypothesis, Prediction, PredictionOutcome
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import changed_subject, changed_values
 
 _OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
 
@@ -40,6 +42,15 @@ class HypothesisRow(Value):
     counts: str
 
 
+class ChangedRow(Value):
+    """A metric that changed when the problem began. `subject` is its service and instance."""
+
+    metric: str
+    subject: str
+    change: str
+    help: str
+
+
 class PredictionRow(Value):
     """A prediction with its outcome."""
 
@@ -66,14 +77,18 @@ def hypothesis_rows(record: IncidentRecord) -> tuple[HypothesisRow, ...]:
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ()
-    return tuple(_hypothesis(hypothesis, hypothesis == diagnosis.cause) for hypothesis in diagnosis.hypotheses)
+    rows = [_hypothesis(hypothesis, hypothesis == diagnosis.cause) for hypothesis in diagnosis.hypotheses]
+    if rows and (place := diagnosis.place) and place.fault == "unknown":
+        sure = {"probability": place.probability, "probability_text": text.share(place.probability)}
+        rows[0] = rows[0].updated(sure)
+    return tuple(rows)
 
 
 def _hypothesis(hypothesis: Hypothesis, leading: bool) -> HypothesisRow:
     return HypothesisRow(
         rank=hypothesis.rank,
         service=hypothesis.service,
-        fault="cause unknown" if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
+        fault="reason not known" if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
         change=hypothesis.change or "",
         probability=hypothesis.probability,
         probability_text="" if hypothesis.fault == "unknown" else text.share(hypothesis.probability),
@@ -100,6 +115,19 @@ def _odds(weight: float) -> str:
     """What a weight in log odds means."""
     times = math.exp(min(abs(weight), 20))
     return f"This makes the cause {times:,.{int(times < 10)}f} times {'less' if weight < 0 else 'more'} likely."
+
+
+def changed_rows(record: IncidentRecord) -> tuple[ChangedRow, ...]:
+    """What else changed at the suspected services, the clearest change first."""
+    return tuple(
+        ChangedRow(
+            metric=one_line(each.metric),
+            subject=one_line(changed_subject(each)),
+            change=changed_values(each),
+            help=one_line(each.help, 300),
+        )
+        for each in (record.diagnosis.also_changed if record.diagnosis else ())
+    )
 
 
 def prediction_rows(record: IncidentRecord) -> tuple[PredictionRow, ...]:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ..agents.event_text import cause_title
 from ..analysis.learning.track_record import Calibration, Pattern, Reliability
 from ..domain.base import Value
-from ..domain.memory import Cause, Memory, Proof, Tried
+from ..domain.memory import Cause, Memory, Proof, Remembered, Tried
 from ..domain.operator import World
 from ..domain.plan import Action
 from ..domain.texts import wording as text
@@ -137,10 +137,16 @@ def _incident(memory: Memory) -> MemoryRow:
     return MemoryRow(
         incident=remembered.id,
         title=f"{some_of(remembered.outcome.services, 3) or 'No service'}{when}",
-        cause=cause_text(remembered.leading) if remembered.leading else "No cause was found",
+        cause=_diagnosed(remembered),
         answer=f"{answer}: {PROOF_WORDS[remembered.proof]}" if remembered.tried else answer,
         correction=f"{cause_text(said.cause)}, says {said.by}: {said.reason}" if said else "",
     )
+
+
+def _diagnosed(remembered: Remembered) -> str:
+    if remembered.failing:
+        return f"{remembered.failing} was failing; the reason is not known"
+    return cause_text(remembered.leading) if remembered.leading else "No cause was found"
 
 
 def cause_text(cause: Cause | None) -> str:

@@ -24,7 +24,7 @@ from .decision import (
     QuorumView,
     UpdateRow,
 )
-from .findings import GapRow, HypothesisRow, PredictionRow
+from .findings import ChangedRow, GapRow, HypothesisRow, PredictionRow
 from .incident import StageRow
 from .insights import InsightsView
 from .memory import MemoryView
@@ -190,6 +190,7 @@ class OpsView(Value):
     rules: tuple[RuleRow, ...] = ()
     timeline: tuple[TimelineRow, ...] = ()
     hypotheses: tuple[HypothesisRow, ...] = ()
+    also_changed: tuple[ChangedRow, ...] = ()
     hints: tuple[HintRow, ...] = ()
     changes: tuple[ChangeRow, ...] = ()
     quorum: QuorumView = QuorumView()

@@ -164,6 +164,7 @@ def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Pat
     report = found_guilty(folder).report().model_dump(mode="json")
     assert set(report) == {
         "verdict", "hypotheses", "first_failing_service", "blast_radius", "remediation", "gaps", "seconds", "location",
+        "also_changed",
     }  # fmt: skip
     first = report["hypotheses"][0]
     assert set(first) == {"rank", "service", "fault", "commit", "probability", "evidence", "against"}
@@ -176,4 +177,4 @@ def test_the_given_cases_fit_the_terminal() -> None:
     for folder in given_cases():
         text = case_text(diagnose_folder(folder))
         assert all(len(line) <= WIDTH for line in text.split("\n"))
-        assert text.split(" ")[0].rstrip(",:") in ("CONFIRMED", "LIKELY", "INCONCLUSIVE")
+        assert text.split(" ")[0].rstrip(",:") in ("CONFIRMED", "LIKELY", "LOCATED", "INCONCLUSIVE")

@@ -7,6 +7,7 @@ from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Gap
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import changed_text, place_text
 
 _NOTES = 20
 
@@ -20,16 +21,22 @@ class Findings(Value):
 
 
 class Explanation(Value):
-    """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive."""
+    """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive.
+
+    `failing` identifies the service at fault when the cause is not known. `also_changed` has the metrics of the
+    suspected services that changed when the problem began.
+    """
 
     incident: Incident
     simulated: bool
     status_reason: str
     verdict: str
     cause: str
+    failing: str
     suspect: str
     evidence: list[str]
     against: list[str]
+    also_changed: list[str]
     gaps: tuple[Gap, ...]
     look_next_at: str
     plans: list[str]
@@ -49,9 +56,11 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
         cause=f"{diagnosis.cause.service}: {text.words(diagnosis.cause.fault)}" if diagnosis.cause else "",
+        failing=place_text(diagnosis.place, ended=record.incident.ended_at is not None) if diagnosis.place else "",
         suspect="".join(each.service for each in leading),
         evidence=[evidence.what for each in leading for evidence in each.evidence],
         against=[evidence.what for each in leading for evidence in each.against],
+        also_changed=[changed_text(each) for each in diagnosis.also_changed],
         gaps=diagnosis.gaps,
         look_next_at=diagnosis.next_question,
         plans=[f"{text.plan_text(plan)}: {plan_reason(plan, record.diagnosis)}" for plan in record.plans],

@@ -231,7 +231,7 @@ class History:
 
 
 def place_words(place: Location) -> str:
-    """Describe where the cause is when its kind is unknown."""
+    """The failing service when the cause is unknown. It is stored, to tell whether a later diagnosis is news."""
     return f"an unknown fault in {place.service}"
 
 

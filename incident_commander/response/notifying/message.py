@@ -14,11 +14,12 @@ from ...domain.notification import Phase
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import place_text
 from ...domain.texts.fault_texts import fault_text
 from ...domain.texts.messages import some_of
 from ...ingest.titles import is_about
 from .decision import ENDED, Change, phase_in
-from .history import Condition, place_words
+from .history import Condition
 
 MOST_SERVICES = 6
 LONGEST_LINK = 1000
@@ -188,18 +189,16 @@ def _affected(record: IncidentRecord) -> str:
 
 
 def cause_line(record: IncidentRecord) -> str:
-    """The cause with its probability, or the closest one."""
+    """The cause with its probability, or else the failing service and the closest cause."""
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ""
     if diagnosis.cause is not None:
         return f"Root cause: {cause_words(diagnosis.cause)} ({text.share(diagnosis.cause.probability)} confidence)"
     if phase_of(record) in ENDED:
-        return ""
-    place, closest = diagnosis.location, diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    told = "The root cause is not known yet."
-    if place is not None and place.verdict != "inconclusive":
-        told = f"Root cause: {place_words(place)} ({text.share(place.probability)} confidence)."
+        return f"{place_text(diagnosis.place, ended=True)}." if diagnosis.place else ""
+    closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
+    told = f"{place_text(diagnosis.place)}." if diagnosis.place else "The root cause is not known yet."
     if closest is None or closest.fault == "unknown" or closest.probability < _CLOSEST:
         return told
     return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"

@@ -7,6 +7,7 @@ from itertools import pairwise
 from ...agents.event_text import cause_words
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import place_text
 from ...replay.recording import Recording
 from ...views.charts import HEIGHT, WIDTH
 from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows
@@ -155,10 +156,11 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
         return None
     lead = diagnosis.cause or diagnosis.hypotheses[0]
     verdict = f"Root cause ({diagnosis.verdict})" if diagnosis.cause else "No root cause found; the most likely one"
+    title = f"{verdict}: {cause_words(lead)} ({text.share(lead.probability)})"
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {
         "kind": "cause",
-        "title": f"{verdict}: {cause_words(lead)} ({text.share(lead.probability)})",
+        "title": place_text(diagnosis.place) if diagnosis.place else title,
         "rows": [["for", each.signal, each.what] for each in lead.evidence[: _LINES - len(against)]] + against,
         "basis": f"{_SIMULATED} The diagnosis is that of the real agents, which did not see the true cause.",
     }

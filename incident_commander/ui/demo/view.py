@@ -175,7 +175,9 @@ def _ending(recording: Recording) -> Ending:
     report, answer = recording.report, recording.answer
     tone, title = _judgement(recording)
     cause = report.root_cause
-    if cause.service is None:
+    if recording.record and recording.record.diagnosis and (place := recording.record.diagnosis.place):
+        named = f"The agents traced the problem to {place.service}, but did not find the reason."
+    elif cause.service is None:
         named = "The agents did not identify a root cause."
     else:
         found = f"{text.words(cause.fault or 'an unknown fault')} in {cause.service}"
@@ -224,7 +226,7 @@ def _judgement(recording: Recording) -> tuple[Literal["good", "warn", "bad"], st
     if cause.correct:
         return "good", "The agents were right to take no action"
     return "warn", "Taking no action was right, but " + (
-        "no cause was found" if cause.service is None else "the diagnosis was wrong"
+        "the reason for the problem was not found" if cause.service is None else "the diagnosis was wrong"
     )
 
 

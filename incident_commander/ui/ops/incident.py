@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...views.findings import EvidenceRow, GapRow, HypothesisRow
+from ...views.findings import ChangedRow, EvidenceRow, GapRow, HypothesisRow
 from ...views.incident import StageRow
 from ...views.ops import ChangeRow, HintRow
 from ...views.pages.inaction import METRICS
@@ -90,6 +90,25 @@ def _evidence(row: EvidenceRow) -> rx.Component:
             provenance(row.kind, row.source),
             class_name="row-meta",
         ),
+    )
+
+
+def also_changed(aside: rx.Component | None = None) -> rx.Component:
+    """The metrics of the suspected services that changed when the problem began; nothing if there are none."""
+    shown = panel(
+        "What else changed",
+        rows(LiveState.also_changed, _changed),
+        rx.el.p("These metrics changed when the problem began. Each may be a cause or an effect.", class_name="muted"),
+        name="also-changed",
+        aside=aside,
+    )
+    return rx.cond(LiveState.also_changed, shown)
+
+
+def _changed(row: ChangedRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.p(rx.el.code(row.metric), " of ", rx.el.strong(row.subject), " ", row.change, "."),
+        rx.cond(row.help != "", rx.el.p(row.help, class_name="muted")),
     )
 
 

@@ -92,7 +92,7 @@ def _tab() -> rx.Component:
             rx.cond(
                 sees,
                 columns(
-                    [incident.hypotheses(), decision.predictions(), ai_of_incident()],
+                    [incident.hypotheses(), incident.also_changed(), decision.predictions(), ai_of_incident()],
                     [alerts(), incident.changes(), incident.gaps()],
                 ),
                 rx.fragment(

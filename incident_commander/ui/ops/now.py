@@ -14,6 +14,7 @@ from ..components.panels import fact, panel, rows
 from ..components.timeline import event
 from ..live import by_row
 from .firing import firing, links
+from .incident import also_changed
 from .people import add_note
 from .people_state import InquiryState
 from .state import LiveState
@@ -27,9 +28,10 @@ def now() -> rx.Component:
         name="latest",
         aside=add_note(),
     )
+    changed = also_changed(rx.el.a("All changes", href="?tab=evidence", class_name="quiet-button"))
     return rx.el.div(
         rx.el.div(_answers(), _plots(), _topology(), firing(), class_name="column"),
-        rx.el.div(_why(), latest, _ask(), class_name="column"),
+        rx.el.div(_why(), changed, latest, _ask(), class_name="column"),
         class_name="main-and-side",
     )
 

@@ -110,7 +110,7 @@ class InquiryState(OperatorState):
                 self.variants = [
                     VariantRow(
                         title=each.title.capitalize() + (" agent" if each.suppose.absent else ""),
-                        cause=each.cause or "no cause found",
+                        cause=each.cause or (f"{each.failing}, reason not known" if each.failing else "no cause found"),
                         decision=("Not run: " if each.ending == "kept_back" else "") + each.decision,
                         why=each.why.replace("voters", "agents")
                         + (", in a second round" if len(each.rounds) > 1 else ""),

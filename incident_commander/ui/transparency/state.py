@@ -234,7 +234,7 @@ def card_row(card: Card) -> CardRow:
         title=card.title,
         status=card.status or "",
         status_text=status_text(card.status) if card.status else "",
-        verdict=_VERDICTS.get(card.verdict or "", ""),
+        verdict="Service found, reason not known" if card.located else _VERDICTS.get(card.verdict or "", ""),
         services=services_text(card.services),
         problem=card.problem,
     )

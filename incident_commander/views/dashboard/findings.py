@@ -53,6 +53,8 @@ def _diagnosis(record: IncidentRecord) -> Finding | None:
         return None
     if cause := diagnosis.cause:
         return Finding(f"Root cause: {cause_words(cause)}.", cause.probability)
+    if place := diagnosis.place:
+        return Finding(f"{place.service} is failing; the reason is not known.", place.probability)
     return Finding("The evidence does not identify a root cause.", shortfall="Not sure")
 
 

@@ -88,7 +88,9 @@ def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
     cause = record.diagnosis.cause if record.diagnosis else None
-    found = f"{text.words(cause.fault)} in {cause.service}" if cause else "not certain"
+    place = record.diagnosis.place if record.diagnosis else None
+    unsure = f"in {place.service}, but the reason is not known" if place else "not certain"
+    found = f"{text.words(cause.fault)} in {cause.service}" if cause else unsure
     fix = text.plan_text(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":

@@ -72,12 +72,19 @@ def without_telemetry(data: IncidentData) -> Obstacle:
 def _no_cause(data: IncidentData) -> Obstacle:
     found = data.record.diagnosis
     unread = next((gap for gap in (found.gaps if found else ()) if gap.signal == "metrics"), None)
-    if unread is not None and not data.snapshot.traces:
+    place = found.place if found else None
+    if unread is not None and place is None and not data.snapshot.traces:
         return Obstacle(
             reason="The agents found no cause, because they could not read the metrics.",
             remedy=text.as_sentence(one_line(unread.reason, 300)),
             link="Open the metrics setup",
             href=METRICS,
+        )
+    if place is not None:
+        return Obstacle(
+            reason=f"The agents traced the problem to {place.service}, but they do not act without knowing the reason.",
+            link="See the evidence",
+            href="?tab=evidence",
         )
     return Obstacle(
         reason="The root cause is not known, and the agents do not act on a guess.",

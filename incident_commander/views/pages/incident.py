@@ -11,7 +11,15 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ..alerts import AlertsView, alert_rows, firing_count, rule_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
-from ..findings import EvidenceRow, HypothesisRow, PredictionRow, gap_rows, hypothesis_rows, prediction_rows
+from ..findings import (
+    EvidenceRow,
+    HypothesisRow,
+    PredictionRow,
+    changed_rows,
+    gap_rows,
+    hypothesis_rows,
+    prediction_rows,
+)
 from ..incident import stage_rows
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_rows
@@ -23,7 +31,8 @@ from .now import answers_view
 from .plots import plots
 from .topology import topology_view
 
-_LATEST = 5
+_LATEST, _CHANGED = 5, 3
+"""How many events and changed metrics the tab Now shows; other tabs have all."""
 
 
 def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
@@ -36,7 +45,7 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
         kind=next(named, "practice" if incident.practice_run else "real"),
         recording=data.name.removeprefix(RECORDING),
         service=next(iter(data.services), ""),
-        verdict=incident.verdict or "",
+        verdict="located" if _is_located(data.record) else incident.verdict or "",
         public=incident.public,
         snoozed=f"{until:%d %b %H:%M} UTC" if until and until > now and data.group == "quiet" else "",
         source_kind=source.kind if source else "",
@@ -56,7 +65,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
     record = data.record
     match tab:
         case "now":
-            lead = [row for row in hypothesis_rows(record)[:1] if row.leading]
+            lead = [row for row in hypothesis_rows(record)[:1] if row.leading or _is_located(record)]
             firing, rules = rule_rows(data.alerts, data.counts)
             return OpsView(
                 answers=answers_view(data),
@@ -68,6 +77,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                     row.updated({"evidence": _varied(row.evidence), "against": row.against[:2]}) for row in lead
                 ),
                 predictions=() if record.incident.ended_at else _still_ahead(data)[:2],
+                also_changed=changed_rows(record)[:_CHANGED],
                 unseen=_unseen(record),
                 timeline=_latest(record),
             )
@@ -75,6 +85,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             alerts, total = alert_rows(record.groupings, data.alerts), sum(data.counts.values())
             return OpsView(
                 hypotheses=_possible_causes(data),
+                also_changed=changed_rows(record),
                 alerts=alerts,
                 firing=AlertsView(more=f"{len(alerts)} of {total:,} alerts are shown." if total > len(alerts) else ""),
                 predictions=prediction_rows(record),
@@ -102,6 +113,10 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             return OpsView(timeline=timeline_rows(record), updates=update_rows(record))
         case _:
             return OpsView()
+
+
+def _is_located(record: IncidentRecord) -> bool:
+    return record.diagnosis is not None and record.diagnosis.place is not None
 
 
 def _offered(data: IncidentData) -> tuple[str, ...]:

@@ -51,7 +51,8 @@ class IncidentData:
     def services(self) -> tuple[str, ...]:
         """The service at fault, those of the alerts, and the others that are affected."""
         found = self.record.diagnosis
-        at_fault = (found.cause.service,) if found and found.cause else ()
+        known = found and (found.cause or found.place)
+        at_fault = (known.service,) if known else ()
         return tuple(dict.fromkeys((*at_fault, *self.record.incident.services, *(found.blast_radius if found else ()))))
 
     @classmethod

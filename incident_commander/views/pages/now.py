@@ -76,6 +76,8 @@ def _firing(data: IncidentData) -> str:
 
 def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
+    if found and found.place:
+        return cause_line(data.record)
     if data.is_blind and not (found and found.cause):
         return "Unknown"
     said = cause_line(data.record).removeprefix("Root cause: ").removeprefix("The root cause is ")

@@ -11,6 +11,7 @@ from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import ServiceName, Value
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import changed_text, place_text
 from ...response.ai_advisor import AiAdvisor
 from ..alerts import latest_by_fingerprint
 from .address import incident_href
@@ -158,6 +159,8 @@ def _state_of(service: str, data: IncidentData) -> str:
     abnormal = dict.fromkeys(text.metric_text(each.metric) for each in record.anomalies if each.service == service)
     if cause is not None and cause.service == service:
         return f"The root cause {verb} in {service}: {text.words(cause.fault)}."
+    if record.diagnosis and (place := record.diagnosis.place) and place.service == service:
+        return f"{place_text(place, ended=record.incident.ended_at is not None)}."
     if firing:
         return f"{service} has {text.counted(firing, 'firing alert')}."
     if abnormal:
@@ -197,6 +200,8 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
     ):
         if cause is None or evidence not in cause.evidence[:4]:
             yield evidence.what, "evidence"
+    for changed in record.diagnosis.also_changed if record.diagnosis else ():
+        yield f"Also changed: {one_line(changed_text(changed), 300)}", "evidence"
     for gap in record.diagnosis.gaps if record.diagnosis else ():
         yield f"Missing {gap.signal}: {gap.reason}", "evidence"
     for alert in latest_by_fingerprint(data.alerts).values():

@@ -45,7 +45,8 @@ class TopologyView(Value):
 def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView:
     """The cause, the affected services and, where room is left, the direct neighbours of the first."""
     found = record.diagnosis
-    cause = found.cause if found else None
+    cause = (found.cause or found.place) if found else None
+    note = text.words(found.cause.fault) if found and found.cause else "reason not known"
     affected: list[str] = [cause.service] if cause else []
     affected = list(dict.fromkeys((*affected, *record.incident.services, *(found.blast_radius if found else ()))))
     near = [name for call in calls if affected and affected[0] in call for name in call]
@@ -62,7 +63,7 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView
         for down, name in enumerate(column):
             x, y = round(100 * (across + 0.5) / len(columns), 1), round(100 * (down + 0.5) / len(column), 1)
             if cause and name == cause.service:
-                nodes[name] = Node(name=name, role="cause", note=text.words(cause.fault), x=x, y=y)
+                nodes[name] = Node(name=name, role="cause", note=note, x=x, y=y)
             elif name in affected:
                 nodes[name] = Node(name=name, role="affected", note="affected", x=x, y=y)
             else:

@@ -111,7 +111,7 @@ def confidence_view(recording: Recording) -> ConfidenceView:
     ranked = diagnosis.hypotheses
     return ConfidenceView(
         verdict=diagnosis.verdict,
-        verdict_text=text.sentence(diagnosis.verdict),
+        verdict_text="Located" if diagnosis.place else text.sentence(diagnosis.verdict),
         rule=(
             f"A cause is confirmed at {text.share(CONFIRMED)} or more, if two kinds of telemetry support it and no "
             f"metrics are missing. It is likely at {text.share(LIKELY)} or more. Otherwise the result is inconclusive."

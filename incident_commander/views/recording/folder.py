@@ -25,6 +25,7 @@ class Card(Value):
     Attributes:
         name: The name to open it by: the file name without its suffix.
         title: The file name if it cannot be played; the other fields are None then.
+        located: Whether the service at fault was found, but not the cause.
         acceptable: Whether the decision was right, according to the run's report.
         services: Each AI service that answered in it, with its location.
         problem: Why it cannot be played and what to do; empty if it can.
@@ -37,6 +38,7 @@ class Card(Value):
     recorded_at: UtcDatetime | None = None
     status: IncidentStatus | None = None
     verdict: Verdict | None = None
+    located: bool = False
     acceptable: bool | None = None
     services: tuple[tuple[str, str], ...] = ()
     problem: str = ""
@@ -106,6 +108,7 @@ class RecordingsFolder:
             recorded_at=recording.recorded_at,
             status=recording.report.status,
             verdict=recording.report.verdict,
+            located=bool(recording.record and recording.record.diagnosis and recording.record.diagnosis.place),
             acceptable=recording.report.plan.acceptable,
             services=answering(recording.record.counsel.usage) if recording.record else (),
         )

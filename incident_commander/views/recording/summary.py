@@ -107,6 +107,9 @@ def services_text(answered: Sequence[tuple[str, str]]) -> str:
 
 def _cause(record: IncidentRecord) -> Finding:
     diagnosis = record.diagnosis
+    if diagnosis is not None and (place := diagnosis.place):
+        sure = f"The fault is in this service with a probability of {text.share(place.probability)}."
+        return Finding(result=f"{place.service} was failing", reasons=(sure, "The reason is not known."))
     if diagnosis is None or diagnosis.cause is None:
         return Finding(result="Cause unknown", reasons=("The evidence was too weak for any of the possible causes.",))
     cause = diagnosis.cause

@@ -180,6 +180,8 @@ def _facts(as_it_was: Replayed, found: Replayed) -> tuple[FactRow, ...]:
 
 
 def _cause(found: Replayed) -> str:
+    if found.failing:
+        return f"{found.failing}, reason not known"
     return f"{found.cause} ({found.verdict})" if found.cause else "Unknown"
 
 

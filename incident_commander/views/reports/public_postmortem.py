@@ -44,6 +44,8 @@ def _impact(record: IncidentRecord, incident: PublicIncident) -> str:
 
 def _cause(record: IncidentRecord) -> str:
     diagnosis = record.diagnosis
+    if diagnosis is not None and diagnosis.place is not None:
+        return "We have identified the part of our system that failed, but not the reason."
     if diagnosis is None or diagnosis.cause is None:
         return "We have not established the cause."
     words = fault_text(diagnosis.cause.fault).public

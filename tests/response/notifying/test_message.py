@@ -45,7 +45,7 @@ def test_where_the_cause_is_comes_before_what_it_is() -> None:
     outage.alerts(0)
     outage.is_diagnosed(2, diagnosis(None, location=place))
     outage.becomes(3, "escalated")
-    assert "Root cause: an unknown fault in orders (88% confidence)." in outage.says(4)
+    assert "orders is failing (88% confidence); the reason is not known." in outage.says(4)
     outage.hear(4)
     outage.is_diagnosed(60, diagnosis("memory_leak", ORDERS))
     assert len(outage.hear(60)) == 1
