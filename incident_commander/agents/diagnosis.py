@@ -57,7 +57,7 @@ _WORTH_ASKING = 0.05
 _REPORTED = 5
 _GAP_DISCOUNT = 0.9
 _OPEN_QUESTION = 0.1
-_COST_SIGNALS: frozenset[Signal] = frozenset(("impact",))
+_COST_SIGNALS: frozenset[Signal] = frozenset(("impact", "details"))
 """Signals that measure the cost of a cause, but do not identify it."""
 
 

@@ -216,7 +216,7 @@ def _unread(diagnosis: Diagnosis, who: str = "The agents") -> str:
 
 
 def _missing(diagnosis: Diagnosis) -> str:
-    signals = {gap.signal for gap in diagnosis.gaps} - {"impact"}
+    signals = {gap.signal for gap in diagnosis.gaps} - {"impact", "details"}
     return text.listed(sorted(signals, key=lambda signal: (signal != "metrics", signal)))
 
 

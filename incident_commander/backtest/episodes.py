@@ -158,7 +158,11 @@ def _ended(events: Sequence[Event]) -> bool:
 
 def _unseen(investigation: IncidentRecord | None) -> tuple[str, ...]:
     found = investigation.diagnosis if investigation else None
-    return tuple(dict.fromkeys(gap.signal for gap in found.gaps if gap.signal != "impact")) if found else ()
+    return (
+        tuple(dict.fromkeys(gap.signal for gap in found.gaps if gap.signal not in ("impact", "details")))
+        if found
+        else ()
+    )
 
 
 def _title(alerts: Sequence[tuple[str, str]]) -> str:

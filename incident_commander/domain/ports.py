@@ -7,7 +7,7 @@ Partial results are returned as Incomplete, or as a Topology with gaps.
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from .alert import Alert
 from .base import RunId
@@ -17,7 +17,7 @@ from .incident import ClockKind, Incident
 from .memory import Remembered, Similar
 from .plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from .policy import Circumstances, Notice
-from .telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, Span, Topology, Window
+from .telemetry import AlertSignal, Change, Details, Gap, LogRecord, MetricSeries, Span, Suspect, Topology, Window
 
 
 class SourceUnavailable(Exception):
@@ -68,6 +68,13 @@ class AlertRulesPort(Protocol):
         Args:
             metrics: What was already read for this window.
         """
+        ...
+
+
+@runtime_checkable
+class DetailsPort(Protocol):
+    async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
+        """All series of a few services that `MetricsPort` does not return, within the source's limits."""
         ...
 
 
@@ -181,6 +188,7 @@ class Environment:
         stage_seconds: Assumed duration of each stage, for a simulated clock that is stopped; else {}.
         offers: Whether this environment has a resource that the action applies to.
         rules: The sources that know the rules of alerts, in order of preference.
+        details: The sources that can list all series of a service.
     """
 
     clock: Clock
@@ -196,6 +204,7 @@ class Environment:
     stage_seconds: dict[str, float]
     offers: Callable[[Action], bool] = lambda _: True
     rules: tuple[AlertRulesPort, ...] = ()
+    details: tuple[DetailsPort, ...] = ()
 
 
 class UnknownPracticeRun(Exception):

@@ -4,7 +4,7 @@ Series, log records and spans are plain dataclasses, not pydantic models: an hou
 of them, and they are sent to worker processes.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Literal, Self, TypeVar
@@ -19,9 +19,12 @@ from .provenance import Provenance
 
 ServiceKind = Literal["edge", "api", "worker", "database", "cache", "queue", "storage", "unknown"]
 ChangeKind = Literal["deploy", "commit", "flag", "config", "scaling"]
-Signal = Literal["metrics", "logs", "traces", "changes", "topology", "impact", "alerts", "memory", "model", "hint"]
+Signal = Literal[
+    "metrics", "logs", "traces", "changes", "topology", "impact", "alerts", "memory", "model", "hint", "details"
+]
 """Kinds of telemetry, and evidence that no port reads: `memory`, from earlier incidents, `model`, the causes that
-language models suspect, and `hint`, what a person suspects."""
+language models suspect, and `hint`, what a person suspects. `details` is only for gaps: the series of instances and
+the discovered ones, without which a diagnosis is as sure as with them."""
 TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The signals that are not telemetry."""
 LAST_WORDS = "last_words_of"
@@ -231,6 +234,32 @@ class Incomplete(tuple[T, ...]):
         found = super().__new__(cls, read)
         found.gaps = tuple(gaps)
         return found
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """A service whose series are all to be read, with the labels of its alerts as (name, value)."""
+
+    service: ServiceName
+    labels: tuple[tuple[str, str], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Details:
+    """What a source has about suspects beyond the catalogue; see Observations. Its gaps have the signal `details`."""
+
+    instances: tuple[MetricSeries, ...] = ()
+    discovered: tuple[MetricSeries, ...] = ()
+    gaps: tuple[Gap, ...] = ()
+
+    @classmethod
+    def of(cls, parts: Sequence["Details"]) -> Self:
+        """All parts together."""
+        return cls(
+            instances=tuple(series for part in parts for series in part.instances),
+            discovered=tuple(series for part in parts for series in part.discovered),
+            gaps=tuple(dict.fromkeys(gap for part in parts for gap in part.gaps)),
+        )
 
 
 class Service(Value):

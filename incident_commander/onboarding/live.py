@@ -134,6 +134,8 @@ class LiveConnections:
         self._prometheus, self._checking = source, asyncio.create_task(source.check()) if source else None
         self.sources = with_prometheus(self._configured, source) if source else self._configured
         ports = self.sources.live(self.environment.policy)
-        self.environment = replace(self.environment, metrics=ports.metrics, topology=ports.topology)
+        self.environment = replace(
+            self.environment, metrics=ports.metrics, topology=ports.topology, details=ports.details
+        )
         for listener in self.listeners:
             listener(self.environment)

@@ -15,6 +15,7 @@ from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
 from ..telemetry.unconfigured import NoTelemetry
 from .alert_signals import alert_signals, firing_at
+from .details import with_details
 
 LOOKBACK = timedelta(minutes=60)
 """How far before the start of an incident telemetry is read: enough for a baseline, but less than a season."""
@@ -123,7 +124,7 @@ async def observe(
             *((("topology", ServiceName(""), topology.source),) if topology.source else ()),
         ),
     )
-    return observations, impact
+    return await with_details(observations, environment.details), impact
 
 
 class _Read(Protocol):

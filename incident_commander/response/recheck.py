@@ -147,13 +147,18 @@ def _in_installation(events: tuple[Event, ...], last: IncidentRecord) -> str:
 
 def _in_diagnosis(then: Diagnosis, now: Diagnosis) -> str:
     """Probabilities and measured values differ every time, so only conclusions are compared."""
-    if sorted(gap.signal for gap in then.gaps) != sorted(gap.signal for gap in now.gaps):
+    if _missing(then) != _missing(now):
         return "The available telemetry has changed."
     if _conclusion(then) != _conclusion(now):
         return "The diagnosis has changed."
     if {each.change for each in now.hypotheses if each.change} - {each.change for each in then.hypotheses}:
         return "A different change is now suspected."
     return "More services are affected." if now.cause and set(now.blast_radius) - set(then.blast_radius) else ""
+
+
+def _missing(found: Diagnosis) -> list[str]:
+    """The details that are read depend on the suspects, so their gaps come and go."""
+    return sorted(gap.signal for gap in found.gaps if gap.signal != "details")
 
 
 def _conclusion(found: Diagnosis) -> tuple[object, ...]:

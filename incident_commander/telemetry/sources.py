@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ..domain.ports import (
     ChangesPort,
     Clock,
+    DetailsPort,
     Environment,
     LogsPort,
     MetricsPort,
@@ -54,6 +55,7 @@ class Sources:
             policy,
             self.diffs.added_to(changes) if self.diffs is not None and changes is not None else changes,
             metrics=MergedMetrics(self.metrics) if self.metrics else None,
+            details=tuple(source for source in self.every if isinstance(source, DetailsPort)),
             logs=MergedLogs(self.logs) if self.logs else None,
             traces=MergedTraces(self.traces) if self.traces else None,
             topology=MergedTopology(self.topology) if self.topology else None,

@@ -12,6 +12,7 @@ from ..domain.ports import (
     AlertRulesPort,
     ChangesPort,
     Clock,
+    DetailsPort,
     Environment,
     LogsPort,
     MetricsPort,
@@ -99,6 +100,7 @@ def live_environment(
     topology: TopologyPort | None = None,
     clock: Clock | None = None,
     rules: tuple[AlertRulesPort, ...] = (),
+    details: tuple[DetailsPort, ...] = (),
 ) -> Environment:
     """The environment of live alerts, without an executor, and with the policy that controls actions.
 
@@ -106,6 +108,7 @@ def live_environment(
         changes, metrics, logs, traces, topology: The source of each; None: there is none.
         clock: None for the system's.
         rules: The sources that know the rules of alerts.
+        details: The sources that can list all series of a service.
     """
     nothing = NoTelemetry()
     return Environment(
@@ -121,6 +124,7 @@ def live_environment(
         approver=None,
         stage_seconds={},
         rules=rules,
+        details=details,
     )
 
 
@@ -130,6 +134,7 @@ def blindfolded(environment: Environment, signals: frozenset[Signal]) -> Environ
     return replace(
         environment,
         metrics=nothing if "metrics" in signals else environment.metrics,
+        details=() if "metrics" in signals else environment.details,
         logs=nothing if "logs" in signals else environment.logs,
         traces=nothing if "traces" in signals else environment.traces,
         changes=nothing if "changes" in signals else environment.changes,

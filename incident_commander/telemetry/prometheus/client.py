@@ -7,12 +7,13 @@ import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, NoReturn, TypeVar
+from itertools import chain
+from typing import Literal, NamedTuple, NoReturn, Self, TypeVar
 from urllib.parse import quote, urlsplit
 
 import httpx
 import numpy as np
-from pydantic import BaseModel, Field, ValidationError
+from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validator
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.telemetry import FloatArray
@@ -78,6 +79,14 @@ class Moment:
     value: float
     at: float
     ahead: float
+
+
+class Metadata(BaseModel):
+    """What an exporter says about a metric. `type` is `counter`, `gauge`, `histogram`, `summary`, `unknown`, ..."""
+
+    type: str = "unknown"
+    help: str = ""
+    unit: str = ""
 
 
 class PrometheusClient:
@@ -161,12 +170,31 @@ class PrometheusClient:
             found.update((await asyncio.to_thread(self._read, _NamesAnswer, document)).data)
         return frozenset(found)
 
+    async def series(self, selectors: Sequence[str], start: float, end: float, most: int) -> list[dict[str, str]]:
+        """The labels of at most `most` selected series that have samples in a time span, by the server's clock.
+
+        Raises:
+            PrometheusError: the request failed.
+        """
+        asked = {"match[]": selectors, "start": f"{start:.3f}", "end": f"{end:.3f}", "limit": str(most)}
+        answer = await asyncio.to_thread(self._read, _SeriesAnswer, await self._ask("series", asked))
+        return [labels for labels in answer.data[:most] if "__name__" in labels]  # older servers ignore the limit
+
+    async def metadata(self) -> dict[str, Metadata]:
+        """The type, help text and unit of each metric; a histogram or summary is listed without `_sum` or `_count`.
+
+        Raises:
+            PrometheusError: the request failed.
+        """
+        document = await self._ask("metadata", {"limit_per_metric": "1"}, method="GET")
+        answer = await asyncio.to_thread(self._read, _MetadataAnswer, document)
+        return {name: several[0] for name, several in answer.data.items() if several}
+
     def _matrix(self, document: bytes) -> RangeAnswer:
         answer = self._read(_MatrixAnswer, document)
         found = []
         for series in answer.data.result:
-            times = np.array([at for at, _ in series.values], dtype=np.float64)
-            values = np.array([_number(value) for _, value in series.values], dtype=np.float64)
+            times, values = np.fromiter(chain.from_iterable(series.values), dtype=np.float64).reshape(-1, 2).T
             finite = np.isfinite(values)
             found.append(RangeSeries(series.metric, times[finite], values[finite]))
         return RangeAnswer(tuple(found), answer.warnings)
@@ -248,7 +276,14 @@ class _Sample(BaseModel):
 
 class _Series(BaseModel):
     metric: dict[str, str]
-    values: list[tuple[float, str]]
+    values: list[tuple[float, float]] = []
+    histograms: list[JsonValue] = []
+
+    @model_validator(mode="after")
+    def _has_samples(self) -> Self:
+        if self.model_fields_set.isdisjoint(("values", "histograms")):
+            raise ValueError("a series has neither values nor histograms")
+        return self
 
 
 class _Scalar(BaseModel):
@@ -285,6 +320,14 @@ class _MatrixAnswer(_Answer):
 
 class _NamesAnswer(_Answer):
     data: list[str]
+
+
+class _SeriesAnswer(_Answer):
+    data: list[dict[str, str]]
+
+
+class _MetadataAnswer(_Answer):
+    data: dict[str, list[Metadata]]
 
 
 class _Refusal(BaseModel):

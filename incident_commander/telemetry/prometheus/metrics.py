@@ -33,7 +33,7 @@ _NAMED = 3
 
 
 @dataclass(frozen=True, slots=True)
-class _Server:
+class Server:
     """What is known about the server.
 
     Attributes:
@@ -98,12 +98,22 @@ class PrometheusMetrics:
         self._queries = queries
         self._match = match
         self._now = now
-        self._server = TtlCache[None, _Server](KNOWN_SECONDS)
-        self._earlier = TtlCache[float, _Server](KNOWN_SECONDS, most=2)
+        self._server = TtlCache[None, Server](KNOWN_SECONDS)
+        self._earlier = TtlCache[float, Server](KNOWN_SECONDS, most=2)
         self._readings = TtlCache[Grid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """See MetricsPort. Failed queries are gaps of an incomplete result.
+
+        Raises:
+            SourceUnavailable: the server does not answer.
+        """
+        server = await self.server(window)
+        grid = Grid.of(window, server.pace, self._now())
+        return await self._readings.get(grid, lambda: self._read(grid, server))
+
+    async def server(self, window: Window) -> Server:
+        """What the server had at the end of a window.
 
         Raises:
             SourceUnavailable: the server does not answer.
@@ -116,8 +126,7 @@ class PrometheusMetrics:
                 server = replace(then, pace=replace(then.pace, ahead=ahead))
         except PrometheusError as error:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
-        grid = Grid.of(window, server.pace, self._now())
-        return await self._readings.get(grid, lambda: self._read(grid, server))
+        return server
 
     async def found(self, *, anew: bool = False) -> tuple[int, int, float]:
         """The number of metrics that are available, the number that are defined, and the scrape interval in seconds.
@@ -135,7 +144,7 @@ class PrometheusMetrics:
         self._earlier.close()
         self._readings.close()
 
-    async def _ask_server(self, at: float | None = None) -> _Server:
+    async def _ask_server(self, at: float | None = None) -> Server:
         moment = await self._client.scalar(INTERVAL, at)
         selectors = (
             *_named_exactly(self._queries.names),
@@ -150,9 +159,9 @@ class PrometheusMetrics:
                 raise
             names = None  # some servers with this API do not list names; then all metrics are queried
         recorded = tuple(name for name in self._queries.recorded if names is None or name in names)
-        return _Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded))
+        return Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded))
 
-    async def _read(self, grid: Grid, server: _Server) -> tuple[MetricSeries, ...]:
+    async def _read(self, grid: Grid, server: Server) -> tuple[MetricSeries, ...]:
         if grid.empty:
             return ()
         queries = tuple(self._asked(grid, server))
@@ -175,7 +184,7 @@ class PrometheusMetrics:
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else series
 
-    def _asked(self, grid: Grid, server: _Server) -> Iterator[_Query]:
+    def _asked(self, grid: Grid, server: Server) -> Iterator[_Query]:
         labels = self._queries.labels
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
@@ -192,10 +201,10 @@ class PrometheusMetrics:
                 self._filled(f'label_replace({reading.promql(labels)}, "{RANK}", "{rank}", "", "")', grid, server)
                 for rank, reading in enumerate(of_metric)
             )
-            for promql in _joined(ranked):
+            for promql in joined(ranked):
                 yield _Query(metric, of_metric[0].unit, promql, reach=reach)
 
-    def _filled(self, promql: str, grid: Grid, server: _Server) -> str:
+    def _filled(self, promql: str, grid: Grid, server: Server) -> str:
         if self._client.cloudwatch:
             promql = by_exact_names(promql, server.names)
         return promql.replace("$match", self._match).replace("$range", f"{grid.reach:g}s")
@@ -253,16 +262,16 @@ def _named_exactly(names: Iterable[str]) -> Iterator[str]:
         yield f'{{$match,__name__=~"{"|".join(some)}"}}'
 
 
-def _joined(queries: Iterable[str]) -> Iterator[str]:
-    """Queries for the same metric as few long ones."""
-    joined = ""
+def joined(queries: Iterable[str]) -> Iterator[str]:
+    """Queries whose series differ in a label as few long ones."""
+    long = ""
     for query in queries:
-        if joined and len(joined) + len(query) > LONGEST_QUERY:
-            yield joined
-            joined = ""
-        joined = f"{joined} or {query}" if joined else query
-    if joined:
-        yield joined
+        if long and len(long) + len(query) > LONGEST_QUERY:
+            yield long
+            long = ""
+        long = f"{long} or {query}" if long else query
+    if long:
+        yield long
 
 
 def _preferred(answer: RangeAnswer, query: _Query) -> dict[tuple[str, str], list[RangeSeries]]:

@@ -10,6 +10,8 @@ from .client import Moment
 
 MOST_POINTS = 240
 """The most points in a series: one hour in steps of 15 seconds."""
+MOST_DETAIL_POINTS = 120
+"""The most points in a series of a suspect's details, of which there are many more."""
 TOLERATED_SECONDS = 5.0
 """The clock difference that is ignored: a measurement over the network is not more precise."""
 INTERVAL = """
@@ -67,10 +69,18 @@ class Grid:
     @classmethod
     def of(cls, window: Window, pace: Pace, now: float) -> Self:
         """The grid of a window. It ends at `now` (our clock, seconds since the epoch): there is no later data."""
-        start = window.start.timestamp() + pace.ahead
-        end = max(start, min(window.end.timestamp(), now) + pace.ahead)
-        wanted = max(pace.interval, (end - start) / MOST_POINTS)
-        step = _at_least(wanted)
+        start, end = _span(window, pace, now)
+        return cls._between(start, end, _at_least(max(pace.interval, (end - start) / MOST_POINTS)), pace)
+
+    @classmethod
+    def of_details(cls, window: Window, pace: Pace, now: float) -> Self:
+        """A coarser grid. Each step has the same number of scrapes, or a steady counter would rise unevenly."""
+        start, end = _span(window, pace, now)
+        scrapes = max(1, math.ceil((end - start) / MOST_DETAIL_POINTS / pace.interval))
+        return cls._between(start, end, scrapes * pace.interval, pace)
+
+    @classmethod
+    def _between(cls, start: float, end: float, step: float, pace: Pace) -> Self:
         return cls(
             first=math.ceil(start / step) * step,
             last=(math.ceil(end / step) - 1) * step,
@@ -82,6 +92,11 @@ class Grid:
     def empty(self) -> bool:
         """Whether the window contains no time to query."""
         return self.last < self.first
+
+
+def _span(window: Window, pace: Pace, now: float) -> tuple[float, float]:
+    start = window.start.timestamp() + pace.ahead
+    return start, max(start, min(window.end.timestamp(), now) + pace.ahead)
 
 
 def _at_least(seconds: float) -> float:

@@ -17,6 +17,12 @@ SERVICE = "ic_service"
 """The label in an answer that names the service."""
 RANK = "ic_rank"
 """The label in an answer that gives the index of its definition."""
+INSTANCE = "ic_instance"
+"""The label in an answer that names the instance."""
+INSTANCE_LABELS = ("exported_pod", "pod", "exported_instance", "instance")
+"""The labels that may name the instance; the first one present counts."""
+POD_WORKLOAD = "(.+?)(?:(?:-[b-df-hj-np-tv-xz24-9]{7,10}|-[0-9]{7,})?-[b-df-hj-np-tv-xz24-9]{5}|-[0-9]+)"
+"""Takes the name of a workload from that of its pod, which ends in Kubernetes' random letters or in a number."""
 
 Unit = Literal["ms", "ratio", "percent", "count", "per_second", "bytes", "bytes_per_second", "seconds"]
 
@@ -99,18 +105,27 @@ class Reading(Value):
         """The metric names of which at least one is needed."""
         return frozenset(name for expression in self.expressions for name in selected_names(expression))
 
-    def promql(self, labels: Sequence[Label]) -> str:
-        """The query, with the service in the label `ic_service`; `$match` and `$range` are not replaced yet."""
+    def promql(self, labels: Sequence[Label], *, by_instance: bool = False) -> str:
+        """The query, with the service in the label `ic_service`; `$match` and `$range` are not replaced yet.
+
+        Args:
+            by_instance: Keep the instances of a service apart, in the label `ic_instance`.
+        """
         by = self.named_by or tuple(labels)
         scale = f"{self.times:g} * " if self.times != 1 else ""
+        group = f"{SERVICE}, {INSTANCE}" if by_instance else SERVICE
+
+        def labelled(expression: str) -> str:
+            return _first_value(named(expression, by), INSTANCE_LABELS if by_instance else (), INSTANCE)
+
         for expression, function in ((self.sum, "sum"), (self.mean, "avg"), (self.max, "max")):
             if expression:
-                return f"{scale}{function} by ({SERVICE}) ({named(expression, by)})"
+                return f"{scale}{function} by ({group}) ({labelled(expression)})"
         if self.part:
-            part, whole = (f"sum by ({SERVICE}) ({named(each, by)})" for each in (self.part, self.whole))
+            part, whole = (f"sum by ({group}) ({labelled(each)})" for each in (self.part, self.whole))
             return f"{scale}({part} or 0 * {whole}) / ({whole} > 0)"
         if self.buckets:
-            return f"{scale}histogram_quantile({self.quantile}, sum by ({SERVICE}, le) ({named(self.buckets, by)}))"
+            return f"{scale}histogram_quantile({self.quantile}, sum by ({group}, le) ({labelled(self.buckets)}))"
         return scale + named(f"({self.query})", (Label(label="service"),))
 
 
@@ -150,15 +165,15 @@ def check_selectors(expression: str) -> None:
         )
 
 
-def _first_value(expression: str, labels: Sequence[str]) -> str:
-    """Copy the first label that is not empty to `ic_service`, which keeps its value if all are.
+def _first_value(expression: str, labels: Sequence[str], name: str = SERVICE) -> str:
+    """Copy the first label that is not empty to the label `name`, which keeps its value if all are.
 
     Joining the labels needs two functions for any number of them. Some servers limit the length of a query.
     """
     if not labels:
         return expression
     if len(labels) == 1:
-        return relabelled(expression, SERVICE, Label(label=labels[0]))
-    sources = ", ".join(f'"{label}"' for label in (*labels, SERVICE))
-    joined = f'label_join({expression}, "{SERVICE}", "\\n", {sources})'
-    return relabelled(joined, SERVICE, Label(label=SERVICE, take="\n*([^\n]*)(?:\n[^\n]*)*"))
+        return relabelled(expression, name, Label(label=labels[0]))
+    sources = ", ".join(f'"{label}"' for label in (*labels, name))
+    joined = f'label_join({expression}, "{name}", "\\n", {sources})'
+    return relabelled(joined, name, Label(label=name, take="\n*([^\n]*)(?:\n[^\n]*)*"))

@@ -1,6 +1,8 @@
 """A Prometheus as a telemetry source: its ports and its state."""
 
 import json
+import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -10,13 +12,15 @@ import httpx
 from ...domain.alert import PRACTICE_RUN_LABEL
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Firing, Incomplete, MetricSeries, Topology, Window
+from ...domain.telemetry import Details, Firing, Incomplete, MetricSeries, Suspect, Topology, Window
 from ..json_api import checked_secret
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from .client import PrometheusClient, PrometheusError
 from .cloudwatch import with_resource_names
+from .discovery import Discovery
 from .firings import read_firings
 from .metrics import PrometheusMetrics
+from .pace import Grid
 from .queries import load_queries
 from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
@@ -89,6 +93,7 @@ class PrometheusSource:
         self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch, is_saved=at.is_saved)
         self._match = world
         self._metrics = PrometheusMetrics(self._client, queries, world)
+        self._discovery = Discovery(self._client, queries, world)
         self._topology = PrometheusTopology(self._client, queries, world)
         self._last = LastSeen(self._client.name)
 
@@ -104,6 +109,11 @@ class PrometheusSource:
         else:
             self._last.note("ok", f"{len(found)} series read")
         return found
+
+    async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
+        """See DetailsPort."""
+        server = await self._metrics.server(window)
+        return await self._discovery.details(suspects, Grid.of_details(window, server.pace, time.time()), server)
 
     async def topology(self) -> Topology:
         """See TopologyPort."""
@@ -134,6 +144,7 @@ class PrometheusSource:
     async def close(self) -> None:
         """See Source."""
         self._metrics.close()
+        self._discovery.close()
         self._topology.close()
         if self._signer is not None:
             self._signer.close()

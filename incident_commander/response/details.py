@@ -1,0 +1,48 @@
+"""Reads everything that the sources have about the leading suspects. A failure here loses nothing else."""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import timedelta
+
+from ..analysis.root_cause.suspects import leading_suspects
+from ..domain.ports import DetailsPort, SourceUnavailable
+from ..domain.telemetry import Details, Gap, Observations, Suspect, Window
+
+AROUND_ONSET = timedelta(minutes=30)
+"""How long before and after the start of an incident details are read: enough to see what changed at that time."""
+
+_log = logging.getLogger(__name__)
+
+
+async def with_details(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
+    """Add `instances` and `discovered` for the leading suspects. Without an alert there are no suspects."""
+    if not sources or not observations.alerts:
+        return observations
+    suspects = [
+        Suspect(name, tuple(label for alert in observations.alerts if alert.service == name for label in alert.labels))
+        for name in await asyncio.to_thread(leading_suspects, observations)
+    ]
+    if not suspects:
+        return observations
+    onset, whole = observations.onset_hint, observations.window
+    window = Window(start=max(whole.start, onset - AROUND_ONSET), end=min(whole.end, onset + AROUND_ONSET))
+    found = Details.of(await asyncio.gather(*(_read(source, suspects, window) for source in sources)))
+    return replace(
+        observations,
+        instances=found.instances,
+        discovered=found.discovered,
+        gaps=(*observations.gaps, *found.gaps),
+    )
+
+
+async def _read(source: DetailsPort, suspects: Sequence[Suspect], window: Window) -> Details:
+    try:
+        return await source.details(suspects, window)
+    except SourceUnavailable as error:
+        return Details(gaps=tuple(gap.updated({"signal": "details"}) for gap in error.gaps))
+    except Exception as error:  # noqa: BLE001 - it is logged, and a diagnosis is possible without details
+        _log.exception("The other metrics of the suspects could not be read")
+        reason = f"the other metrics of the suspects could not be read ({type(error).__name__})"
+        return Details(gaps=(Gap(signal="details", reason=reason, remedy="see the log of Incident Commander"),))

@@ -1,0 +1,229 @@
+"""Finds and reads all series of a few services, with a few queries for each. The limits are in docs/limits.md."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import islice
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Details, Gap, Suspect
+from ...domain.texts.messages import some_of
+from ..ttl_cache import TtlCache
+from .client import Metadata, PrometheusClient, PrometheusError, RangeAnswer
+from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
+from .instances import read_instances
+from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
+from .owners import Claim, Owner, escaped
+from .pace import Grid
+from .queries import Queries
+
+MOST_LISTED = 20_000
+"""The most series of a service that are listed: about 6 MB of labels."""
+MOST_SERIES = 3_000
+"""The most series of a service that are read, including constant ones: RabbitMQ has about 2,000."""
+MOST_QUERIES = 6
+"""The most range queries for the series of one service."""
+LONGEST_NAMES = 4_000
+"""The most characters of metric names in a selector, which a query holds twice: VictoriaMetrics refuses 16 KiB."""
+READ_SECONDS = 10.0
+"""How long the other series may take, and how long the series of instances may take after them."""
+
+_WANTED = 'le="",quantile="",__name__!~".+_(?:created|info)|ALERTS.*|scrape_.+|promhttp_.+"'
+"""Leaves out buckets, quantiles, constants, and what describes the scrape."""
+_EXPORTERS = '__name__=~".+_exporter_build_info"'
+_OF_PROCESS = ("go_", "process_")
+"""In an exporter, these describe the exporter and not the database or machine that it monitors."""
+_NARROW = "restrict what is read with IC_PROMETHEUS_MATCH"
+_CACHED = 24
+_NAMED = 3
+
+
+@dataclass(frozen=True, slots=True)
+class _Listing:
+    """The series that a service has.
+
+    Attributes:
+        selectors: Of the series to read.
+        names: Its metrics; instances: how many pods or targets have them.
+    """
+
+    owner: Owner
+    selectors: tuple[str, ...]
+    names: frozenset[str]
+    instances: int
+    common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
+    exporters: frozenset[tuple[str, ...]]
+    gaps: tuple[Gap, ...]
+
+
+class Discovery:
+    """Reads the details of suspects from one Prometheus.
+
+    Args:
+        match: As in PrometheusMetrics.
+    """
+
+    def __init__(self, client: PrometheusClient, queries: Queries, match: str) -> None:
+        self._client = client
+        self._queries = queries
+        self._match = match
+        self._metadata = TtlCache[None, Mapping[str, Metadata]](KNOWN_SECONDS)
+        self._listings = TtlCache[tuple[Suspect, float], _Listing](KEPT_SECONDS, most=_CACHED)
+        self._series = TtlCache[tuple[Suspect, Grid], Details](KEPT_SECONDS, most=_CACHED)
+        self._instances = TtlCache[tuple[tuple[ServiceName, ...], Grid], Details](KEPT_SECONDS)
+
+    async def details(self, suspects: Sequence[Suspect], grid: Grid, server: Server) -> Details:
+        """See DetailsPort. What fails or takes too long is a gap."""
+        if grid.empty or self._client.cloudwatch:  # CloudWatch's PromQL selects nothing without a metric's name
+            return Details()
+        listings: dict[ServiceName, _Listing] = {}
+
+        async def other_series(suspect: Suspect) -> Details:
+            listing = await self._listings.get((suspect, grid.first), lambda: self._list(suspect, grid))
+            listings[suspect.service] = listing
+            return await self._series.get((suspect, grid), lambda: self._read(suspect.service, listing, grid, server))
+
+        found = await asyncio.gather(
+            *(self._or_gap(f"the other metrics of {each.service}", other_series(each)) for each in suspects)
+        )
+        several = tuple(sorted(service for service, listing in listings.items() if listing.instances > 1))
+        if several:
+            names = frozenset(name for service in several for name in listings[service].names)
+            reading = self._instances.get(
+                (several, grid),
+                lambda: read_instances(self._client, self._queries.labels, self._match, server, grid, several, names),
+            )
+            found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", reading))
+        return Details.of(found)
+
+    def close(self) -> None:
+        """Cancel running reads."""
+        for cache in (self._metadata, self._listings, self._series, self._instances):
+            cache.close()
+
+    async def _or_gap(self, what: str, reading: Awaitable[Details]) -> Details:
+        try:
+            async with asyncio.timeout(READ_SECONDS):
+                return await reading
+        except TimeoutError:
+            reason, remedy = f"{self._client.name} did not answer within {READ_SECONDS:g} s", _NARROW
+        except PrometheusError as error:
+            reason, remedy = error.reason, error.remedy
+        return Details(gaps=(Gap(signal="details", reason=f"{what} were not read: {reason}", remedy=remedy),))
+
+    async def _list(self, suspect: Suspect, grid: Grid) -> _Listing:
+        owner = Owner(suspect, self._queries)
+        selectors = [
+            f"{{{self._match},{claim.matchers},{kind}}}" for claim in owner.claims for kind in (_WANTED, _EXPORTERS)
+        ]
+        listed = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
+        return await asyncio.to_thread(self._planned, suspect.service, owner, listed)
+
+    def _planned(self, service: ServiceName, owner: Owner, listed: Sequence[Labels]) -> _Listing:
+        """Choose the metrics with the fewest series first, as many as the limits allow."""
+        exporters = frozenset(target_of(each) for each in listed if each["__name__"].endswith("_exporter_build_info"))
+        own = [each for each in listed if owner.owns(each) and not _of_exporter(each, exporters)]
+        names = frozenset(each["__name__"] for each in own)
+        sizes = Counter(each["__name__"] for each in listed)
+        chosen, total = set(), 0
+        for name in sorted(names, key=lambda name: (sizes[name], name)):
+            if (total := total + sizes[name]) <= MOST_SERIES:
+                chosen.add(name)
+        is_whole = len(listed) <= MOST_SERIES
+        batches = list(islice(_batches(owner.claims, own, chosen, is_whole), MOST_QUERIES))
+        left = sorted(names.difference(*(read for _, read in batches)))
+        gaps = []
+        if left or len(listed) >= MOST_LISTED:
+            which = f", so {some_of(left, _NAMED)} were not read" if left else ""
+            reason = f"{service} has {len(listed):,} series or more, and at most {MOST_SERIES:,} are read{which}"
+            gaps.append(Gap(signal="details", reason=reason, remedy=_NARROW))
+        return _Listing(
+            owner=owner,
+            selectors=tuple(f"{{{self._match},{matchers},{_WANTED}}}" for matchers, _ in batches),
+            names=names,
+            instances=len({instance_of(each) for each in own} - {""}),
+            common=common_labels(own),
+            exporters=exporters,
+            gaps=tuple(gaps),
+        )
+
+    async def _read(self, service: ServiceName, listing: _Listing, grid: Grid, server: Server) -> Details:
+        if not listing.selectors:
+            return Details(gaps=listing.gaps)
+        metadata = await self._metadata.get(None, self._read_metadata)
+        answers = await asyncio.gather(*(self._changing(selector, grid) for selector in listing.selectors))
+        raw = [
+            series
+            for answer in answers
+            for series in answer.series
+            if series.values.size
+            and listing.owner.owns(series.labels)
+            and not _of_exporter(series.labels, listing.exporters)
+        ]
+        catalogued = frozenset(name for reading in server.readings for name in reading.names)
+        scraped = Scraped(service, self._client.name, metadata, listing.common, catalogued, server.pace.ahead)
+        found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
+        return Details(discovered=found, gaps=listing.gaps)
+
+    async def _read_metadata(self) -> Mapping[str, Metadata]:
+        try:
+            return await self._client.metadata()
+        except PrometheusError as error:
+            if error.down:
+                raise
+            return {}  # some servers with this API store none; names and values then show what is a counter
+
+    async def _changing(self, selector: str, grid: Grid) -> RangeAnswer:
+        """The selected series. Most are constant, and the server leaves those out if it can."""
+        # Functions and `and` ignore the name of a metric, so a label has to carry it.
+        named = f'label_replace({selector}, "ic_name", "$1", "__name__", "(.+)")'
+        span = f"[{grid.last - grid.first + grid.step:.0f}s:{grid.step:.0f}s] @ {grid.last:.0f}"
+        changing = f'label_replace({named} and changes({named}{span}) > 0, "ic_name", "", "", "")'
+        try:
+            return await self._client.range(changing, grid.first, grid.last, grid.step)
+        except PrometheusError as error:
+            if error.down:
+                raise
+            return await self._client.range(selector, grid.first, grid.last, grid.step)
+
+
+def _of_exporter(labels: Labels, exporters: frozenset[tuple[str, ...]]) -> bool:
+    return labels.get("__name__", "").startswith(_OF_PROCESS) and target_of(labels) in exporters
+
+
+def _batches(
+    claims: Sequence[Claim], own: Sequence[Labels], chosen: set[str], is_whole: bool
+) -> Iterator[tuple[str, list[str]]]:
+    """Matchers that select each chosen series once, with the names of the metrics that they select.
+
+    Args:
+        is_whole: Whether all that the claims select is within the limits, so that no names need to be listed.
+    """
+    rest = [each for each in own if each["__name__"] in chosen]
+    earlier: list[str] = []
+    for claim in claims:
+        names = sorted({each["__name__"] for each in rest if claim.selects(each)})
+        if not names:
+            continue
+        rest = [each for each in rest if not claim.selects(each)]
+        matchers = ",".join((claim.matchers, *earlier))
+        if is_whole:
+            yield matchers, names
+        else:
+            for some in _short(names):
+                yield f"{matchers},__name__=~`{'|'.join(map(escaped, some))}`", some
+        if not claim.prefixes:
+            earlier.append(claim.opposite)
+
+
+def _short(names: Sequence[str]) -> Iterator[list[str]]:
+    some: list[str] = []
+    length = 0
+    for name in names:
+        if some and length + len(name) > LONGEST_NAMES:
+            yield some
+            some, length = [], 0
+        some.append(name)
+        length += len(name) + 1
+    yield some

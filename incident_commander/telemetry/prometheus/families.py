@@ -1,0 +1,188 @@
+"""Turns the raw series of an exporter into series that can be compared over time: rates, means and gauges."""
+
+import json
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import FloatArray, MetricSeries
+from .client import Metadata, RangeSeries
+from .pace import Grid
+from .readings import INSTANCE_LABELS
+
+RATE_SECONDS = 60.0
+"""The shortest time over which a rate is computed: over a single scrape interval it is mostly noise."""
+LONGEST_HELP = 300
+LONGEST_VALUE = 80
+"""The most characters of a help text, and of a label's value in a name."""
+
+_PLUMBING = frozenset(("__name__", *INSTANCE_LABELS, "id", "uid", "image", "image_id", "container_id", "metrics_path"))
+"""Labels that say where a series was scraped, or change with every restart."""
+_UNITS = {
+    "seconds": "seconds",
+    "milliseconds": "ms",
+    "ms": "ms",
+    "bytes": "bytes",
+    "ratio": "ratio",
+    "percent": "percent",
+}
+_RATE_UNITS = {"bytes": "bytes_per_second", "seconds": "ratio"}
+"""Seconds per second are a share of the time."""
+_ROUNDING = 1e-9
+_CLOCK_JITTER = 0.15
+
+Labels = Mapping[str, str]
+_Key = tuple[str, str, str]
+"""A metric's name, the labels that tell its series apart, and the instance."""
+
+
+@dataclass(frozen=True, slots=True)
+class Scraped:
+    """What is known about the series of one service.
+
+    Attributes:
+        common: For each target, the labels that all its series have, which tell none apart.
+        catalogued: The metrics that the catalogue reads. They are returned only if labels split them further.
+        ahead: How far the server's clock is ahead of ours, in seconds.
+    """
+
+    service: ServiceName
+    source: str
+    metadata: Mapping[str, Metadata]
+    common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
+    catalogued: frozenset[str]
+    ahead: float
+
+
+def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
+    """Counters as rates, histograms and summaries as a mean and a rate, gauges as they are; none that is constant."""
+    times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
+    steps = max(2, math.ceil(RATE_SECONDS / grid.step))
+    rows = _rows(raw, times, scraped)
+    began = _first_samples(rows)
+
+    def rate(key: _Key) -> FloatArray:
+        return _increase(rows[key], began[key[2]], steps) / (steps * grid.step)
+
+    for key, values in rows.items():
+        name, labels, instance = key
+        family, _, end = name.rpartition("_")
+        about = scraped.metadata.get(name)
+        reach = steps * grid.step
+        if end == "sum" and (count := (f"{family}_count", labels, instance)) in rows:
+            about, counted = scraped.metadata.get(family), rate(count)
+            values = np.divide(rate(key), counted, out=np.full(times.size, np.nan), where=counted > 0)
+            name, unit = f"{family}_mean", _unit(family, about)
+        elif _is_counter(name, values, scraped.metadata):
+            about = about or scraped.metadata.get(family)
+            values = rate(key)
+            unit = "per_second" if end == "count" else _RATE_UNITS.get(_unit(name, about), "per_second")
+        elif _is_clock(values, grid.step):
+            continue
+        else:
+            unit, reach = _unit(name, about), 0.0
+        known = np.isfinite(values)
+        if (labels or name not in scraped.catalogued) and _varies(values[known]):
+            yield MetricSeries(
+                service=scraped.service,
+                metric=name + labels,
+                unit=unit,
+                timestamps=times[known] - scraped.ahead,
+                values=values[known],
+                source=scraped.source,
+                reach=reach,
+                instance=instance,
+                help=about.help[:LONGEST_HELP] if about else "",
+            )
+
+
+def instance_of(labels: Labels) -> str:
+    """The pod that a series is about, or else the address that it was scraped from."""
+    return next((labels[name] for name in INSTANCE_LABELS if name in labels), "")
+
+
+def target_of(labels: Labels) -> tuple[str, ...]:
+    """What identifies the exporter of a series, and the pod that it reports on."""
+    return labels.get("job", ""), labels.get("instance", ""), instance_of(labels)
+
+
+def common_labels(listed: Sequence[Labels]) -> dict[tuple[str, ...], frozenset[tuple[str, str]]]:
+    """For each target, the labels that all its series have."""
+    common: dict[tuple[str, ...], frozenset[tuple[str, str]]] = {}
+    for labels in listed:
+        target = target_of(labels)
+        common[target] = common[target].intersection(labels.items()) if target in common else frozenset(labels.items())
+    return common
+
+
+def _rows(raw: Sequence[RangeSeries], times: FloatArray, scraped: Scraped) -> dict[_Key, FloatArray]:
+    """Each series at all times, NaN without a sample. A series that follows another after a restart continues it."""
+    rows: dict[_Key, FloatArray] = {}
+    for series in raw:
+        common = scraped.common.get(target_of(series.labels), frozenset())
+        own = ",".join(
+            f"{name}={json.dumps(value[:LONGEST_VALUE], ensure_ascii=False)}"
+            for name, value in sorted(series.labels.items() - common)
+            if name not in _PLUMBING
+        )
+        key = (series.labels.get("__name__", ""), f"{{{own}}}" if own else "", instance_of(series.labels))
+        row = rows.setdefault(key, np.full(times.size, np.nan))
+        row[np.searchsorted(times, series.timestamps - 0.5).clip(max=times.size - 1)] = series.values
+    return rows
+
+
+def _first_samples(rows: Mapping[_Key, FloatArray]) -> dict[str, int]:
+    """The index of each instance's first sample."""
+    began: dict[str, int] = {}
+    for (_, _, instance), row in rows.items():
+        began[instance] = min(began.get(instance, row.size), int(np.isfinite(row).argmax()))
+    return began
+
+
+def _increase(counter: FloatArray, began: int, steps: int) -> FloatArray:
+    """By how much a counter rose in the last steps. A fall is a restart from zero, as in Prometheus' `rate`.
+
+    Args:
+        began: Since when its instance was scraped. Libraries create a counter at its first event, so it was zero.
+    """
+    filled = counter.copy()
+    filled[began : np.isfinite(counter).argmax()] = 0.0
+    known = np.isfinite(filled)
+    values = filled[known]
+    rises = np.diff(values, prepend=values[:1])
+    filled[known] = np.where(rises < 0, values, rises).cumsum()
+    increase = np.full(filled.size, np.nan)
+    increase[steps:] = filled[steps:] - filled[:-steps]
+    return increase
+
+
+def _is_counter(name: str, values: FloatArray, metadata: Mapping[str, Metadata]) -> bool:
+    """By the declared type; without one, by the name, or by rising at most steps and never falling, as MySQL's do."""
+    family, _, end = name.rpartition("_")
+    declared = metadata.get(name) or (metadata.get(family) if end in ("total", "count", "sum") else None)
+    if declared is not None and declared.type != "unknown":
+        return declared.type in ("counter", "histogram", "summary")
+    if end == "total" or (declared is None and end in ("count", "sum") and not metadata):
+        return True
+    rises = np.diff(values[np.isfinite(values)])
+    early = rises[: rises.size // 2]
+    return bool(early.size and np.count_nonzero(rises < 0) == 0 and 2 * np.count_nonzero(early) > early.size)
+
+
+def _is_clock(values: FloatArray, step: float) -> bool:
+    """Whether a gauge only shows how time passes, as an uptime does until a restart."""
+    rises = np.diff(values)
+    rises = rises[np.isfinite(rises)]
+    return bool(rises.size and np.allclose(rises, step, rtol=_CLOCK_JITTER))
+
+
+def _unit(name: str, about: Metadata | None) -> str:
+    words = (about.unit if about else "", *reversed(name.removesuffix("_total").split("_")))
+    return next((_UNITS[word] for word in words if word in _UNITS), "count")
+
+
+def _varies(values: FloatArray) -> bool:
+    return values.size > 1 and bool(np.ptp(values) > _ROUNDING * np.abs(values).max())

@@ -1,0 +1,91 @@
+"""Reads the catalogue's metrics for each instance of a few services."""
+
+import asyncio
+import json
+from collections.abc import Iterator, Sequence, Set
+from itertools import islice
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Details, Gap, MetricSeries
+from .client import PrometheusClient, RangeSeries
+from .metrics import Server, joined
+from .pace import Grid
+from .readings import INSTANCE, RANK, SERVICE, Label, Reading
+
+MOST_INSTANCES = 50
+"""The most instances of a service that are compared: with 20 metrics each, that is 1,000 series."""
+MOST_QUERIES = 16
+"""The most queries for the instances of all suspects; each holds several metrics."""
+
+
+async def read_instances(
+    client: PrometheusClient,
+    labels: Sequence[Label],
+    match: str,
+    server: Server,
+    grid: Grid,
+    services: Sequence[ServiceName],
+    names: Set[str],
+) -> Details:
+    """The metrics that at least two instances of a service have, each from the first definition with data.
+
+    Args:
+        labels: Those that name a service; names: the metrics that these services have.
+
+    Raises:
+        PrometheusError: a query failed.
+    """
+    readings = [each for each in server.readings if not each.query and _is_among(each, names)]
+    ranked = (
+        f'label_replace({each.promql(labels, by_instance=True)}, "{RANK}", "{rank}", "", "")'
+        for rank, each in enumerate(readings)
+    )
+    filled = (each.replace("$match", match).replace("$range", f"{grid.reach:g}s") for each in ranked)
+    wanted = " or ".join(
+        f'label_replace(vector(1), "{SERVICE}", {json.dumps(name.replace("$", "$$"), ensure_ascii=False)}, "", "")'
+        for name in services
+    )
+    queries = [f"({each}) and on ({SERVICE}) ({wanted})" for each in joined(filled)]
+    answers = await asyncio.gather(
+        *(client.range(query, grid.first, grid.last, grid.step) for query in queries[:MOST_QUERIES])
+    )
+    found: list[MetricSeries] = []
+    is_cut = len(queries) > MOST_QUERIES
+    for service, reading, several in _preferred([each for answer in answers for each in answer.series], readings):
+        is_cut |= len(several) > MOST_INSTANCES
+        found.extend(
+            MetricSeries(
+                service=service,
+                metric=reading.metric,
+                unit=reading.unit,
+                timestamps=each.timestamps - server.pace.ahead,
+                values=each.values,
+                source=client.name,
+                reach=grid.reach if any("$range" in part for part in reading.expressions) else 0.0,
+                instance=each.labels[INSTANCE],
+            )
+            for each in islice(several, MOST_INSTANCES)
+        )
+    reason = f"not all instances were compared: at most {MOST_INSTANCES} of a service are, in {MOST_QUERIES} queries"
+    gap = Gap(signal="details", reason=reason, remedy="restrict what is read with IC_PROMETHEUS_MATCH")
+    return Details(instances=tuple(found), gaps=(gap,) if is_cut else ())
+
+
+def _is_among(reading: Reading, names: Set[str]) -> bool:
+    """Buckets are not listed, but their histogram's count is."""
+    return any(name in names or f"{name.removesuffix('_bucket')}_count" in names for name in reading.names)
+
+
+def _preferred(
+    answered: Sequence[RangeSeries], readings: Sequence[Reading]
+) -> Iterator[tuple[ServiceName, Reading, list[RangeSeries]]]:
+    by_rank: dict[tuple[int, ServiceName], list[RangeSeries]] = {}
+    for series in answered:
+        if series.values.size and INSTANCE in series.labels:
+            by_rank.setdefault((int(series.labels[RANK]), ServiceName(series.labels[SERVICE])), []).append(series)
+    known: set[tuple[ServiceName, str]] = set()
+    for (rank, service), several in sorted(by_rank.items(), key=lambda item: item[0]):
+        if (service, readings[rank].metric) not in known:
+            known.add((service, readings[rank].metric))
+            if len(several) > 1:
+                yield service, readings[rank], several

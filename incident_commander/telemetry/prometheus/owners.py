@@ -1,0 +1,108 @@
+"""Works out which series of a Prometheus belong to a service, by the labels that name services in the catalogue."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from ...domain.telemetry import Suspect
+from .queries import Queries
+from .readings import POD_WORKLOAD, Label
+
+_PLACES = (
+    Label(label="exported_pod", take=POD_WORKLOAD),
+    Label(label="pod", take=POD_WORKLOAD),
+    Label(label="instance", take=r"(?:[a-z]+://)?(.+?)(?::[0-9]+)?(?:/.*)?"),
+)
+"""A pod of the service, or a host or probed address with its name, belongs to it whoever reports on it."""
+_MOST_ALERT_LABELS = 3
+_GROUP = re.compile(r"\(\.\+\??\)")
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """One way in which series name a service.
+
+    Attributes:
+        pattern: The values of `label` that name it, for Python and for PromQL.
+        prefixes: The first words of the metrics in which the label has this meaning; empty: all.
+    """
+
+    label: str
+    pattern: str
+    prefixes: tuple[str, ...] = ()
+
+    @property
+    def matchers(self) -> str:
+        """The matchers that select these series."""
+        names = f',__name__=~"(?:{"|".join(self.prefixes)})_.+"' if self.prefixes else ""
+        return f"{self.label}=~{json.dumps(self.pattern, ensure_ascii=False)}{names}"
+
+    @property
+    def opposite(self) -> str:
+        """The matcher that excludes these series."""
+        return f"{self.label}!~{json.dumps(self.pattern, ensure_ascii=False)}"
+
+    def selects(self, labels: Mapping[str, str]) -> bool:
+        """Whether `matchers` selects a series."""
+        value = labels.get(self.label)
+        if value is None or not re.fullmatch(self.pattern, value):
+            return False
+        return not self.prefixes or labels.get("__name__", "").partition("_")[0] in self.prefixes
+
+
+class Owner:
+    """Recognises the series of one service.
+
+    Attributes:
+        claims: Together they select all of its series, and some that `owns` rejects.
+    """
+
+    def __init__(self, suspect: Suspect, queries: Queries) -> None:
+        self._service = suspect.service
+        self._general = [label for label in queries.labels if label.label.isidentifier()]
+        general = {label.label for label in self._general}
+        in_alert = sorted({name for name, value in suspect.labels if value == suspect.service and name.isidentifier()})
+        self._specific = (
+            *(_claim(label, self._service) for label in _PLACES if label.label not in general),
+            *(_claim(label, self._service, prefixes) for label, prefixes in _of_exporters(queries)),
+            *[_claim(Label(label=name), self._service) for name in in_alert if name not in general][
+                :_MOST_ALERT_LABELS
+            ],
+        )
+        self.claims = tuple(dict.fromkeys((*(_claim(each, self._service) for each in self._general), *self._specific)))
+
+    def owns(self, labels: Mapping[str, str]) -> bool:
+        """Whether a series belongs to the service: not if only a label with less precedence than another names it."""
+        return _named(labels, self._general) == self._service or any(each.selects(labels) for each in self._specific)
+
+
+def _named(labels: Mapping[str, str], by: Sequence[Label]) -> str:
+    found = (re.fullmatch(each.take, labels[each.label]) for each in by if each.label in labels)
+    return next((name[1] for name in found if name and name[1]), "")
+
+
+def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
+    """The labels that name a service only in the metrics of some exporters, with the first words of those metrics."""
+    prefixes: dict[Label, set[str]] = {}
+    named = [(each.named_by, tuple(each.names)) for each in queries.readings]
+    named += [(each.named_by, (*each.counters, *each.histograms)) for each in queries.requests]
+    for labels, names in named:
+        for label in labels:
+            prefixes.setdefault(label, set()).update(name.partition("_")[0] for name in names)
+    for label, words in prefixes.items():
+        usable = tuple(sorted(word for word in words if word.isidentifier()))
+        if usable and label.label.isidentifier() and label not in (*queries.labels, *_PLACES):
+            yield label, usable
+
+
+def _claim(label: Label, service: str, prefixes: tuple[str, ...] = ()) -> Claim:
+    """The label's values from which `take` takes the service; for an unusual `take`, those that contain its name."""
+    name = escaped(service)
+    pattern, replaced = _GROUP.subn(lambda _: name, label.take)
+    return Claim(label.label, pattern if replaced else f".*{name}.*", prefixes)
+
+
+def escaped(text: str) -> str:
+    """A regular expression for exactly this text. `re.escape` also escapes spaces, which Prometheus refuses."""
+    return re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", text)
