@@ -2,16 +2,13 @@
 
 The correction is fitted on one half of the seeds or folds and reported on the other. Sources are practice runs (the
 leading cause, the other listed causes) and forecasts of simulated series. With a folder, the data sets in it are used
-too, recognised by their layout: forecasts of its series, suspects of an issue, first failing services of recorded
-cases.
+too, recognised by their layout: forecasts of its series, and the service at fault in its labelled incidents.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
-
-from pydantic import BaseModel, ValidationError
 
 from ..agents.diagnosis import CONFIRMED, LIKELY, diagnose
 from ..analysis.forecast.limits import time_to_limit
@@ -25,17 +22,16 @@ from ..analysis.learning.calibration import (
     reliability,
 )
 from ..analysis.learning.calibration_report import CalibrationReport, SourceReport
+from .causes.sets import LabelledCase, LabelledSet, sets_in
 from .diagnoses import Diagnosed
 from .figures import table
 from .forecast import ask
 from .forecast_series import LimitedSeries, given, simulated
-from .public_data.petshop import run_petshop
-from .public_data.rootcause import run_rootcause
 from .reading import BadData
-from .robustness import recorded_questions
-from .variations import FEWER_FACTS
+from .variations import FEWER_FACTS, Question
 
 _LOCATIONS = "service at fault in a case"
+_FITTED, _REPORTED = "the first, third, fifth, ... of its", "the second, fourth, sixth, ... of its"
 FORECAST_SEEDS = 12
 """Number of seeds of simulated series, from 0 on; the even ones are used for fitting."""
 LEGEND = """\
@@ -91,7 +87,8 @@ def data_halves(folder: Path) -> list[Halves]:
     if not folder.is_dir():
         raise BadData(f"{folder} is not a folder; give --data a data set, or a folder of data sets")
     children = sorted(path for path in folder.iterdir() if path.is_dir())
-    found = [halves for root in (folder, *children) for halves in _of(root)]
+    found = [_series_halves(root) for root in (folder, *children) if any(root.glob("data/*/*.csv"))]
+    found += [_case_halves(each) for each in sets_in(folder).values()]
     if not found:
         raise BadData(
             f"{folder} contains no data set with a known layout: data/*/*.csv with labels, dataset/*/graph.csv, or "
@@ -160,57 +157,28 @@ def _crossings(cases: Sequence[LimitedSeries]) -> Iterator[Stated]:
             yield Stated(each.forecast.probability, each.came)
 
 
-class _Label(BaseModel):
-    """The service at fault in a case, and its other names; None if nothing was wrong."""
-
-    service: str | None
-    also_right: tuple[str, ...] = ()
-
-
-def _labelled(root: Path) -> dict[Path, _Label]:
-    """The cases of a data set that labels services; none if its labels have another layout."""
-    paths = sorted(root.glob("cases/*/ground_truth.json"))
-    try:
-        return {path.parent: _Label.model_validate_json(path.read_bytes()) for path in paths}
-    except ValidationError:
-        return {}
+def _series_halves(root: Path) -> Halves:
+    halves = Halves(f"crossings of given series ({root.name})", f"{_FITTED} series", f"{_REPORTED} series")
+    # Each series is forecast in four ways; all of them belong to the same half.
+    for number, case in enumerate(given(root)):
+        halves.half(number // 4).extend(_crossings([case]))
+    return halves
 
 
-def _locations(folder: Path, label: _Label) -> list[Stated]:
+def _case_halves(labelled: LabelledSet) -> Halves:
+    halves = Halves(f"{_LOCATIONS} ({labelled.name})", f"{_FITTED} cases", f"{_REPORTED} cases")
+    for number, case in enumerate(labelled.cases()):
+        halves.half(number).extend(_locations(case))
+    return halves
+
+
+def _locations(case: LabelledCase) -> list[Stated]:
     """The different statements on a case as it is, and with each kind of evidence taken away.
 
     Whole cases alone give too few uncertain answers to judge them.
     """
-    questions = [question for _, question in recorded_questions(folder)]
-    questions += [vary(question) for question in questions for vary in FEWER_FACTS.values()]
-    places = (diagnose(each.observations, each.alerting).diagnosis.location for each in questions)
-    right = (label.service, *label.also_right)
+    whole = Question(case.observations, case.alerting, case.impact)
+    questions = (whole, *(vary(whole) for vary in FEWER_FACTS.values()))
+    places = (diagnose(each.observations, each.alerting, each.impact).diagnosis.location for each in questions)
+    right = (case.service, *case.also_right)
     return list(dict.fromkeys(Stated(round(each.probability, 3), each.service in right) for each in places if each))
-
-
-def _of(root: Path) -> Iterator[Halves]:
-    """The statements of one data set, recognised by its layout; nothing if the layout is unknown."""
-    odd, even = "the first, third, fifth, ... of its", "the second, fourth, sixth, ... of its"
-    if any(root.glob("data/*/*.csv")):
-        halves = Halves(f"crossings of given series ({root.name})", f"{odd} series", f"{even} series")
-        # Each series is forecast in four ways; all of them belong to the same half.
-        for number, case in enumerate(given(root)):
-            halves.half(number // 4).extend(_crossings([case]))
-        yield halves
-    if any(root.glob("dataset/*/graph.csv")):
-        halves = Halves(f"first suspect of an issue ({root.name})", f"{odd} issues", f"{even} issues")
-        for number, issue in enumerate(run_petshop(root).issues):
-            if issue.named:
-                halves.half(number).append(Stated(issue.probability, issue.rank == 1))
-        yield halves
-    if labelled := _labelled(root):
-        halves = Halves(f"{_LOCATIONS} ({root.name})", f"{odd} cases", f"{even} cases")
-        for number, (folder, label) in enumerate(labelled.items()):
-            halves.half(number).extend(_locations(folder / "data", label))
-        yield halves
-    elif any(root.glob("cases/*/ground_truth.json")):
-        halves = Halves(f"first failing service of a case ({root.name})", f"{odd} cases", f"{even} cases")
-        for number, result in enumerate(run_rootcause(root).cases):
-            if result.first_failing:
-                halves.half(number).append(Stated(result.probability, result.first_failing_right))
-        yield halves

@@ -8,6 +8,7 @@ from ..domain.base import Value
 from ..sandbox.scenarios import draw, load_scenarios
 from ..sandbox.topology import load_company
 from ..telemetry.case_folder import CaseFolderError, read_case
+from ..views.case_report import diagnosis_input
 from .diagnoses import at_first_alarm
 from .figures import table
 from .reading import BadData
@@ -64,7 +65,7 @@ def recorded_questions(data: Path) -> Iterator[tuple[str, Question]]:
             case = read_case(folder)
         except CaseFolderError as error:
             raise BadData(str(error)) from error
-        yield str(folder.relative_to(data)), Question(case.observations, dict(case.alerting))
+        yield str(folder.relative_to(data)), Question(*diagnosis_input(case))
 
 
 def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:

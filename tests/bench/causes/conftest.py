@@ -1,0 +1,10 @@
+from pathlib import Path
+
+import pytest
+
+from incident_commander.bench.causes import sets
+
+
+@pytest.fixture(autouse=True)
+def without_recordings(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setattr(sets, "RECORDINGS", tmp_path / "no-recordings")
