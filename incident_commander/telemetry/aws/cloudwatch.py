@@ -98,6 +98,27 @@ class CloudWatchMetrics:
         span = _Span.of(window, self._now())
         return await self._cache.get(span, lambda: self._read(span))
 
+    async def each(
+        self, service: ServiceName, wanted: Sequence[WantedStatistic], window: Window
+    ) -> tuple[list[MetricSeries | None], list[Gap]]:
+        """One series for each of at most `A_REQUEST` statistics, None if it has no sample, and what is incomplete.
+
+        A rate is 0 in a period without a sample, since AWS reports most events only when they happen.
+
+        Raises:
+            AwsError: the request failed.
+        """
+        span = _Span.of(window, self._now())
+        found = await self._query(wanted, 0, span) if wanted else {}
+        source, inventory = await self._place.source("cloudwatch"), await self._inventory.inventory()
+        series: list[MetricSeries | None] = []
+        for number, each in enumerate(wanted):
+            column = _column(each, found.get(number, _Found()), span, inventory)
+            if column is not None and each.reading.rate:
+                column = np.nan_to_num(column)
+            series.append(_sampled(service, each.reading.metric, each.reading.unit, column, span, source))
+        return series, list(self._partial(wanted, found))
+
     def close(self) -> None:
         """Cancel running reads."""
         self._cache.close()
@@ -268,15 +289,22 @@ def _series(
                 share = _ratio(ratio, {name: column for (of, name), (_, column) in told.items() if of == service})
                 told.setdefault((service, ratio.metric), ("ratio", share))
     for (service, metric), (unit, column) in told.items():
-        seen = np.isfinite(column)
-        if not metric.startswith("_") and seen.any():
-            # A sample's time is the end of its period.
-            times = span.start + (np.arange(column.size, dtype=np.float64) + 1) * span.period
-            yield MetricSeries(service, metric, unit, times[seen], column[seen], source)
+        if not metric.startswith("_") and (series := _sampled(service, metric, unit, column, span, source)):
+            yield series
 
 
 _Column = FloatArray
 """One value for each period of the span, NaN if there is none."""
+
+
+def _sampled(
+    service: ServiceName, metric: str, unit: str, column: _Column | None, span: _Span, source: str
+) -> MetricSeries | None:
+    """The samples of a column, each at the end of its period; None if it has none."""
+    if column is None or not (seen := np.isfinite(column)).any():
+        return None
+    times = span.start + (np.arange(column.size, dtype=np.float64) + 1) * span.period
+    return MetricSeries(service, metric, unit, times[seen], column[seen], source)
 
 
 def _column(wanted: WantedStatistic, found: _Found, span: _Span, inventory: Inventory) -> _Column | None:

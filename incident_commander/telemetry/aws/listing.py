@@ -16,6 +16,7 @@ KNOWN_SECONDS = 600.0
 """How long the list is cached; CloudWatch itself lists a new metric only after some minutes."""
 MOST_LISTED = 10_000
 """The most metrics in a namespace."""
+_CACHED_RESOURCES = 200
 _ACTIVE = "PT3H"
 _NAMING = (
     "service", "servicename", "service_name", "app", "application", "functionname", "dbinstanceidentifier",
@@ -43,6 +44,11 @@ class Metric(Pascal):
     def of(self) -> dict[str, str]:
         """Its dimensions as a dict."""
         return {each.name: each.value for each in self.dimensions}
+
+    @property
+    def key(self) -> tuple[str, str, frozenset[tuple[str, str]]]:
+        """What identifies it, whatever the order of its dimensions."""
+        return self.namespace, self.metric_name, frozenset(self.of.items())
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +106,7 @@ class Lister:
         self._place = place
         self._readings = readings
         self._cache = TtlCache[None, Listing](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        self._having = TtlCache[Dimension, _Listed](KNOWN_SECONDS, most=_CACHED_RESOURCES)
 
     async def listing(self) -> Listing:
         """The metrics to read.
@@ -109,8 +116,19 @@ class Lister:
         """
         return await self._cache.get(None, self._read)
 
+    async def having(self, dimension: Dimension) -> tuple[tuple[Metric, ...], bool]:
+        """The first page of the active metrics with this dimension, in any namespace, and whether there are more.
+
+        Raises:
+            AwsError: metrics cannot be listed.
+        """
+        asked = {"Dimensions": [{"Name": dimension.name, "Value": dimension.value}], "RecentlyActive": _ACTIVE}
+        page = await self._having.get(dimension, lambda: self._place.read(_Listed, "cloudwatch", "ListMetrics", asked))
+        return page.metrics, bool(page.next_token)
+
     def close(self) -> None:
         """Cancel running reads."""
+        self._having.close()
         self._cache.close()
 
     async def _read(self) -> Listing:
@@ -172,7 +190,7 @@ class Lister:
                 sets.setdefault(key, []).append((rank, of, reading))
         found = [
             WantedStatistic(metric, reading, own_name(metric.of[of.service]), rank)
-            for metric in {_key(metric): metric for metric in metrics}.values()
+            for metric in {metric.key: metric for metric in metrics}.values()
             for rank, of, reading in sets.get((metric.namespace, frozenset(metric.of), metric.metric_name), ())
         ]
         return iter(sorted(found, key=lambda wanted: wanted.rank))
@@ -180,18 +198,14 @@ class Lister:
 
 def _watched(watched: Sequence[WatchedStatistic], known: Sequence[WantedStatistic]) -> Iterator[WantedStatistic]:
     """Metrics with an alarm or anomaly detector that `cloudwatch.toml` does not define, under their own names."""
-    read = {_key(wanted.metric) for wanted in known}
+    read = {wanted.metric.key for wanted in known}
     for each in watched:
-        if each.owner and _key(each.metric) not in read:
-            read.add(_key(each.metric))
+        if each.owner and each.metric.key not in read:
+            read.add(each.metric.key)
             called = as_words(each.metric.metric_name)
             name = called if called[:1].isalpha() else f"metric_{called}"
             reading = Reading(name=each.metric.metric_name, stat=each.stat, metric=name, unit="")
             yield WantedStatistic(each.metric, reading, each.owner, -1)
-
-
-def _key(metric: Metric) -> tuple[str, str, frozenset[tuple[str, str]]]:
-    return metric.namespace, metric.metric_name, frozenset(metric.of.items())
 
 
 class _Listed(Pascal):

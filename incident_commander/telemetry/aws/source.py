@@ -8,12 +8,25 @@ from typing import TypeVar
 from ...aws import Account, Aws, AwsError, Handlers
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Signal, Span, Topology, Window
+from ...domain.telemetry import (
+    Change,
+    Details,
+    Gap,
+    Incomplete,
+    LogRecord,
+    MetricSeries,
+    Signal,
+    Span,
+    Suspect,
+    Topology,
+    Window,
+)
 from ..merging import MergedLogs
 from ..source import LastSeen, SourceState
 from .alarms import AlarmHistory
 from .changes import AwsChanges
 from .cloudwatch import CloudWatchMetrics
+from .discovery import CloudWatchDiscovery
 from .inventory import InventoryCache
 from .listing import Lister
 from .logs import CloudWatchLogs
@@ -83,6 +96,7 @@ class AwsSource:
     ) -> None:
         self._place = place
         self._metrics = metrics
+        self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
         databases = RdsFindings(place, inventory_cache)
         self._logs = MergedLogs((logs, alarms, databases))
         self._alarms = alarms
@@ -96,6 +110,10 @@ class AwsSource:
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """See MetricsPort."""
         return await self._noted("metrics", self._metrics.metrics(window))
+
+    async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
+        """See DetailsPort."""
+        return await self._discovery.details(suspects, window)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """See LogsPort."""
@@ -137,7 +155,7 @@ class AwsSource:
 
     async def close(self) -> None:
         """See Source."""
-        for each in self._parts:
+        for each in (self._discovery, *self._parts):
             each.close()
         self._place.close()
 

@@ -176,6 +176,8 @@ class Cloud:
     def _list_metrics(self, asked: dict[str, object]) -> Answer:
         self._note("ListMetrics", asked)
         found = [each for each in self.metrics if asked.get("Namespace") in (None, each["Namespace"])]
+        for dimension in asked.get("Dimensions", ()):
+            found = [each for each in found if dimension in each["Dimensions"]]
         return self._page(asked, "Metrics", found)
 
     def _page(self, asked: dict[str, object], name: str, found: Sequence[object]) -> Answer:
