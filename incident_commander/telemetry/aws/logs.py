@@ -33,7 +33,8 @@ _AT_ONCE = 50
 _FIRST_LOOK, _LOOK_LONGER = 0.3, 1.6
 _COMPLAINS = (
     "error|exception|fatal|panic|fail|time(d )?-?out|refused|denied|forbidden|unauthori[sz]ed|throttl|oom|out of|"
-    "killed|warn|unavailable|reset by|exhausted|too many|no space|deadlock|corrupt|invalid|certificate|expired|abort"
+    "killed|warn|unavailable|reset by|exhausted|too many|no space|deadlock|corrupt|invalid|certificate|expired|abort|"
+    "level.: ?[456]0"
 )
 QUERY = f"""fields @timestamp, @log, @logStream, @message
 | filter @message like /(?i)({_COMPLAINS})/

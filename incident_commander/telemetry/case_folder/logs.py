@@ -1,28 +1,25 @@
 """Reads the logs of a case: logs.ndjson, and patterns.json with message templates that the source counted itself."""
 
 import re
-from functools import lru_cache
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Literal
 
 from pydantic import JsonValue
 
 from ...domain.telemetry import LogRecord, LogSummary
 from .documents import Skipped, read_entries, read_lines
-from .fields import SERVICES, TIMES, moment, name_of, number, others, pick, service, shown, text, value_of
+from .fields import SERVICES, TIMES, Fields, moment, name_of, number, pick, service, shown, text
+from .log_fields import layers, read_fields
 
-Level = Literal["DEBUG", "INFO", "WARN", "ERROR", "FATAL"]
-
-LEVELS = ("severity_text", "severityText", "severity", "level", "log.level", "loglevel", "lvl")
-MESSAGES = ("msg", "message", "body", "log", "text", "event")
+_TIMES = (*TIMES, "@t", "Timestamp", "asctime", "timeUnixNano", "observedTimeUnixNano", "timeMillis")
+_SERVICES = (
+    *SERVICES, "resource.service.name", "Resource.service.name", "resource.attributes.service.name", "application",
+    "Application", "Properties.Application", "app_name", "kubernetes.labels.app", "kubernetes.container_name",
+    "container_name",
+)  # fmt: skip
+_LOGGER = ("name",)
+"""The service for Pino and Bunyan. It counts last, since other loggers write the name of a module there."""
 _TEMPLATES = ("signature", "template", "pattern", "message")
-_WORDS: tuple[tuple[Level, tuple[str, ...]], ...] = (
-    ("FATAL", ("FATAL", "CRIT", "EMERG", "ALERT", "PANIC")),
-    ("ERROR", ("ERR", "SEVERE", "FAIL")),
-    ("WARN", ("WARN",)),
-    ("DEBUG", ("DEBUG", "TRACE", "FINE", "VERBOSE")),
-    ("INFO", ("INFO", "NOTICE")),
-)
 _NEGATIVE = frozenset(("negative", "bad", "error", "warn", "warning", "critical"))
 _DELTA = re.compile(r"^\s*([+-]?)\s*([0-9][0-9,_]*\.?[0-9]*)\s*(%|x)?\s*$")
 
@@ -32,25 +29,16 @@ def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
     skipped = Skipped(path.name, "logs", "lines")
     records: list[LogRecord] = []
     for entry in read_lines(path, skipped):
-        fields = entry.fields
-        clock, owner, message = name_of(fields, TIMES), name_of(fields, SERVICES), name_of(fields, MESSAGES)
-        # Only the first field for the level is used, since `level` may mean something else.
-        level = name_of(fields, LEVELS)
-        at, named = moment(value_of(fields, clock)), service(value_of(fields, owner))
-        if at is None:
-            skipped.skip(entry.place, f"the time {shown(value_of(fields, clock))} cannot be read")
-        elif named is None:
-            skipped.skip(entry.place, "the line names no service")
-        else:
-            records.append(
-                LogRecord(
-                    at=at,
-                    service=named,
-                    level=level_of(value_of(fields, level)),
-                    message=text(value_of(fields, message)),
-                    attributes=others(fields, (level, message, owner, clock)),
-                )
-            )
+        for fields in _unbatched(entry.fields):
+            clock, written = _field(fields, _TIMES)
+            owner, name = _field(fields, _SERVICES, _LOGGER)
+            at, named = moment(written), service(name)
+            if at is None:
+                skipped.skip(entry.place, f"the time {shown(written)} cannot be read")
+            elif named is None:
+                skipped.skip(entry.place, "the line names no service")
+            else:
+                records.append(read_fields(fields, at, named, used=(owner, clock)))
     return tuple(sorted(records, key=lambda record: record.at)), skipped
 
 
@@ -72,6 +60,41 @@ def read_patterns(path: Path) -> tuple[tuple[LogSummary, ...], Skipped]:
     return tuple(summaries), skipped
 
 
+def _field(fields: Fields, *choices: tuple[str, ...]) -> tuple[str, JsonValue]:
+    """The name and value of the first of these fields, in the line itself or in a line that its message contains."""
+    for names in choices:
+        for _, named in layers(fields):
+            if name := name_of(named, names):
+                return name, named[name]
+    return "", None
+
+
+def _unbatched(fields: Fields) -> Iterator[Fields]:
+    """The line itself, or the records of a batch in OTLP/JSON, as the OpenTelemetry Collector writes to a file."""
+    if "resourceLogs" not in fields:
+        yield fields
+    for batch in _objects(fields.get("resourceLogs")):
+        resource = batch.get("resource")
+        owner = _attributes(resource).get("service.name") if isinstance(resource, dict) else None
+        for scope in _objects(batch.get("scopeLogs")):
+            for record in _objects(scope.get("logRecords")):
+                body = _plain(record.get("body"))
+                yield {**record, "service": owner, "body": body, "attributes": _attributes(record)}
+
+
+def _attributes(owner: Fields) -> Fields:
+    return {text(each.get("key")): _plain(each.get("value")) for each in _objects(owner.get("attributes"))}
+
+
+def _plain(value: JsonValue) -> JsonValue:
+    """The content of an OTLP value such as `{"stringValue": "..."}`."""
+    return next(iter(value.values()), None) if isinstance(value, dict) else value
+
+
+def _objects(value: JsonValue) -> list[Fields]:
+    return [each for each in value if isinstance(each, dict)] if isinstance(value, list) else []
+
+
 def _usual(count: float, delta: JsonValue, baseline: float | None) -> float:
     """The usual count: the baseline if given, else computed from a delta such as `+610`, `-40%` or `new`."""
     if baseline is not None:
@@ -89,14 +112,3 @@ def _usual(count: float, delta: JsonValue, baseline: float | None) -> float:
     if kind == "x":
         return count / amount if amount > 0 else count
     return max(0.0, count - amount)
-
-
-def level_of(given: JsonValue) -> Level:
-    """The log level in any spelling; INFO if none is recognised."""
-    return _level_named(given) if isinstance(given, str) else "INFO"
-
-
-@lru_cache(maxsize=256)
-def _level_named(word: str) -> Level:
-    upper = word.strip().upper()
-    return next((level for level, starts in _WORDS if upper.startswith(starts)), "INFO")

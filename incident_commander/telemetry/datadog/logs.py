@@ -4,13 +4,11 @@ import asyncio
 import json
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Gap, LogRecord
-from ..case_folder.fields import moment, others, pick, text
-from ..case_folder.logs import MESSAGES, level_of
-from ..log_line import read_line
+from ..case_folder.fields import Fields, moment, pick, text
+from ..case_folder.log_fields import MESSAGES, read_fields
 from ..log_pages import A_PAGE, LogPages, Page
 from .client import DatadogClient, LogAttributes
 
@@ -61,12 +59,9 @@ def record_of(event: LogAttributes, source: str) -> LogRecord | None:
     if at is None or service is None:
         return None
     message = event.message or text(pick(event.attributes, MESSAGES)) or text(event.attributes)
-    record = read_line(message, at, service, source)
-    return replace(
-        record,
-        level=record.level if (event.status or "").lower() in _UNKNOWN else level_of(event.status),
-        attributes=(*record.attributes, *others({"host": event.host or "", **event.attributes}, ("message",))),
-    )
+    status = None if (event.status or "").lower() in _UNKNOWN else event.status
+    fields: Fields = {"host": event.host or "", **event.attributes, "severity_text": status, "msg": message}
+    return read_fields(fields, at, service, source, ("message", "severity_text"))
 
 
 def _service(event: LogAttributes) -> ServiceName | None:

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord, Window
 from ...kube.objects import Autoscaler, Condition, ContainerStatus, Event, Node, Pod
-from ..case_folder.logs import Level
+from ..case_folder.log_levels import Level
 from .inventory import PLATFORM, Inventory
 
 _STARTING = ("ContainerCreating", "PodInitializing")

@@ -46,7 +46,7 @@ _BAD = "(?i)(warn|err|crit|fatal|panic|severe|alert|emerg).*"
 _WORDS = (
     "(?i)(error|exception|traceback|fatal|panic|fail|critical|severe|warn|time(d )?-?out|refused|denied|forbidden|"
     "unauthori[sz]ed|throttl|unavailable|exhausted|too many|out of|no space|killed|oom|reset by|deadlock|corrupt|"
-    "invalid|certificate|expired|abort)"
+    "invalid|certificate|expired|abort|level.: ?[456]0)"
 )
 _BY_LEVEL = "| " + " or ".join(f"{name}=~`{_BAD}`" for name in _LEVELS)
 _NOT_BY_LEVEL = "| " + " and ".join(f"{name}!~`{_BAD}`" for name in _LEVELS)

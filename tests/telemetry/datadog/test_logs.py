@@ -137,5 +137,5 @@ def test_a_structured_line_keeps_its_attributes() -> None:
     event = LogAttributes(timestamp=AT.timestamp(), service="a", status="error", attributes=attributes)
     record = record_of(event, "Datadog")
     assert record is not None
-    assert record.message == "no answer"
+    assert record.message == "no answer: Timeout"
     assert ("http.status_code", "504") in record.attributes

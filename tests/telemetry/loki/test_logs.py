@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.domain.telemetry import Incomplete, Window
+from incident_commander.telemetry.case_folder.log_fields import fields_in
 from incident_commander.telemetry.loki import LokiAt, LokiSource
-from incident_commander.telemetry.loki.lines import logfmt_as_json
 
 from .server import FakeLoki, Reply
 
@@ -168,5 +168,5 @@ async def test_lines_that_were_read_count_if_the_rest_fails(loki: FakeLoki, sour
 @pytest.mark.parametrize("line", ['msg="' + "a" * 250_000, 'msg="' + "\\" * 250_000, "msg=v " * 40_000, "a" * 250_000])
 def test_a_long_line_that_is_no_logfmt_is_read_quickly(line: str) -> None:
     began = time.process_time()
-    assert logfmt_as_json(line) == line
+    assert fields_in(line) is None
     assert time.process_time() - began < 0.5

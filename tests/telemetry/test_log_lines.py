@@ -1,0 +1,129 @@
+"""Log lines as real loggers write them give the same record from a live source and from a case folder."""
+
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from pydantic import JsonValue
+
+from incident_commander.domain.base import ServiceName
+from incident_commander.domain.telemetry import LogRecord
+from incident_commander.telemetry.case_folder.logs import read_logs
+from incident_commander.telemetry.log_line import read_line
+from incident_commander.telemetry.opensearch.documents import record_of
+
+AT = datetime(2026, 3, 4, 5, 6, 7, tzinfo=UTC)
+NOW, MILLISECONDS = AT.isoformat(), int(AT.timestamp() * 1000)
+BILLING = ServiceName("billing")
+FULL = "no space left on device"
+JAVA = "java.lang.IllegalStateException: not saved" + "\n\tat a.Filter.run(Filter.java:7)" * 900
+JAVA += f"\nCaused by: a.StoreException: later\n\t... 9 more\nCaused by: java.io.IOException: {FULL}\n\t... 1 more"
+FRAMES = "Traceback (most recent call last):" + '\n  File "app.py", line 3, in save\n    write()' * 600
+PYTHON = f"{FRAMES}\nOSError: [Errno 28] {FULL}\n(Background on this error at: https://example.com)"
+CHAINED = f"{PYTHON}\n\nThe above exception was the direct cause of the following exception:\n\n{FRAMES}\nNotSaved: 7"
+DOTNET = f"App.SaveException: not saved{' at all' * 80}\n ---> System.IO.IOException: {FULL}\n   at App.Save()"
+NODE = "Error: not saved" + "\n    at save (/app/a.js:1:2)" * 40 + f" {{\n  [cause]: Error: {FULL}\n}}"
+
+LOGGERS: dict[str, dict[str, JsonValue]] = {
+    "pino": {"level": 50, "time": MILLISECONDS, "name": "billing", "msg": "not saved", "err": {"message": FULL}},
+    "bunyan": {"level": 50, "time": NOW, "name": "billing", "msg": "not saved", "err": {"name": "E", "stack": NODE}},
+    "zap": {"level": "error", "ts": AT.timestamp(), "app": "billing", "msg": "x", "error": FULL, "stacktrace": "m.f"},
+    "slog": {"time": NOW, "level": "ERROR", "service": "billing", "msg": "not saved", "err": FULL},
+    "structlog": {"timestamp": NOW, "level": "error", "app": "billing", "event": "not saved", "exception": PYTHON},
+    "structlog's dictionaries": {
+        "timestamp": NOW, "app": "billing", "event": "x", "exception": [{"exc_type": "OSError", "exc_value": FULL}],
+    },
+    "python": {"asctime": NOW, "levelno": 40, "name": "a.b", "app": "billing", "message": "x", "exc_info": CHAINED},
+    "serilog": {"@t": NOW, "@l": "Error", "@mt": "Not saved: {Id}", "@x": DOTNET, "Application": "billing"},
+    "logback": {"@timestamp": NOW, "level": "ERROR", "app": "billing", "message": "not saved", "stack_trace": JAVA},
+    "ecs": {
+        "@timestamp": NOW, "log": {"level": "ERROR"}, "service": {"name": "billing"}, "message": "not saved",
+        "error": {"type": "IllegalStateException", "message": "not saved", "stack_trace": JAVA},
+    },
+    "opentelemetry": {
+        "timestamp": NOW, "severity_number": 17, "resource": {"service.name": "billing"}, "body": "not saved",
+        "attributes": {"exception.type": "OSError", "exception.message": FULL},
+    },
+    "gelf": {"timestamp": AT.timestamp(), "level": 3, "app": "billing", "short_message": FULL},
+    "docker": {"time": NOW, "level": "info", "log": json.dumps({"level": 50, "name": "billing", "msg": FULL}) + "\n"},
+    "logrus as text": {"time": NOW, "app": "billing", "log": f'level=error msg="not saved" error="{FULL}"'},
+    "a trace in the message": {"time": NOW, "level": "error", "app": "billing", "msg": f"not saved\n{JAVA}"},
+}  # fmt: skip
+
+
+def from_file(folder: Path, line: JsonValue) -> LogRecord:
+    (folder / "logs.ndjson").write_text(json.dumps(line))
+    (record,), skipped = read_logs(folder / "logs.ndjson")
+    assert not skipped.found()
+    return record
+
+
+@pytest.mark.parametrize("logger", LOGGERS)
+def test_the_cause_is_near_the_beginning_of_the_message(logger: str, tmp_path: Path) -> None:
+    line = json.dumps(LOGGERS[logger])
+    stored = from_file(tmp_path, LOGGERS[logger])
+    indexed = record_of({"@timestamp": NOW, "service": "billing", "message": line}, None, "")
+    assert indexed is not None
+    for record in (stored, read_line(line, AT, BILLING), indexed):
+        assert (record.at, record.service, record.level) == (AT, BILLING, "ERROR")
+        assert FULL in record.message[:400]
+
+
+@pytest.mark.parametrize("logger", LOGGERS)
+def test_a_record_that_is_written_and_read_again_keeps_its_message(logger: str, tmp_path: Path) -> None:
+    record = from_file(tmp_path, LOGGERS[logger])
+    written = {"timestamp": NOW, "service": "billing", "severity_text": record.level, "msg": record.message}
+    assert from_file(tmp_path, {**dict(record.attributes), **written}).message == record.message
+
+
+def test_a_batch_of_the_opentelemetry_collector_is_read(tmp_path: Path) -> None:
+    entry: JsonValue = {
+        "timeUnixNano": str(MILLISECONDS * 10**6),
+        "severityNumber": 13,
+        "body": {"stringValue": "not saved"},
+        "attributes": [{"key": "exception.message", "value": {"stringValue": FULL}}],
+    }
+    resource: JsonValue = {"attributes": [{"key": "service.name", "value": {"stringValue": "billing"}}]}
+    record = from_file(tmp_path, {"resourceLogs": [{"resource": resource, "scopeLogs": [{"logRecords": [entry]}]}]})
+    assert (record.at, record.service, record.level, record.message) == (AT, BILLING, "WARN", f"not saved: {FULL}")
+
+
+@pytest.mark.parametrize(
+    ("line", "level"),
+    [
+        ("fatal error: all goroutines are asleep - deadlock!", "FATAL"),
+        ("thread 'main' panicked at src/main.rs:4:5:", "ERROR"),
+        ("sqlalchemy.exc.TimeoutError: QueuePool limit of size 5 overflow 10 reached", "ERROR"),
+        ("W0304 05:06:07.000000       1 reflector.go:1] watch ended with an error", "WARN"),
+        ("[05:06:07 WRN] Retrying", "WARN"),
+        ('2026-03-04T05:06:07Z stdout F {"level":40,"msg":"retrying"}', "WARN"),
+        ('{"level":30,"msg":"error page served"}', "INFO"),
+        ('{"level":3,"msg":"player advanced"}', "INFO"),
+        ('{"msg":"saved","error":null,"err":"<nil>","stack":"production"}', "INFO"),
+        ("invoice sent", "INFO"),
+    ],
+)
+def test_the_level_is_found_with_or_without_a_field(line: str, level: str, tmp_path: Path) -> None:
+    assert read_line(line, AT, BILLING).level == level
+    assert from_file(tmp_path, {"time": NOW, "service": "billing", "msg": line}).level == level
+
+
+@pytest.mark.parametrize("line", ['sent {"message": "hello"}', '{"status": 200}', "a=1 b=2", ""])
+def test_a_line_without_a_message_field_is_its_own_message(line: str) -> None:
+    assert read_line(line, AT, BILLING).message == line
+
+
+NAMES = st.sampled_from(["msg", "log", "level", "levelno", "err", "message", "stack", "exception", "exc_type", "cause"])
+VALUES = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.sampled_from([JAVA, FRAMES]),
+    lambda inner: st.lists(inner) | st.dictionaries(NAMES, inner) | inner.map(json.dumps),
+    max_leaves=8,
+)
+
+
+@given(st.dictionaries(NAMES, VALUES))
+def test_any_line_gives_a_record_of_limited_size(fields: dict[str, JsonValue]) -> None:
+    assert len(read_line(json.dumps(fields), AT, BILLING).message) <= 20_000
