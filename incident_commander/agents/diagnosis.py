@@ -3,15 +3,18 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
+from pydantic import Field
+
 from ..actions.catalogue import load_catalogue
 from ..analysis.changes.effects import flags_read
-from ..analysis.learning.calibration import LogOdds
-from ..analysis.logs.database_findings import lock_question, with_database_findings
-from ..analysis.root_cause.ranking import Ranking, rank_causes
+from ..analysis.logs.database_findings import with_database_findings
+from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
 from ..analysis.root_cause.remedies import remedy_for
+from ..analysis.weights import Weights
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import (
+    ChangedMetric,
     Diagnosis,
     Evidence,
     FaultKind,
@@ -42,11 +45,6 @@ PLACED = 0.7
 """Probability that the service of a likely cause needs: a narrow lead over another is wrong too often to act on."""
 SEEN_UNAIDED = 0.35
 """A cause that is less probable than this without memory and models is not named."""
-_AT_SERVICE = LogOdds(slope=1.2, shift=0.7)
-"""Corrects the stated probability of a service: its fault may be of a kind that no hypothesis names.
-
-Fitted on Online Boutique (docs/benchmarks.md). Verdicts and plans use the uncorrected, more cautious sum.
-"""
 _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
     "overload": frozenset({"logs"}),
     "node_failure": frozenset({"changes"}),
@@ -55,10 +53,12 @@ _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
 """The telemetry that could rule out a fault that looks alike: other workloads on the machine, announced work."""
 _WORTH_ASKING = 0.05
 _REPORTED = 5
+_ALSO_CHANGED, _OF_ONE_SERVICE = 10, 4
+"""How many changed metrics are reported, and how many of any service but the leading one."""
 _GAP_DISCOUNT = 0.9
 _OPEN_QUESTION = 0.1
-_COST_SIGNALS: frozenset[Signal] = frozenset(("impact", "details"))
-"""Signals that measure the cost of a cause, but do not identify it."""
+_COST_SIGNALS: frozenset[Signal] = frozenset(("impact", "details", "alerts"))
+"""Signals whose gaps hide no cause: they measure its cost, or add detail to what the metrics show."""
 
 
 class DiagnosisFindings(Value):
@@ -67,6 +67,7 @@ class DiagnosisFindings(Value):
     Attributes:
         remediation: The fix for the leading hypothesis; None if there is none, or its cause is unknown.
         reviews: The assessment of each change, suspected ones first.
+        rows: The strength of each rule for every possible answer, from which weights can be learned.
     """
 
     diagnosis: Diagnosis
@@ -75,12 +76,13 @@ class DiagnosisFindings(Value):
     confidence: float
     remediation: Remediation | None = None
     reviews: tuple[ReviewedChange, ...] = ()
+    rows: tuple[Row, ...] = Field(default=(), exclude=True)
 
 
 def examine(case: Case) -> DiagnosisFindings:
     """Rank the causes with the confidence. Missing signals are listed as gaps and lower the confidence."""
     testimony = (*case.recalled.testimony, *case.advice.testimony, *case.hints)
-    return diagnose(case.observations, _alerting(case), case.impact, testimony)
+    return conclude(gather(case.observations, _alerting(case), case.impact), None, testimony, dict(case.weights))
 
 
 def diagnose(
@@ -88,16 +90,33 @@ def diagnose(
     alerting: Mapping[ServiceName, datetime],
     impact: Impact | None = None,
     testimony: Sequence[Witness] = (),
+    weights: Weights | None = None,
 ) -> DiagnosisFindings:
-    """Diagnose from observations only.
+    """Diagnose from observations only; `conclude` describes `testimony` and `weights`.
 
     Args:
         alerting: Since when alerts fire, by service.
         impact: The current impact on customers, if known.
+    """
+    return conclude(gather(observations, alerting, impact), weights, testimony)
+
+
+def conclude(
+    gathered: Gathered,
+    weights: Weights | None = None,
+    testimony: Sequence[Witness] = (),
+    learned: Weights | None = None,
+) -> DiagnosisFindings:
+    """Weigh the gathered evidence and give the verdict.
+
+    Args:
+        weights: Replace the shipped weights of these rules.
         testimony: What memory and models say about causes. It cannot make a cause confirmed that would not be without
             it, nor make a cause likely that is far from likely without it.
+        learned: The weights that this installation has learned, with the same limits as testimony.
     """
-    ranking = rank_causes(observations, impact, alerting, testimony)
+    ranking, reading = rank(gathered, weights, testimony, learned), gathered.context.reading
+    observations, alerting = reading.observations, reading.alerting
     gaps = observations.gaps + _silent(observations)
 
     lead = ranking.hypotheses[0] if ranking.hypotheses else None
@@ -116,8 +135,9 @@ def diagnose(
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=lock_question(lead, observations) or _next_question(ranking, verdict, gaps),
+        next_question=_next_question(ranking, verdict, gaps),
         location=_location(ranking, blind, gaps),
+        also_changed=_also_changed(gathered, ranking.first_failing),
     )
     cited = (*lead.evidence, *lead.against) if lead else ()
     return DiagnosisFindings(
@@ -126,11 +146,22 @@ def diagnose(
         evidence=cited,
         confidence=max(sure, ranking.nothing * blind) if observations.metrics else 0.0,
         remediation=_remediation(lead, observations) if lead else None,
+        rows=gathered.rows,
         reviews=tuple(
             ReviewedChange(change=r.change, service=r.landed, convicted=r.blamed, reason=r.reason, does=r.does)
             for r in sorted(ranking.reviews, key=lambda review: not review.blamed)
         ),
     )
+
+
+def _also_changed(gathered: Gathered, leading: ServiceName | None) -> tuple[ChangedMetric, ...]:
+    """The discovered series that shifted most, one of each metric, and those of the leading service first."""
+    chosen: dict[ServiceName, dict[str, ChangedMetric]] = {}
+    for shift in sorted(gathered.context.reading.shifts, key=lambda shift: shift.series.service != leading):
+        own = chosen.setdefault(shift.series.service, {})
+        if len(own) < (_ALSO_CHANGED - _OF_ONE_SERVICE if shift.series.service == leading else _OF_ONE_SERVICE):
+            own.setdefault(shift.series.metric.partition("{")[0], shift.changed_metric())
+    return tuple(each for own in chosen.values() for each in own.values())[:_ALSO_CHANGED]
 
 
 def verdict_of(lead: Hypothesis | None, probability: float, gaps: tuple[Gap, ...]) -> Verdict:
@@ -163,15 +194,14 @@ def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location
         return None
     lead = ranking.hypotheses[0]
     there = _there(ranking)
-    stated = max(there, _AT_SERVICE(there))
     return Location(
         service=lead.service,
         verdict="inconclusive"
         if _is_open(ranking)
         else _sureness(lead, min(there, ranking.unaided_there) * blind, gaps),
-        probability=stated,
+        probability=there,
         fault=lead.fault,
-        fault_probability=min(1.0, lead.probability / stated) if stated else 0.0,
+        fault_probability=min(1.0, lead.probability / there) if there else 0.0,
         since=lead.onset,
     )
 
@@ -289,13 +319,18 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
     if not ranking.hypotheses:
         return "Check which signal triggered the alert. All available telemetry looks normal now."
     lead = ranking.hypotheses[0]
+    if any(each.rule == "signal_did_not_move" for each in lead.against):
+        return "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
     if verdict == "inconclusive":
         if ranking.harm < 0.5:
             return "Check whether customers are still affected. Latency and errors are back to normal."
-        return (
-            f"Check the requests from {lead.service} to external systems. Its own resources, changes and dependencies "
-            "do not explain the problem."
-        )
+        if _there(ranking) < LIKELY:
+            return f"Nothing that was measured explains the alert. Start with the logs of {lead.service}."
+        if lead.fault == "unknown":
+            return (
+                f"Check the requests from {lead.service} to external systems. Its own resources, changes and "
+                "dependencies do not explain the problem."
+            )
     others = [h for h in ranking.hypotheses[1:] if h.probability >= _WORTH_ASKING and h.service != lead.service]
     if others:
         return f"Rule out {_named(others[0])}, which is also a possible cause."
@@ -304,8 +339,7 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
             f"Check that {lead.service} recovers once {lead.change[:12]} is rolled back, and find out which test "
             "would have caught the problem."
         )
-    prevention = fault_text(lead.fault).prevention.replace("SERVICE", lead.service)
-    return prevention or f"Find out what led to {_named(lead)}."
+    return fault_text(lead.fault).next_step.replace("SERVICE", lead.service)
 
 
 def _named(hypothesis: Hypothesis) -> str:

@@ -442,7 +442,7 @@ def _evidence(signs: dict[ServiceName, Signs], observations: Observations) -> tu
 
     for each in signs.values():
         for lead in each.leads[:1]:
-            clue = max(lead.clues, key=lambda c: c.weight)
+            clue = max(lead.clues, key=lambda c: c.strength)
             add(clue.signal, clue.what, from_epoch(lead.onset), each.service, clue.weight)
         if not each.deviations:
             continue

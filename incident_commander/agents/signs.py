@@ -9,7 +9,7 @@ from ..analysis.call_graph import CallGraph, call_graph, mentioned
 from ..analysis.changes.review import Review, review_by_words
 from ..analysis.clues import Lead, Passing
 from ..analysis.logs.patterns import Pattern, rising_patterns
-from ..analysis.root_cause.leads import Leads, read_leads
+from ..analysis.root_cause.leads import Leads, leads_in
 from ..analysis.root_cause.load_surges import are_repeated
 from ..analysis.root_cause.resources import FAULT_OF_RESOURCE, is_symptom, onset_of, own_strength, traffic_factor
 from ..analysis.root_cause.volumes import Filler, what_fills
@@ -123,7 +123,7 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
         for pattern in rising_patterns(observations.logs, observations.window.start, split, observations.window.end)
         if pattern.bad
     )
-    read = read_leads(observations, found, patterns, graph)
+    read = leads_in(observations)
     leads = {name: _leads_at(name, read, observations, graph) for name in own}
     for name, pointing in leads.items():
         strengths[name] = _with_leads(strengths[name], pointing)

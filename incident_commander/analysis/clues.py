@@ -1,4 +1,4 @@
-"""Evidence for causes that no exhausted resource shows, and for problems that end by themselves."""
+"""What evidence rules return: clues about a cause, leads to new causes, and reasons why a problem ends by itself."""
 
 import math
 from dataclasses import dataclass
@@ -7,32 +7,36 @@ from ..domain.base import ServiceName
 from ..domain.findings import FaultKind
 from ..domain.telemetry import Signal
 
-_CERTAIN = 4.0
-"""Weight in nats from which a lead has full strength."""
+DECISIVE, STRONG, SUPPORTING, SLIGHT = 1.0, 0.625, 0.375, 0.2
+"""The strengths of a lead's clues: enough by itself, enough with one more, and two degrees of corroboration."""
+REFUTING = -1.5
+"""The strength of a clue that outweighs a decisive one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Clue:
-    """One observation that speaks for or against a cause.
+    """One observation about a cause. Its weight as evidence is its strength times the weight of its rule.
 
     Attributes:
-        weight: In nats; negative speaks against.
+        what: The observation as a sentence.
+        strength: 1 if the rule applies in full; negative if the observation shows the opposite.
         at: When the observed event began, seconds since the epoch; None: at the onset of the problem itself.
     """
 
     signal: Signal
     what: str
-    weight: float
+    strength: float = 1.0
     at: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Lead:
-    """A service and a kind of fault that several clues point to.
+    """A service and a kind of fault that the clues of one rule point to.
 
     Attributes:
         onset: When the earliest observed event began, seconds since the epoch.
         concern: Severity in [0, 1] even if customers notice nothing yet: data leaving, a volume about to fill.
+        rule: The rule that found it; set by the registry.
     """
 
     service: ServiceName
@@ -40,16 +44,17 @@ class Lead:
     onset: float
     clues: tuple[Clue, ...]
     concern: float
+    rule: str = ""
 
     @property
-    def weight(self) -> float:
-        """The sum of the clues' weights, in nats."""
-        return sum(clue.weight for clue in self.clues)
+    def support(self) -> float:
+        """The sum of the strengths of its clues."""
+        return sum(clue.strength for clue in self.clues)
 
     @property
     def strength(self) -> float:
-        """How well the clues support the fault, in [0, 1]."""
-        return min(1.0, max(0.0, self.weight / _CERTAIN))
+        """Its support, limited to [0, 1]."""
+        return min(1.0, max(0.0, self.support))
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,7 @@ class Passing:
     """A reason why a problem that starts at a service ends by itself.
 
     Attributes:
-        clue: Its weight is the log-odds, in nats, that the problem ends by itself; negative if it more likely stays.
+        clue: Its strength is the log-odds, in nats, that the problem ends by itself; negative if it more likely stays.
     """
 
     service: ServiceName
@@ -66,9 +71,4 @@ class Passing:
     @property
     def probability(self) -> float:
         """Probability that the problem ends by itself, in [0, 1]."""
-        return 1.0 / (1.0 + math.exp(-self.clue.weight))
-
-    @property
-    def against(self) -> float:
-        """The weight against a lasting cause, in nats, at most 0: the log of the probability that the problem stays."""
-        return math.log(1.0 - self.probability)
+        return 1.0 / (1.0 + math.exp(-self.clue.strength))

@@ -11,6 +11,7 @@ from ..domain.base import ServiceName, UtcDatetime, Value
 from ..domain.findings import ChangedMetric, Evidence, FaultKind, Hypothesis, Impact, Location, Remediation, Verdict
 from ..domain.telemetry import Change, Gap, Observations, Signal
 from ..telemetry.case_folder import CaseFolder, read_case
+from ..telemetry.case_folder.moment import at_one_moment
 
 NO_COMMIT = "none"
 
@@ -89,7 +90,7 @@ def diagnose_folder(folder: Path) -> DiagnosedCase:
 
 def diagnosis_input(case: CaseFolder) -> tuple[Observations, Mapping[ServiceName, datetime], Impact | None]:
     """Return what a diagnosis is given of a case, by `diagnose FOLDER` and by the benchmarks alike."""
-    return case.observations, case.alerting, case.impact
+    return at_one_moment(case), case.alerting, case.impact
 
 
 def commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:

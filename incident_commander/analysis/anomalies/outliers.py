@@ -24,7 +24,6 @@ _UNUSUAL = 4.0
 _MUCH = 4.0
 """A change by this factor counts in full."""
 _NAMED = 3
-_MOST_NATS = 2.5
 
 
 def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName, Clue]:
@@ -32,9 +31,9 @@ def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName,
     best: dict[ServiceName, Clue] = {}
     for series in sorted(metrics, key=lambda series: (series.service, series.metric)):
         clue = _outlier(series, until)
-        if clue is not None and (series.service not in best or clue.weight > best[series.service].weight):
+        if clue is not None and (series.service not in best or clue.strength > best[series.service].strength):
             best[series.service] = clue
-    return dict(sorted(best.items(), key=lambda each: -each[1].weight)[:_NAMED])
+    return dict(sorted(best.items(), key=lambda each: -each[1].strength)[:_NAMED])
 
 
 def _outlier(series: MetricSeries, until: float) -> Clue | None:
@@ -56,7 +55,7 @@ def _outlier(series: MetricSeries, until: float) -> Clue | None:
     # Traffic changes with the callers' behaviour, so it says less about the service that receives it.
     own = 0.4 if meaning.kind in ("traffic", "egress") or (meaning.harm == "either" and latest < usual) else 1.0
     what = f"{metric_of(series.metric, series.service)} is {amount(latest, series.unit)}"
-    weight = _MOST_NATS * own * size * (1.0 - math.sqrt(_UNUSUAL / distance))
+    strength = own * size * (1.0 - math.sqrt(_UNUSUAL / distance))
     return Clue(
-        "metrics", f"{what}, compared with the usual {amount(usual, series.unit)}.", weight, float(times[first])
+        "metrics", f"{what}, compared with the usual {amount(usual, series.unit)}.", strength, float(times[first])
     )

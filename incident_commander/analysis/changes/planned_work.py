@@ -10,6 +10,8 @@ from ..vocabulary import word_set
 
 Activity = Literal["volume_work", "bulk_read", "probing", "rotation"]
 
+ANNOUNCED = 8.0
+"""The log-odds, in nats, that what an announcement explains ends by itself."""
 _EARLIEST_SECONDS = 5400.0
 _SLACK_SECONDS = 120.0
 _WORDS: dict[Activity, frozenset[str]] = {

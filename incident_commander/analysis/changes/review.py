@@ -22,8 +22,8 @@ SUSPECT_SECONDS = 1800.0
 _SUDDEN_SECONDS = 600.0
 """A change whose content says nothing is blamed only for failures that began this soon after it."""
 _SLACK_SECONDS = 60.0
-_MOST = 2.0
-"""Most weight, in nats, that a guilty change adds to its service."""
+_LEAST, _PER_NAT = 0.3, 0.2
+"""The strength of a change that is only just blamed, and what each further nat of its score adds."""
 _HARMLESS = word_set(
     "docs doc readme typo comment comments copy copyright test tests lint format formatting css "
     "colour color style logo translation translations changelog ci rename imports docstring wording shutdown "
@@ -57,7 +57,7 @@ class Review:
 
     Attributes:
         reason: Why it fits, or why it does not, as text.
-        weight: How much it supports that service as the cause, in nats.
+        strength: Of a blamed change, how well it fits, in [0, 1]; of another, 1 if it was deployed to that service.
         landed: The service where it is in effect; None if unknown.
         chain: The symptoms that a guilty change caused, the earliest first.
         does: What it does at run time, to follow `it`; empty if its content was not read.
@@ -67,7 +67,7 @@ class Review:
     service: ServiceName
     blamed: bool
     reason: str
-    weight: float = 0.0
+    strength: float = 0.0
     landed: ServiceName | None = None
     chain: tuple[Symptom, ...] = ()
     does: str = ""
@@ -99,9 +99,9 @@ def review_changes(observations: Observations, trouble: Trouble, names: frozense
                 landed=suspicion.applied.service or None,
                 chain=suspicion.chain if blamed else (),
                 does=suspicion.effect.what,
-                weight=min(_MOST, 0.6 + 0.4 * max(0.0, suspicion.score - GUILTY))
+                strength=min(1.0, _LEAST + _PER_NAT * max(0.0, suspicion.score - GUILTY))
                 if blamed
-                else (-0.1 if deployed_there else 0.0),
+                else float(deployed_there),
             )
         )
     return tuple(reviews)

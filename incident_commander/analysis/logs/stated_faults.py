@@ -1,74 +1,74 @@
-"""Finds faults that a platform or server states itself, such as Kubernetes and RDS in their events."""
+"""Finds faults that a platform, server or library states itself, such as Kubernetes and RDS in their events."""
 
-import re
-import tomllib
 from collections import defaultdict
-from functools import cache, lru_cache
-from pathlib import Path
-
-from pydantic import TypeAdapter
+from collections.abc import Iterator
+from functools import lru_cache
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
-from ...domain.telemetry import LAST_WORDS, LogRecord, Observations
-from ..clues import Clue, Lead
+from ...domain.telemetry import DATABASE_FINDING, LogRecord, ServiceKind
+from ..call_graph import mentioned
+from ..clues import DECISIVE, STRONG, Clue, Lead
+from ..root_cause.affected_services import is_machine
+from ..root_cause.reading import Reading
+from ..root_cause.registry import shared_lead_rule
+from ..weights import fault_named
 from ..words import quoted
+from .database_findings import text_of
 from .patterns import templates_of
 
-_RECENT_SECONDS = 1200.0
+RECENT_SECONDS = 1200.0
 """What was last stated longer before the first alert is another problem. Common alert rules wait for 15 minutes."""
-_STATED, _NOT_RUNNING = 4.0, 2.5
-_LAST_WORDS = 0.5
+_OF_CALLEE: dict[FaultKind, ServiceKind] = {
+    "lock_contention": "database",
+    "slow_queries": "database",
+    "cache_failure": "cache",
+}
+"""Faults that a client reports, but that are in the store that it calls."""
+_OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
+    ("service_down", "connection_pool_exhaustion", "queue_backlog", "slow_queries")
+)
+_ELSEWHERE = ("certificate_expiry", "authentication_failure", "clock_skew")
+"""Faults that have rules of their own, which find out whose they are."""
 _CONCERN = 0.8
 _MOST_READ, _MOST_QUOTED = 600, 160
 
 
-def stated_leads(observations: Observations) -> tuple[Lead, ...]:
-    """Return a lead for each service and kind of fault that is stated recently, and more often than earlier."""
-    recent = observations.onset_hint.timestamp() - _RECENT_SECONDS
+@shared_lead_rule
+def stated_fault(reading: Reading) -> Iterator[Lead]:
+    """A fault that log lines state recently, and more often than before."""
+    logs, recent = reading.observations.logs, reading.observations.onset_hint.timestamp() - RECENT_SECONDS
     stated: defaultdict[tuple[ServiceName, FaultKind], list[LogRecord]] = defaultdict(list)
-    for record, template in zip(observations.logs, templates_of(observations.logs), strict=True):
+    for record, template in zip(logs, templates_of(logs), strict=True):
         # Routine lines are many, and their template says as much as each of them.
         text = template.text if record.level in ("DEBUG", "INFO") else record.message
         reasons = "".join(f"{value} " for name, value in record.attributes if name == "reason")
-        if fault := _fault_in((reasons + text)[:_MOST_READ]):
+        if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:
+            stated[record.service, "lock_contention"].append(record)
+        elif (fault := _fault_in((reasons + text)[:_MOST_READ])) and fault not in _ELSEWHERE:
             stated[record.service, fault].append(record)
-    leads = []
-    for (service, fault), records in sorted(stated.items()):
-        new = [record for record in records if record.at.timestamp() >= recent]
-        if 2 * len(new) > len(records):
-            first = min(new, key=lambda record: (record.at, record.message))
-            what = f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
-            clue = Clue("logs", what, _NOT_RUNNING if fault == "service_down" else _STATED, first.at.timestamp())
-            leads.append(Lead(service, fault, first.at.timestamp(), (clue,), _CONCERN))
-    explained = {lead.service for lead in leads if lead.fault != "service_down"}
-    return tuple(lead for lead in leads if lead.fault != "service_down" or lead.service not in explained)
-
-
-def _last_line(who: str, record: LogRecord) -> str:
-    return f"The last output of {who} was {quoted(record.message, 2 * _MOST_QUOTED)}."
-
-
-def last_words(observations: Observations) -> dict[ServiceName, Clue]:
-    """Return the newest last words of each service's processes. They weigh little, since the crash is counted too."""
-    recent = observations.onset_hint.timestamp() - _RECENT_SECONDS
-    return {
-        record.service: Clue("logs", _last_line(who, record), _LAST_WORDS, at)
-        for record in observations.logs
-        for name, who in record.attributes
-        if name == LAST_WORDS and (at := record.at.timestamp()) >= recent
+    firsts = {
+        key: min(new, key=lambda record: (record.at, record.message))
+        for key, records in sorted(stated.items())
+        if 2 * len(new := [record for record in records if record.at.timestamp() >= recent]) > len(records)
     }
+    explained = {service for service, fault in firsts if fault != "service_down"}
+    for (service, fault), first in firsts.items():
+        if (fault != "service_down" or service not in explained) and not is_machine(service, reading.observations):
+            is_finding = any(name == DATABASE_FINDING for name, _ in first.attributes)
+            what = text_of(first) if is_finding else f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
+            clue = Clue("logs", what, STRONG if fault in _OFTEN_EFFECTS else DECISIVE, first.at.timestamp())
+            yield Lead(_subject(first, fault, reading), fault, first.at.timestamp(), (clue,), _CONCERN)
+
+
+def _subject(record: LogRecord, fault: FaultKind, reading: Reading) -> ServiceName:
+    """The store that a client's line is about, if it names one or calls only one; else the service that logged it."""
+    called = reading.graph.callees.get(record.service, ()) if fault in _OF_CALLEE else ()
+    stores = [name for name in called if reading.observations.topology.kind_of(name) == _OF_CALLEE[fault]]
+    fitting = mentioned(record.message, stores) or stores
+    return fitting[0] if len(fitting) == 1 else record.service
 
 
 @lru_cache(maxsize=4096)
 def _fault_in(text: str) -> FaultKind | None:
-    """The kind of fault that a line states; None for most lines."""
-    lower = text.lower()
-    return next((fault for fault, phrases in _phrases().items() if phrases.search(lower)), None)
-
-
-@cache
-def _phrases() -> dict[FaultKind, re.Pattern[str]]:
-    written = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
-    loaded = TypeAdapter(dict[FaultKind, list[str]]).validate_python(written)
-    return {fault: re.compile("|".join(phrases)) for fault, phrases in loaded.items()}
+    return fault_named("stated", text)

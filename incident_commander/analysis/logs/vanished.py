@@ -53,7 +53,7 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
                 Clue("logs", f"{service} stopped logging, while other services continue.", weight, float(own[-1]))
             )
         if clues:
-            found[service] = max(clues, key=lambda clue: clue.weight)
+            found[service] = max(clues, key=lambda clue: clue.strength)
     return found
 
 

@@ -1,39 +1,28 @@
 """Finds caches whose hit ratio fell; the stores behind them show clearer symptoms than the cache itself."""
 
+from collections.abc import Iterator
+
 from ...domain.base import ServiceName
-from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
-from ..clues import Clue, Lead
+from ..clues import DECISIVE, STRONG, Clue, Lead
 from ..words import sentence
-from .resources import is_symptom, own_strength
+from .reading import Reading
+from .registry import shared_lead_rule
+from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 
-_MISSES, _FELT_BEHIND = 4.0, 2.0
-_SLACK_SECONDS = 60.0
 
-
-def cache_leads(found: tuple[Deviation, ...], graph: CallGraph) -> tuple[Lead, ...]:
-    """Return the caches whose hit ratio fell and did not recover, as it would after a restart."""
-    leads: list[Lead] = []
-    ongoing = tuple(d for d in found if d.harmful_now)
-    for deviation in ongoing:
-        if deviation.meaning.kind != "cache":
-            continue
-        cache = deviation.series.service
-        clues = [Clue("metrics", sentence(deviation), _MISSES * deviation.score, deviation.onset)]
-        stores = asked_instead(cache, graph)
-        pressed = [
-            d
-            for d in ongoing
-            if d.series.service in stores
-            and d.onset >= deviation.onset - _SLACK_SECONDS
-            and (own_strength(d) > 0.3 or is_symptom(d))
+@shared_lead_rule
+def cache_misses(reading: Reading) -> Iterator[Lead]:
+    """A cache whose hit ratio fell and did not recover, as it would after a restart."""
+    for fell in (d for d in reading.harmful if d.meaning.kind == "cache"):
+        clues = [Clue("metrics", sentence(fell), DECISIVE * fell.score, fell.onset)]
+        stores = asked_instead(fell.series.service, reading.graph)
+        since = [
+            d for d in reading.harmful if d.series.service in stores and d.onset >= fell.onset - SIMULTANEOUS_SECONDS
         ]
-        if pressed:
-            worst = max(pressed, key=lambda d: d.score)
-            what = f"Cache misses go to {worst.series.service}. {sentence(worst)}"
-            clues.append(Clue("metrics", what, _FELT_BEHIND * worst.score))
-        leads.append(Lead(cache, "node_failure", deviation.onset, tuple(clues), 0.0))
-    return tuple(leads)
+        for d in [d for d in since if own_strength(d) > 0.3 or is_symptom(d)][:1]:
+            clues.append(Clue("metrics", f"Cache misses go to {d.series.service}. {sentence(d)}", STRONG * d.score))
+        yield Lead(fell.series.service, "cache_failure", fell.onset, tuple(clues), 0.0)
 
 
 def asked_instead(cache: ServiceName, graph: CallGraph) -> frozenset[ServiceName]:

@@ -1,26 +1,27 @@
-"""Collects the leads from traffic surges, volumes, caches, intrusions and stopped services."""
+"""Runs the rules that propose causes, and collects their leads."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
-from ...domain.telemetry import Observations, from_epoch
-from ..anomalies.deviations import Deviation, deviations_seen
-from ..anomalies.metric_kinds import NO_TROUBLE
-from ..call_graph import CallGraph, call_graph
+from ...domain.telemetry import Observations
+from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
-from ..logs.database_findings import lock_leads
-from ..logs.patterns import Pattern, rising_patterns
-from ..logs.stated_faults import stated_leads
-from .affected_services import is_machine
-from .caches import cache_leads
-from .load_surges import attack_leads
-from .resources import SIMULTANEOUS_SECONDS
-from .stolen_credentials import intrusion_leads
-from .stopped_services import stopped_leads
-from .traffic_surges import crowds_that_pass, jobs_that_pass
-from .volumes import volume_leads
+from ..logs import stated_faults  # noqa: F401 - importing a module registers its rules
+from . import (  # noqa: F401
+    alerted_resources,
+    caches,
+    external_causes,
+    instances,
+    load_surges,
+    stolen_credentials,
+    stopped_services,
+    traffic_surges,
+    volumes,
+)
+from .reading import Reading
+from .registry import FOR_ALL_AGENTS, LEAD_RULES
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,21 +31,23 @@ class Leads:
     leads: tuple[Lead, ...]
     passing: tuple[Passing, ...]
 
+    def to(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
+        """Return the leads to a kind of fault of a service, the strongest first."""
+        fitting = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
+        return tuple(sorted(fitting, key=lambda lead: -lead.support))
+
     def at(self, service: ServiceName, fault: FaultKind) -> Lead | None:
         """Return the strongest lead to a kind of fault of a service."""
-        fitting = [lead for lead in self.leads if lead.service == service and lead.fault == fault]
-        return max(fitting, key=lambda lead: lead.weight, default=None)
+        return next(iter(self.to(service, fault)), None)
 
     def passing_at(self, service: ServiceName, graph: CallGraph) -> Passing | None:
         """Return the best reason why a service's problem ends by itself: its own, or a caller's or callee's."""
-        near = [
-            passing
-            for passing in self.passing
-            if service == passing.service
-            or service in graph.dependents(passing.service)
-            or service in graph.dependencies(passing.service)
-        ]
-        return max(near, key=lambda passing: passing.clue.weight, default=None)
+        near = (
+            p
+            for p in self.passing
+            if service in (p.service, *graph.dependents(p.service), *graph.dependencies(p.service))
+        )
+        return max(near, key=lambda passing: passing.clue.strength, default=None)
 
     @property
     def passes(self) -> float:
@@ -56,61 +59,19 @@ class Leads:
         """Severity of the worst lead even if customers notice nothing yet, in [0, 1]."""
         return max((lead.concern for lead in self.leads), default=0.0)
 
-    @property
-    def attacked(self) -> frozenset[ServiceName]:
-        """The services that receive hostile requests."""
-        return frozenset(lead.service for lead in self.leads if lead.fault == "attack_traffic")
-
 
 def leads_in(observations: Observations) -> Leads:
-    """Read the leads from observations alone, without ranking causes."""
-    found = deviations_seen(observations)
-    return read_leads(
-        observations, found, bad_patterns(observations, began(observations, found)), call_graph(observations)
-    )
+    """Return the leads of the rules that all voting agents share."""
+    return read_leads(Reading(observations), shared_only=True)
 
 
-def began(observations: Observations, found: tuple[Deviation, ...]) -> float:
-    """When the first problem or its first sign began, in seconds since the epoch; else when the first alert fired."""
-    return min(
-        (d.onset for d in found if d.harmful_now and (_is_trouble(d) or _tells(d))),
-        default=observations.onset_hint.timestamp(),
-    )
-
-
-def bad_patterns(observations: Observations, began: float) -> tuple[Pattern, ...]:
-    """Return warnings and errors that are new or more frequent since shortly before `began` (epoch seconds)."""
-    start, end = observations.window.start, observations.window.end
-    split = from_epoch(began - SIMULTANEOUS_SECONDS)
-    return tuple(pattern for pattern in rising_patterns(observations.logs, start, split, end) if pattern.bad)
-
-
-def read_leads(
-    observations: Observations, found: tuple[Deviation, ...], patterns: tuple[Pattern, ...], graph: CallGraph
-) -> Leads:
-    """Run every detector and collect its leads.
-
-    Args:
-        found: Deviations of the observations' metrics.
-        patterns: Warnings and errors of their logs that became more frequent.
-    """
-    attacks = attack_leads(observations, found, patterns, graph)
-    stated = tuple(lead for lead in stated_leads(observations) if not is_machine(lead.service, observations))
-    volumes, announced = volume_leads(found, patterns, observations.changes, stated)
-    intrusions, rotations = intrusion_leads(observations, found, patterns, graph)
-    crowds = crowds_that_pass(observations, found, graph, bool(attacks))
-    stopped, locked = stopped_leads(observations, graph), lock_leads(observations)
-    leads = (*locked, *stated, *attacks, *volumes, *cache_leads(found, graph), *intrusions, *stopped)
-    return Leads(
-        with_failed_rollouts(leads, observations.changes),
-        (*announced, *rotations, *crowds, *jobs_that_pass(found, graph, observations.metrics)),
-    )
-
-
-def _is_trouble(deviation: Deviation) -> bool:
-    return deviation.meaning.kind not in NO_TROUBLE
-
-
-def _tells(deviation: Deviation) -> bool:
-    """Whether the metric marks the beginning of another problem: unknown clients, refused or denied calls."""
-    return deviation.meaning.kind in ("clients", "refusals", "denials", "identity") and deviation.score >= 0.5
+def read_leads(reading: Reading, *, shared_only: bool = False) -> Leads:
+    """Run the lead rules, in the order of their names."""
+    found = [
+        (name, each)
+        for name in sorted(FOR_ALL_AGENTS if shared_only else LEAD_RULES)
+        for each in LEAD_RULES[name](reading)
+    ]
+    leads = (replace(each, rule=name) for name, each in found if isinstance(each, Lead) and each.support > 0)
+    passing = tuple(each for _, each in found if isinstance(each, Passing))
+    return Leads(with_failed_rollouts(leads, reading.observations.changes), passing)

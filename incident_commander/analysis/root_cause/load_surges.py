@@ -1,4 +1,4 @@
-"""Finds hostile traffic: who sends the additional requests, and for which service.
+"""Finds surges of traffic: whether customers or attackers send the additional requests, and to which service.
 
 A flash crowd and a flood differ in their senders and their outcome (Jung, Krishnamurthy & Rabinovich, *Flash crowds and
 denial of service attacks*, WWW 2002): a crowd consists of customers who were seen before, each with the usual request
@@ -6,33 +6,68 @@ rate, and they buy; a flood comes from few or unknown addresses and buys nothing
 """
 
 import re
+from collections.abc import Iterator
 
 import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import meaning_of
+from ..anomalies.metric_kinds import meaning_of, words_in
 from ..call_graph import CallGraph, mentioned
-from ..clues import Clue, Lead
+from ..clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ..logs.patterns import Pattern
-from ..words import sentence
+from ..weights import says
+from ..words import multiple, sentence
 from .entry_points import behind, edges
-from .resources import is_symptom, own_strength, traffic_factor
+from .reading import Reading
+from .registry import lead_rule, shared_lead_rule
+from .resources import GROWN, SIMULTANEOUS_SECONDS, is_symptom, own_strength, traffic_factor
 
-_GROWN = 1.2
 _MULTIPLIED, _LESS = 1.8, 0.9
-_LEAST = 1.5
-_CUSTOMERS = 6.0
-_CHALLENGED = ("challenge", "captcha", "user-agent", "bot ", "no cookie", "source list", "rate-based rule")
+"""Retries multiply the requests to a service by the first factor, while those from it fall below the second."""
+_SURGE = 1.6
+"""The factor by which requests must grow at the entry point to count as a surge."""
 
 
-def attack_leads(
-    observations: Observations, found: tuple[Deviation, ...], patterns: tuple[Pattern, ...], graph: CallGraph
-) -> tuple[Lead, ...]:
-    """Return, for each edge that receives hostile requests, the service they load most."""
-    entries = edges(observations, graph)
-    return tuple(lead for edge in entries if (lead := _attack(edge, observations, found, patterns, graph)))
+@shared_lead_rule
+def hostile_traffic(reading: Reading) -> Iterator[Lead]:
+    """For each edge that receives hostile requests, the service that they load most."""
+    observations, graph = reading.observations, reading.graph
+    for edge in edges(observations, graph):
+        if lead := _attack(edge, observations, reading.found, reading.patterns, graph):
+            yield lead
+
+
+@lead_rule
+def more_demand(reading: Reading) -> Iterator[Lead]:
+    """Traffic that grew at the entry point, and in proportion at most services behind it."""
+    counted = {s for s in reading.observations.metrics if {"requests", "request", "rps"} & set(words_in(s.metric))}
+    asked = {series.service for series in counted}
+    rising = (d for d in reading.found if d.meaning.kind == "traffic" and d.ongoing and d.excursion.direction == "up")
+    grown = {d.series.service: d for d in rising if d.series in counted}
+    if len(grown) < max(2, 0.6 * len(asked)):
+        return
+    factors = {service: traffic_factor(service, reading.found) for service in grown}
+    entries = [service for service in grown if not reading.graph.callers.get(service, frozenset()) & asked]
+    entry = max(entries or sorted(grown), key=lambda service: (factors[service], service))
+    since = grown[entry].onset - 1.5 * SIMULTANEOUS_SECONDS
+    pressed = [
+        d.series.service
+        for d in reading.harmful
+        if (d.meaning.kind == "saturation" or is_symptom(d)) and d.onset >= since
+    ]
+    if factors[entry] < _SURGE or min(factors.values()) < factors[entry] / 2 or not pressed:
+        return
+    loaded = [service for service in pressed if service in grown] or pressed
+    paged = set(loaded) & reading.alerting.keys()
+    service = paged.pop() if len(paged) == 1 else entry if entry in pressed else loaded[0]
+    what = f"Requests to {entry} grew to {multiple(factors[entry])} times the usual rate"
+    clues = (
+        Clue("metrics", f"{what}, and they grew similarly at {len(grown)} of {len(asked)} services.", DECISIVE),
+        Clue("metrics", f"Traffic rose first. {sentence(grown[entry])}", SLIGHT, grown[entry].onset),
+    )
+    yield Lead(service, "overload", grown[entry].onset, clues, 0.5)
 
 
 def are_repeated(service: ServiceName, found: tuple[Deviation, ...], graph: CallGraph) -> bool:
@@ -57,20 +92,22 @@ def _attack(
     here = [d for d in found if d.series.service == edge and d.harmful_now]
     strange = [d for d in here if d.meaning.kind == "clients"]
     refused = [d for d in here if d.meaning.kind == "refusals"]
-    challenged = [p for p in patterns if p.service == edge and any(w in p.example.lower() for w in _CHALLENGED)]
+    challenged = [p for p in patterns if p.service == edge and says("challenged", p.example)]
     if not strange and not challenged and not refused:
         return None
     target, pressed = _target(edge, behind(edge, observations, graph), found, challenged)
     growth = traffic_factor(edge, found)
     clues = [_strangers(d, growth) for d in strange]
-    clues += [Clue("metrics", sentence(d), 1.5 * min(1.0, 2.0 * d.score), d.onset) for d in refused]
-    clues += [Clue("logs", p.sentence, 2.5, p.first_seen.timestamp()) for p in challenged[:1]]
+    clues += [Clue("metrics", sentence(d), SUPPORTING * min(1.0, 2.0 * d.score), d.onset) for d in refused]
+    clues += [Clue("logs", p.sentence, STRONG, p.first_seen.timestamp()) for p in challenged[:1]]
     if pressed > 0.2:
-        clues.append(Clue("metrics", f"{target} is under load while the suspicious requests arrive.", 1.5 * pressed))
-    clues += _buyers(edge, observations, growth)
-    if not refused and not challenged and pressed < 0.2 and growth < _GROWN:
         clues.append(
-            Clue("metrics", f"Only one request count is unusual at {edge}, so it may be a measurement error.", -6.0)
+            Clue("metrics", f"{target} is under load while the suspicious requests arrive.", SUPPORTING * pressed)
+        )
+    clues += _buyers(edge, observations, growth)
+    if not refused and not challenged and pressed < 0.2 and growth < GROWN:
+        clues.append(
+            Clue("metrics", f"Only one request count is unusual at {edge}, so it may be a measurement error.", REFUTING)
         )
     lead = Lead(
         service=target,
@@ -79,7 +116,7 @@ def _attack(
         clues=tuple(clues),
         concern=0.0,
     )
-    return lead if lead.weight >= _LEAST else None
+    return lead if lead.support >= SUPPORTING else None
 
 
 def _strangers(deviation: Deviation, growth: float) -> Clue:
@@ -89,14 +126,12 @@ def _strangers(deviation: Deviation, growth: float) -> Clue:
     more = max(now * growth - usual, 0.0)
     of_those = min(1.0, more / max(growth - 1.0, more, 0.02))
     what = f"{sentence(deviation)} That is {of_those:.0%} of the additional requests."
-    return Clue(
-        "metrics", what, 4.0 * deviation.excursion.score * float(np.clip((of_those - 2.0 * usual) / 0.3, 0.0, 1.0))
-    )
+    return Clue("metrics", what, deviation.excursion.score * float(np.clip((of_those - 2.0 * usual) / 0.3, 0.0, 1.0)))
 
 
 def _buyers(edge: ServiceName, observations: Observations, growth: float) -> list[Clue]:
     """Evidence against an attack: the additional requests buy as customers do. A campaign brings new clients, too."""
-    if growth < _GROWN:
+    if growth < GROWN:
         return []
     for series in observations.metrics:
         if series.service != edge or meaning_of(series.metric, series.unit).kind != "conversion":
@@ -108,7 +143,7 @@ def _buyers(edge: ServiceName, observations: Observations, growth: float) -> lis
         buy = (float(np.median(values[-8:])) * growth - usual) / (usual * (growth - 1.0))
         if buy > 0.5:
             what = f"The additional requests at {edge} lead to purchases at {min(buy, 1.0):.0%} of the usual rate."
-            return [Clue("metrics", what, -_CUSTOMERS * min(buy, 1.0))]
+            return [Clue("metrics", what, REFUTING * min(buy, 1.0))]
     return []
 
 
@@ -117,7 +152,7 @@ def _target(
 ) -> tuple[ServiceName, float]:
     """The service that the requests target and how loaded it is: one behind the edge, else the edge itself."""
     named = {name for pattern in challenged for name in mentioned(re.sub(r"[/?=]", " ", pattern.example), routes)}
-    if busier := {service for service in routes if traffic_factor(service, found) >= _GROWN}:
+    if busier := {service for service in routes if traffic_factor(service, found) >= GROWN}:
         named &= busier  # a path such as /search need not lead to the service of that name
 
     def pressed(service: ServiceName) -> float:

@@ -44,7 +44,7 @@ def observed_origin(
 ) -> ObservedOrigin | None:
     """Localise an alerting service's problem from latency, errors (or availability) and traffic of all services.
 
-    A clue's weight is the log of the service's blame relative to an equal share, within +-2.5 nats.
+    A clue's strength is the log of the service's blame relative to an equal share, scaled to [-1, 1].
 
     Args:
         onset: When the problem began, seconds since the epoch. Rows well before it are the reference.
@@ -84,7 +84,7 @@ def _clues(found: Localisation, table: CallMetrics, graph: CallGraph, alerting: 
             if suspect is not None and weight > 0
             else f"{part:.0%} of the problem in {alerting} originates in {service}."
         )
-        clues[ServiceName(service)] = Clue("metrics", what, weight)
+        clues[ServiceName(service)] = Clue("metrics", what, weight / _MOST_NATS)
     return clues
 
 

@@ -1,22 +1,20 @@
 """Interprets a deviation: which resource ran out, whether the service waits for another, and customer impact."""
 
 import math
-from collections.abc import Collection, Iterable, Iterator
 
 import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
-from ...domain.telemetry import MetricSeries, ServiceKind
-from ...domain.texts.wording import metric_of
+from ...domain.telemetry import ServiceKind
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import Resource, meaning_of
-from ..clues import Clue, Lead
-from ..words import amount
+from ..anomalies.metric_kinds import Resource
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets closer than this count as simultaneous: scrapes, smoothing and propagation take as long."""
 
+GROWN = 1.25
+"""The factor from which traffic has grown. Less is usual variation."""
 WAITING: frozenset[Resource] = frozenset(("pool", "queue"))
 """Resources that fill up because the service waits for another one."""
 FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
@@ -26,7 +24,6 @@ FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
     "pool": "connection_pool_exhaustion",
     "disk": "disk_full",
 }
-_USED_UP, _ALWAYS_FULL = 0.88, 2.0
 _ABOUT_TO = 0.7
 _JUMP_SECONDS = 45.0
 
@@ -49,7 +46,7 @@ def fault_shown(deviation: Deviation, kind: ServiceKind, found: tuple[Deviation,
     """
     fault = FAULT_OF_RESOURCE.get(deviation.meaning.resource, "unknown")
     keeps_data = kind in ("database", "cache", "queue", "storage")
-    if deviation.meaning.resource == "cpu" and keeps_data and traffic_factor(deviation.series.service, found) < 1.3:
+    if deviation.meaning.resource == "cpu" and keeps_data and traffic_factor(deviation.series.service, found) < GROWN:
         return "node_failure"
     return fault
 
@@ -120,24 +117,3 @@ def jumped(deviation: Deviation) -> bool:
     top = int(np.argmax(share >= 0.8))
     below = np.flatnonzero(share[:top] < 0.2)
     return bool(below.size) and (below[-1] == top - 1 or float(times[top] - times[int(below[-1])]) <= _JUMP_SECONDS)
-
-
-def exhausted_leads(
-    metrics: Iterable[MetricSeries], found: tuple[Deviation, ...], alerting: Collection[ServiceName]
-) -> Iterator[Lead]:
-    """Yield resources of alerting services that were nearly used up in the whole window, and so show no deviation.
-
-    Memory is left out, since caches and heaps fill it by design.
-    """
-    moved = {d.series for d in found if d.harmful_now}
-    for series in metrics:
-        if series.service not in alerting or series in moved:
-            continue
-        meaning, (times, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
-        if meaning.kind != "saturation" or meaning.resource in ("memory", "none") or values.size < 3:
-            continue
-        capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
-        if capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level:
-            what = f"{metric_of(series.metric, series.service)} has been near {amount(level, series.unit)}"
-            clue = Clue("metrics", f"{what} for the whole period.", _ALWAYS_FULL)
-            yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)

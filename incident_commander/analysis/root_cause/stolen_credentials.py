@@ -1,144 +1,88 @@
 """Finds stolen credentials: calls under a service's identity that the service did not make.
 
-The identity is the service's own. The signs are calls from outside, more calls than the service's requests need, calls
-the service never makes, and unknown processes on its machine (MITRE ATT&CK T1078 valid accounts, T1530 data from cloud
-storage, T1496 resource hijacking, T1098 account manipulation).
+The signs are calls from outside, more calls than the service's requests need, calls that are denied, and unknown
+processes on its machine (MITRE ATT&CK T1078 valid accounts, T1530 data from cloud storage, T1496 resource hijacking).
 """
 
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
 from ...domain.texts.wording import counted
 from ..anomalies.deviations import Deviation
-from ..call_graph import CallGraph
-from ..changes.planned_work import announcement
-from ..clues import Clue, Lead, Passing
-from ..logs.audit_trail import AuditLine, bare_names, owner_of, strange_calls
-from ..logs.patterns import Pattern
+from ..changes.planned_work import ANNOUNCED, announcement
+from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
+from ..logs.audit_trail import AuditLine, bare_names, strange_calls
+from ..weights import says
 from ..words import multiple, quoted, sentence
-from .resources import traffic_factor
+from .reading import Reading
+from .registry import shared_lead_rule
+from .resources import GROWN, traffic_factor
 
-_FOREIGN = ("not in the image", "unknown process", "outbound connection to", "xmrig", "miner", "reverse shell")
-_DENIED = ("permission denied", "access denied", "not authorized", "unauthorized")
-_BEYOND = 1.25
-"""Growth of calls under an identity relative to the growth of the service's requests."""
-_LEAST = 2.0
-_ROTATION_PASSES, _EXPORT_PASSES = 8.0, 8.0
+_LEAST_SUPPORT = 0.5
 
 
-def intrusion_leads(
-    observations: Observations, found: tuple[Deviation, ...], patterns: tuple[Pattern, ...], graph: CallGraph
-) -> tuple[tuple[Lead, ...], tuple[Passing, ...]]:
-    """Return the services whose credentials others use, and those where an announced rotation explains denied calls."""
-    outside = strange_calls(observations)
-    names = frozenset(s.service for s in observations.metrics) | {s.name for s in observations.topology.services}
-    ongoing = tuple(d for d in found if d.harmful_now)
-    own: dict[ServiceName, list[Deviation]] = {}
-    for deviation in ongoing:
-        own.setdefault(deviation.series.service, []).append(deviation)
-    foreign: dict[str, list[AuditLine]] = {}
-    for line in outside:
-        for name in bare_names(line.identity):
-            foreign.setdefault(name, []).append(line)
-    sent = tuple(d for d in ongoing if d.meaning.kind == "egress")
-    leads: list[Lead] = []
-    passing: list[Passing] = []
-    for owner in sorted(names):
-        seen = _Seen(found, tuple(own.get(owner, ())), sent, tuple(foreign.get(owner, ())), patterns)
-        lead = _of_owner(owner, observations, seen, graph)
-        if lead is None:
+@shared_lead_rule
+def stolen_credentials(reading: Reading) -> Iterator[Lead | Passing]:
+    """A service whose credentials others use. An announced rotation or export explains the same signs."""
+    outside, changes = strange_calls(reading.observations), reading.observations.changes
+    signs = {d.series.service for d in reading.harmful} | {p.service for p in reading.patterns}
+    for owner in sorted(reading.names & signs.union(*(bare_names(line.identity) for line in outside))):
+        foreign = [line for line in outside if owner in bare_names(line.identity)]
+        clues = list(_signs(owner, foreign, reading))
+        onset = min((clue.at for clue in clues if clue.at is not None), default=None)
+        denied = any(d.series.service == owner and d.meaning.kind == "denials" for d in reading.harmful)
+        # An increase in calls alone may be retries, or cache misses.
+        if onset is None or not (denied or any(clue.signal == "logs" for clue in clues)):
             continue
-        rotated = announcement(observations.changes, "rotation", owner, lead.onset)
-        if rotated is not None and not any(owner_of(line.identity, names) == owner for line in outside):
-            what = (
-                f"Credentials were rotated shortly before ({quoted(rotated.summary)}), and no call by {owner} came "
-                "from an external address."
+        inside = f"no call by {owner} came from an external address."
+        if not foreign and (rotated := announcement(changes, "rotation", owner, onset)):
+            what = f"Credentials were rotated shortly before ({quoted(rotated.summary)}), and {inside}"
+            yield Passing(owner, Clue("changes", what, ANNOUNCED))
+            continue
+        planned = announcement(changes, "probing", None, onset) or announcement(changes, "bulk_read", None, onset)
+        if planned and not foreign:
+            clues.append(Clue("changes", f"Work was planned ({quoted(planned.summary)}), and {inside}", -DECISIVE))
+        if (support := sum(clue.strength for clue in clues)) >= _LEAST_SUPPORT:
+            yield Lead(
+                owner, "credential_compromise", onset, tuple(clues), min(1.0, support / (DECISIVE + _LEAST_SUPPORT))
             )
-            passing.append(Passing(owner, Clue("changes", what, _ROTATION_PASSES)))
-        elif lead.weight >= _LEAST:
-            leads.append(lead)
-    for store in sorted({d.series.service for d in found if d.meaning.kind == "egress" and d.harmful_now}):
-        began = min(d.onset for d in found if d.series.service == store and d.meaning.kind == "egress")
-        planned = announcement(observations.changes, "bulk_read", store, began)
-        if planned is not None and not any(line.where == store for line in outside):
+    for store, d in sorted({d.series.service: d for d in reading.harmful if d.meaning.kind == "egress"}.items()):
+        if (planned := announcement(changes, "bulk_read", store, d.onset)) and all(c.where != store for c in outside):
             what = (
                 f"Work on {store} was planned ({quoted(planned.summary)}), and no external address is reading from it."
             )
-            passing.append(Passing(store, Clue("changes", what, _EXPORT_PASSES)))
-    return tuple(leads), tuple(passing)
+            yield Passing(store, Clue("changes", what, ANNOUNCED))
 
 
-@dataclass(frozen=True, slots=True)
-class _Seen:
-    """The observations on one owner: all deviations, its own harmful ones, bytes sent, and calls from outside."""
-
-    found: tuple[Deviation, ...]
-    own: tuple[Deviation, ...]
-    sent: tuple[Deviation, ...]
-    foreign: tuple[AuditLine, ...]
-    patterns: tuple[Pattern, ...]
-
-
-def _unexplained(deviation: Deviation, beyond: float) -> str:
-    return f"{sentence(deviation)} That is {multiple(beyond)} times as much as its requests explain."
-
-
-def _planned(work: str, owner: ServiceName) -> str:
-    return f"Work was planned ({quoted(work)}), and no call by {owner} came from an external address."
-
-
-def _of_owner(owner: ServiceName, observations: Observations, seen: _Seen, graph: CallGraph) -> Lead | None:
-    found, own, foreign = seen.found, seen.own, seen.foreign
-    clues: list[Clue] = []
-    onsets: list[float] = []
+def _signs(owner: ServiceName, foreign: Sequence[AuditLine], reading: Reading) -> Iterator[Clue]:
+    """The signs of misuse. Those with a time can mark its beginning; the others only corroborate."""
     if foreign:
-        calls = ", ".join(sorted({line.call for line in foreign})[:3])
-        first = foreign[0]
-        what = (
-            f"{first.where} logged {counted(len(foreign), 'call')} by {first.identity} from external addresses "
-            f"({calls}). The first came from {first.source}."
+        first, calls = foreign[0], ", ".join(sorted({line.call for line in foreign})[:3])
+        what = f"{first.where} logged {counted(len(foreign), 'call')} by {first.identity} from external addresses"
+        yield Clue(
+            "logs",
+            f"{what} ({calls}). The first came from {first.source}.",
+            DECISIVE if foreign[1:] else STRONG,
+            first.at,
         )
-        clues.append(Clue("logs", what, 4.0 if len(foreign) > 1 else 3.0))
-        onsets.append(first.at)
+    own = [d for d in reading.harmful if d.series.service == owner and d.meaning.kind in ("identity", "denials")]
     for d in own:
-        if d.meaning.kind == "identity":
-            beyond = _factor(d) / max(1.0, traffic_factor(owner, found))
-            if beyond > _BEYOND:
-                what = _unexplained(d, beyond)
-                clues.append(Clue("metrics", what, 2.5 * d.score * min(1.0, 2.0 * (beyond - 1.0))))
-                onsets.append(d.onset)
-        elif d.meaning.kind == "denials":
-            clues.append(Clue("metrics", sentence(d), 1.5 * d.score, d.onset))
-            onsets.append(d.onset)
-    for d in seen.sent:
-        store = d.series.service
-        if clues and store in graph.dependencies(owner):
-            beyond = _factor(d) / max(1.0, traffic_factor(store, found))
-            if beyond > _BEYOND:
-                clues.append(Clue("metrics", _unexplained(d, beyond), 1.5 * d.score))
-                onsets.append(d.onset)
-    for p in seen.patterns:
-        text = p.example.lower()
-        if p.service == owner and any(word in text for word in _FOREIGN):
-            clues.append(Clue("logs", p.sentence, 3.5, p.first_seen.timestamp()))
-            onsets.append(p.first_seen.timestamp())
-        elif p.service == owner and any(word in text for word in _DENIED) and p.before == 0 and "audit" not in text:
-            clues.append(Clue("logs", p.sentence, 1.0, p.first_seen.timestamp()))
-    if not onsets or not (
-        any(clue.signal == "logs" for clue in clues) or any(d.meaning.kind == "denials" for d in own)
-    ):
-        # An increase in calls alone may be retries, or cache misses.
-        return None
-    planned = announcement(observations.changes, "probing", None, min(onsets))
-    if planned is not None and not foreign:
-        clues.append(Clue("changes", _planned(planned.summary, owner), -4.0))
-    bulk = announcement(observations.changes, "bulk_read", None, min(onsets))
-    if bulk is not None and not foreign:
-        clues.append(Clue("changes", _planned(bulk.summary, owner), -4.0))
-    weight = sum(clue.weight for clue in clues)
-    return Lead(owner, "credential_compromise", min(onsets), tuple(clues), min(1.0, max(0.0, weight / 6.0)))
+        if d.meaning.kind == "denials":
+            yield Clue("metrics", sentence(d), SUPPORTING * d.score, d.onset)
+        else:
+            yield from _unexplained(d, STRONG, reading)
+    for d in reading.harmful if own or foreign else ():
+        if d.meaning.kind == "egress" and d.series.service in reading.graph.dependencies(owner):
+            yield from _unexplained(d, SUPPORTING, reading)
+    for p in (p for p in reading.patterns if p.service == owner):
+        if says("intruder", p.example):
+            yield Clue("logs", p.sentence, DECISIVE, p.first_seen.timestamp())
+        elif says("denied", p.example) and not p.before:
+            yield Clue("logs", p.sentence, SLIGHT)
 
 
-def _factor(deviation: Deviation) -> float:
-    return abs(deviation.excursion.latest) / max(abs(deviation.excursion.baseline), 1e-9)
+def _unexplained(d: Deviation, strength: float, reading: Reading) -> Iterator[Clue]:
+    grown = abs(d.excursion.latest) / max(abs(d.excursion.baseline), 1e-9)
+    if (beyond := grown / max(1.0, traffic_factor(d.series.service, reading.found))) > GROWN:
+        what = f"{sentence(d)} That is {multiple(beyond)} times as much as its requests explain."
+        yield Clue("metrics", what, strength * d.score * min(1.0, 2.0 * (beyond - 1.0)), d.onset)

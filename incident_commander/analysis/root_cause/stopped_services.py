@@ -1,20 +1,21 @@
 """Finds services that stopped: no instance is left, or all metrics ended while the callers fail."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 import numpy as np
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import Change, MetricSeries, Observations
+from ...domain.telemetry import Change, MetricSeries
 from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import clean
 from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
-from ..clues import Clue, Lead
+from ..clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
 from ..words import amount
+from .reading import Reading
+from .registry import shared_lead_rule
 
-_ANSWERS_NOT, _STILL_NOT, _SILENT = 3.0, 1.0, 2.0
-_CALLERS_FAIL = 2.0
 _NOT_YET_FELT = 0.8
 _FAILING = 0.02
 """Added share of a caller's requests that must fail."""
@@ -27,29 +28,25 @@ _FEWEST = 3
 """Fewest samples, or series, from which the usual level is computed."""
 
 
-def stopped_leads(observations: Observations, graph: CallGraph) -> tuple[Lead, ...]:
-    """Return the services that lost all their instances, or whose series all ended while their callers fail."""
-    until = observations.window.end.timestamp()
-    by_service: dict[ServiceName, list[MetricSeries]] = {}
-    for series in observations.metrics:
-        by_service.setdefault(series.service, []).append(series)
-    leads: list[Lead] = []
+@shared_lead_rule
+def stopped_service(reading: Reading) -> Iterator[Lead]:
+    """A service that lost all its instances, or whose series all ended while its callers fail."""
+    until, by_service, graph = reading.observations.window.end.timestamp(), reading.series, reading.graph
     for service, own in sorted(by_service.items()):
         clues = [clue for series in own if (clue := _none_left(series, until)) is not None][:1]
         silent = None if clues else _silent_since(service, own, until)
         onset = clues[0].at if clues else silent
-        if onset is None or _starts_again(service, onset, until, observations.changes):
+        if onset is None or _starts_again(service, onset, until, reading.observations.changes):
             continue
         callers = _callers(service, onset, by_service, graph)
         if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
             continue  # no caller is affected: it runs unobserved, or is not needed
         if silent is not None:
-            clues.append(Clue("metrics", f"{service} stopped reporting metrics.", _SILENT, silent))
+            clues.append(Clue("metrics", f"{service} stopped reporting metrics.", SUPPORTING, silent))
         if callers.failing:
-            clues.append(Clue("metrics", callers.failing, _CALLERS_FAIL))
+            clues.append(Clue("metrics", callers.failing, STRONG))
         concern = 1.0 if callers.failing else _NOT_YET_FELT
-        leads.append(Lead(service, "service_down", onset, tuple(clues), concern))
-    return tuple(leads)
+        yield Lead(service, "service_down", onset, tuple(clues), concern)
 
 
 def _starts_again(service: ServiceName, onset: float, until: float, changes: tuple[Change, ...]) -> bool:
@@ -93,9 +90,8 @@ def _none_left(series: MetricSeries, until: float) -> Clue | None:
     stop = stop_of(series, until)
     if stop is None:
         return None
-    weight = _ANSWERS_NOT + (_STILL_NOT if stop.samples > 1 else 0.0)
     fell = f"{metric_of(series.metric, series.service)} fell from {amount(stop.usual, series.unit)} to 0"
-    return Clue("metrics", f"{fell}, so no instance is running.", weight, stop.at)
+    return Clue("metrics", f"{fell}, so no instance is running.", DECISIVE if stop.samples > 1 else STRONG, stop.at)
 
 
 def _silent_since(service: ServiceName, own: list[MetricSeries], until: float) -> float | None:

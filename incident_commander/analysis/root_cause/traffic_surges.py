@@ -9,7 +9,7 @@ neither is certain: near five minutes these weights leave the verdict open.
 """
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 import numpy as np
@@ -19,18 +19,20 @@ from ...domain.telemetry import FloatArray, MetricSeries, Observations
 from ..anomalies.deviations import Deviation, clean
 from ..anomalies.metric_kinds import meaning_of, words_in
 from ..anomalies.screening import running_median
-from ..call_graph import CallGraph
 from ..clues import Clue, Passing
 from ..words import multiple
 from .entry_points import behind, edges
-from .resources import is_symptom, traffic_factor
+from .load_surges import hostile_traffic
+from .reading import Reading
+from .registry import shared_lead_rule
+from .resources import GROWN, is_symptom, traffic_factor
 
 _CROWD = 1.5
 """Growth factor from which more requests are a crowd."""
-_MORE = 1.2
-"""Growth factor up to which requests count as usual."""
 _MINUTES_SECONDS = 300.0
 """A rise that takes this long is no evidence either way."""
+_STAYED_SECONDS = 900.0
+"""A surge that has lasted this long is no longer expected to end by itself."""
 _TELLS, _PER_FACTOR = 6.0, 1.5
 """Weight in nats for each such factor by which a rise was shorter or longer."""
 _MOST, _LEAST = 9.0, -3.0
@@ -42,14 +44,11 @@ _CONNECTIONS = frozenset(("pool", "connection", "connections", "conn", "conns"))
 _FEWEST_ANCHORS = 4
 
 
-def crowds_that_pass(
-    observations: Observations, found: tuple[Deviation, ...], graph: CallGraph, attacked: bool
-) -> tuple[Passing, ...]:
-    """Return the services behind an edge whose traffic, and only theirs, rose so suddenly that it will fall again."""
-    if attacked:
-        return ()
-    passing: list[Passing] = []
-    for edge in edges(observations, graph):
+@shared_lead_rule
+def passing_crowd(reading: Reading) -> Iterator[Passing]:
+    """A service behind an edge whose traffic, and only its own, rose so suddenly that it will fall again."""
+    observations, found, graph = reading.observations, reading.found, reading.graph
+    for edge in () if any(hostile_traffic(reading)) else edges(observations, graph):
         routes = behind(edge, observations, graph)
         came_in = _added(edge, observations)
         for service in routes:
@@ -57,7 +56,8 @@ def crowds_that_pass(
             rise = rise_of(series) if series is not None else None
             if series is None or rise is None or rise.factor < _CROWD or _asked_again(service, found):
                 continue
-            if came_in < 0.5 * rise.added:
+            has_stayed = observations.window.end.timestamp() - rise.start - rise.seconds > _STAYED_SECONDS
+            if has_stayed or came_in < 0.5 * rise.added:
                 continue
             apart = frozenset((service, *graph.dependents(service)))
             # Without a call graph, growth elsewhere may be the same requests passed on.
@@ -70,29 +70,17 @@ def crowds_that_pass(
                     f"{rise.seconds / 60:.1f} min. They come from the usual sources, and such surges tend to end on "
                     "their own."
                 )
-                passing.append(Passing(service, Clue("metrics", what, weight)))
-    return tuple(passing)
+                yield Passing(service, Clue("metrics", what, weight))
 
 
-def has_stayed(service: ServiceName, recorded: Observations) -> bool:
-    """Whether a surge lasted to the end of a recording, longer than the rise that is no evidence either way."""
-    series = _traffic(recorded, service)
-    rise = rise_of(series) if series is not None else None
-    if rise is None or rise.factor < _CROWD:
-        return False
-    return recorded.window.end.timestamp() - (rise.start + rise.seconds) > _MINUTES_SECONDS
-
-
-def jobs_that_pass(
-    found: tuple[Deviation, ...], graph: CallGraph, metrics: Iterable[MetricSeries]
-) -> tuple[Passing, ...]:
-    """Return the services whose connections were taken at once, by none of their known callers.
+@shared_lead_rule
+def passing_job(reading: Reading) -> Iterator[Passing]:
+    """A service whose connections were taken at once, by none of its known callers.
 
     By Little's law (L = lambda W) connections in use follow the request rate and the duration of each request. What
     neither explains, and no caller holds, is held by others. A caller whose pool is not measured may hold them.
     """
-    passing: list[Passing] = []
-    ongoing = tuple(d for d in found if d.harmful_now)
+    found, ongoing, graph, metrics = reading.found, reading.harmful, reading.graph, reading.observations.metrics
     held = {d.series.service for d in ongoing if d.meaning.resource == "pool"}
     measured = {series.service for series in metrics if not _CONNECTIONS.isdisjoint(words_in(series.metric))}
     slow = {d.series.service for d in ongoing if d.meaning.kind in ("latency", "io")}
@@ -103,7 +91,7 @@ def jobs_that_pass(
             continue
         callers = graph.callers.get(service, frozenset())
         explained = slow & {service, *graph.dependencies(service)} or callers & held
-        if not callers or not callers <= measured or explained or traffic_factor(service, found) > _MORE:
+        if not callers or not callers <= measured or explained or traffic_factor(service, found) > GROWN:
             continue
         rise = rise_of(deviation.series)
         weight = min(_MOST, suddenness(rise.seconds)) if rise is not None else 0.0
@@ -112,8 +100,7 @@ def jobs_that_pass(
                 f"Connections to {service} were used up within {rise.seconds / 60:.1f} min, but not by its callers. A "
                 "job probably holds them and will release them when it ends."
             )
-            passing.append(Passing(service, Clue("metrics", what, weight)))
-    return tuple(passing)
+            yield Passing(service, Clue("metrics", what, weight))
 
 
 def suddenness(rise_seconds: float) -> float:

@@ -178,7 +178,7 @@ def test_an_export_that_was_announced_is_no_theft() -> None:
 
 @pytest.mark.parametrize(
     "said",
-    ["process xm-worker is not in the image, started under svc-orders", "outbound connection to 192.0.2.44:3333"],
+    ["Executing binary not part of base image | proc_exe=/tmp/kd", "outbound connection to 192.0.2.44:3333"],
 )
 def test_a_foreign_process_explains_busy_processors(said: str) -> None:
     busy = [

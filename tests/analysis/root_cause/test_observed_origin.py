@@ -38,8 +38,8 @@ def test_blames_the_deepest_service_that_explains_its_callers() -> None:
     assert origin is not None
     assert origin.harm == "latency"
     assert origin.found.suspects[0].node == DB
-    assert origin.clues[DB].weight > 1 > 0 > origin.clues[API].weight
-    assert origin.clues[OTHER].weight < 0
+    assert origin.clues[DB].strength > 0.4 > 0 > origin.clues[API].strength
+    assert origin.clues[OTHER].strength < 0
     assert "rose from 10 ms to 2" in origin.clues[DB].what
 
 

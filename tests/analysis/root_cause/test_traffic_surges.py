@@ -8,15 +8,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.analysis.anomalies.deviations import deviations_in
 from incident_commander.analysis.call_graph import call_graph
 from incident_commander.analysis.clues import Passing
 from incident_commander.analysis.root_cause.entry_points import behind, edges
 from incident_commander.analysis.root_cause.leads import leads_in
+from incident_commander.analysis.root_cause.reading import Reading
 from incident_commander.analysis.root_cause.traffic_surges import (
-    crowds_that_pass,
-    has_stayed,
-    jobs_that_pass,
+    passing_crowd,
+    passing_job,
     rise_of,
     suddenness,
 )
@@ -49,13 +48,11 @@ def crowd(minutes: float, others: float = 1.0) -> list[MetricSeries]:
 
 
 def passing(observations: Observations) -> dict[ServiceName, float]:
-    found = deviations_in(observations.metrics, observations.window.end.timestamp())
-    graph = call_graph(observations)
-    return by_service(crowds_that_pass(observations, found, graph, attacked=False))
+    return by_service(tuple(passing_crowd(Reading(observations))))
 
 
 def by_service(several: tuple[Passing, ...]) -> dict[ServiceName, float]:
-    return {each.service: each.clue.weight for each in several}
+    return {each.service: each.clue.strength for each in several}
 
 
 @pytest.mark.parametrize(("minutes", "leaves"), [(2.0, True), (3.0, True), (8.0, False), (12.0, False)])
@@ -75,8 +72,8 @@ def test_calls_repeated_within_are_no_crowd() -> None:
 
 
 def test_an_attack_is_no_crowd() -> None:
-    observations = observe(crowd(2.0))
-    assert crowds_that_pass(observations, (), call_graph(observations), attacked=True) == ()
+    strangers = series("edge", "new_source_ratio", "ratio", ramp(0.05, 12.0, 8, 4))
+    assert passing(observe([*crowd(2.0), strangers])) == {}
 
 
 def test_nothing_is_said_of_series_that_are_too_short_empty_or_constant() -> None:
@@ -103,8 +100,7 @@ def sessions(minutes: float, *more: MetricSeries) -> Observations:
 
 
 def jobs(observations: Observations) -> dict[ServiceName, float]:
-    found = deviations_in(observations.metrics, observations.window.end.timestamp())
-    return by_service(jobs_that_pass(found, call_graph(observations), observations.metrics))
+    return by_service(tuple(passing_job(Reading(observations))))
 
 
 CALM_POOL = series("orders", "connection_pool_utilization", "percent", level(30, N, 7))
@@ -140,16 +136,15 @@ def test_without_anything_that_tells_who_calls_whom_nothing_is_an_edge() -> None
     assert edges(blind, call_graph(blind)) == ()
 
 
-@pytest.mark.parametrize(("since", "stayed"), [(340, True), (385, False)])
-def test_a_crowd_that_a_recording_shows_to_have_stayed_did_not_pass(since: int, stayed: bool) -> None:
+@pytest.mark.parametrize(("since", "stayed"), [(320, True), (385, False)])
+def test_a_crowd_that_has_stayed_for_minutes_is_not_expected_to_pass(since: int, stayed: bool) -> None:
     search, usual = ServiceName("search"), level(60.0, N, 3, spread=0.01)
     metrics = [
         series("search", TRAFFIC, "per_second", ramp(40.0, 2.5, 8, 1, since)),
         series("orders", TRAFFIC, "per_second", usual),
+        series("edge", TRAFFIC, "per_second", ramp(100.0, 1.6, 8, 2, since)),
     ]
-    assert has_stayed(search, observe(metrics)) is stayed
-    assert not has_stayed(ServiceName("orders"), observe(metrics))
-    assert not has_stayed(ServiceName("edge"), observe(metrics))
+    assert (search not in passing(observe(metrics))) is stayed
 
 
 def test_a_pool_with_room_to_spare_does_not_make_an_outage_a_passing_job():

@@ -1,0 +1,90 @@
+"""Fits the weights of the evidence rules to incidents with known causes.
+
+The model is the one that ranks causes: a softmax over the rows of an incident. The fit maximises the probability of the
+right service and of the right cause, with a Gaussian prior around the starting weights, by projected gradient steps.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
+from ..root_cause.ranking import Row
+from ..weights import Weights
+
+PULL = 0.02
+"""The loss for moving one weight by its own size, in nats per example."""
+_MOST_FACTOR = 3.0
+_STEPS, _FIRST_STEP = 300, 0.05
+
+
+@dataclass(frozen=True, slots=True)
+class Example:
+    """The rows of one diagnosis and its true cause.
+
+    Attributes:
+        service: None if nothing was wrong. `also_right`: other services that count as right.
+        kinds: The kinds of fault that count as right; empty: any.
+        weight: How much it counts, relative to the other examples.
+    """
+
+    rows: Sequence[Row]
+    service: ServiceName | None
+    kinds: Collection[FaultKind] = ()
+    weight: float = 1.0
+    also_right: Collection[ServiceName] = ()
+
+    def right_rows(self) -> tuple[list[bool], list[bool]]:
+        """Which rows have the right service, and which the right cause. If none has, the vaguer answer is right."""
+        there = [row.service is not None and row.service in (self.service, *self.also_right) for row in self.rows]
+        if not any(there):
+            there = [row.service is None for row in self.rows]
+        for kinds in (self.kinds, ("unknown",) if self.kinds else ()):
+            if any(exact := [right and row.fault in kinds for right, row in zip(there, self.rows, strict=True)]):
+                return there, exact
+        return there, there
+
+
+def fit_weights(
+    examples: Sequence[Example],
+    start: Weights,
+    pull: float = PULL,
+    rules: Collection[str] | None = None,
+    bounds: Mapping[str, tuple[float, float]] | None = None,
+) -> dict[str, float]:
+    """Return the weights that fit the examples best while staying near `start`. The same input gives the same result.
+
+    Args:
+        rules: The rules whose weights may move; None: all.
+        bounds: The lowest and highest weight by rule; by default from 0 to three times its starting weight.
+    """
+    if not examples:
+        return dict(start)
+    names = list(start)
+    first = np.array([start[name] for name in names])
+    limits = np.sort([(bounds or {}).get(name, (0.0, _MOST_FACTOR * start[name])) for name in names])
+    # Weights move in units of their own size, but small ones are not held tighter than a weight of 1.
+    scale = np.maximum(np.abs(first), 1.0) * [rules is None or name in rules for name in names]
+    rows = [row for example in examples for row in example.rows]
+    strengths = np.array([[row.strengths.get(name, 0.0) for name in names] for row in rows])
+    fixed = np.array([row.fixed for row in rows])
+    owner = np.repeat(np.arange(len(examples)), [len(example.rows) for example in examples])
+    starts = np.flatnonzero(np.diff(owner, prepend=-1))
+    share = np.array([example.weight for example in examples])[owner] / sum(example.weight for example in examples)
+    targets = [np.concatenate(each) for each in zip(*(example.right_rows() for example in examples), strict=True)]
+
+    def softmax(scores: np.ndarray) -> np.ndarray:
+        odds = np.exp(scores - np.maximum.reduceat(scores, starts)[owner])
+        return np.asarray(odds / np.add.reduceat(odds, starts)[owner])
+
+    weights, velocity = first.copy(), np.zeros(len(names))
+    for step in range(_STEPS):
+        scores = strengths @ weights + fixed
+        error = softmax(scores) - np.mean([softmax(np.where(right, scores, -np.inf)) for right in targets], axis=0)
+        gradient = scale * (strengths.T @ (share * error)) + 2 * pull * (weights - first) / np.maximum(scale, 1.0)
+        velocity = 0.9 * velocity + gradient / (1.0 + 2 * pull)
+        moved = weights - _FIRST_STEP * (1.0 - step / _STEPS) * scale * velocity
+        weights = np.where(scale > 0, np.clip(moved, limits[:, 0], limits[:, 1]), first)
+    return dict(zip(names, weights.tolist(), strict=True))

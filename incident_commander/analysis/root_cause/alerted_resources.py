@@ -1,0 +1,93 @@
+"""Proposes the resources that an alert is about, that are used up, or that any metric of a suspect shows to be."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
+from ...domain.texts.wording import metric_of
+from ..anomalies.deviations import clean
+from ..anomalies.metric_kinds import meaning_of, words_in
+from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead
+from ..weights import fault_named
+from ..words import amount, sentence
+from .alerts import ReadAlert
+from .reading import Reading
+from .registry import lead_rule, shared_lead_rule
+from .resources import FAULT_OF_RESOURCE, jumped
+
+_OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
+    ("overload", "memory_leak", "connection_pool_exhaustion", "service_down")
+)
+"""An alert of these kinds is as often the effect of another fault as it is the cause."""
+_USED_UP = 0.88
+"""The share of its capacity from which a resource counts as used up."""
+_GREW = 3.0
+"""The factor by which a discovered metric must rise to suggest a kind of fault."""
+
+
+@shared_lead_rule
+def alert_on_resource(reading: Reading) -> Iterator[Lead]:
+    """The alert's own subject, such as a disk, a certificate or a lock. For a queue, the fault is at its consumers."""
+    for each in {(a.alert.service, a.fault): a for a in reversed(reading.alerts)}.values():
+        service = each.alert.service
+        if service is None or each.fault == "unknown" or not _is_borne_out(each, service, reading):
+            continue
+        onset = each.onset or each.alert.fired_at.timestamp()
+        strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else STRONG if each.is_beyond is None else DECISIVE
+        subjects = each.fault == "queue_backlog" and reading.consumers(service)
+        for subject in subjects or (service,):
+            clue = Clue("alerts", each.sentence, strength / len(subjects or (service,)) ** 0.5, onset)
+            yield Lead(subject, each.fault, onset, (clue,), strength)
+
+
+def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: Reading) -> bool:
+    """Whether the metrics do not contradict the alert: its resource is back to normal, or a disk gauge only jumped."""
+    moved = [d for d in reading.harmful if d.series.service == service]
+    moved = [d for d in moved if FAULT_OF_RESOURCE.get(d.meaning.resource) == alert.fault]
+    if alert.fault in ("disk_full", "memory_leak") and not reading.symptomatic and any(map(jumped, moved)):
+        return False
+    if alert.is_beyond is not None:
+        return alert.is_beyond
+    measured = {meaning_of(each.metric, each.unit).resource for each in reading.series.get(service, ())}
+    return bool(moved) or all(FAULT_OF_RESOURCE.get(resource) != alert.fault for resource in measured)
+
+
+@shared_lead_rule
+def growing_queue(reading: Reading) -> Iterator[Lead]:
+    """A queue that fills is a fault of its consumers, unless it is fed more than usual."""
+    for d in {d.series.service: d for d in reversed(reading.bad) if d.meaning.resource == "queue"}.values():
+        for consumer in reading.consumers(d.series.service):
+            clues = [Clue("metrics", f"{sentence(d)} Its messages are for {consumer}.", STRONG * d.score, d.onset)]
+            idle = [s for s in reading.shifts if s.series.service == consumer and s.factor < 1 / _GREW]
+            idle = [s for s in idle if s.series.unit == "per_second"]
+            clues += [Clue("metrics", shift.sentence, SUPPORTING) for shift in idle[:1]]
+            yield Lead(consumer, "queue_backlog", d.onset, tuple(clues), 0.0)
+
+
+@lead_rule
+def always_full(reading: Reading) -> Iterator[Lead]:
+    """A resource of an alerting service that is nearly used up throughout. Caches and heaps fill memory by design."""
+    moved = {d.series for d in reading.harmful}
+    for series in (each for service in reading.alerting for each in reading.series.get(service, ())):
+        meaning, (times, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
+        if series in moved or meaning.kind != "saturation" or meaning.resource in ("memory", "none") or values.size < 3:
+            continue
+        capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
+        if capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level:
+            what = f"{metric_of(series.metric, series.service)} has been near {amount(level, series.unit)}"
+            clue = Clue("metrics", f"{what} for the whole period.", STRONG)
+            yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)
+
+
+@shared_lead_rule
+def telling_metric(reading: Reading) -> Iterator[Lead]:
+    """A discovered metric that rose at the onset, and whose name says what is wrong."""
+    found: dict[tuple[ServiceName, FaultKind], list[Clue]] = {}
+    for shift in reading.shifts:
+        if shift.factor >= _GREW and (fault := fault_named("metrics", " ".join(words_in(shift.series.metric)))):
+            found.setdefault((shift.series.service, fault), []).append(Clue("metrics", shift.sentence, STRONG))
+    for (service, fault), (first, *more) in found.items():
+        yield Lead(service, fault, reading.onset, (first, *(replace(c, strength=SLIGHT) for c in more[:1])), 0.0)

@@ -1,0 +1,78 @@
+"""Reads each firing alert: what kind of problem it reports, and when its own signal began to move."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from ...domain.findings import FaultKind
+from ...domain.telemetry import AlertSignal, FloatArray
+from ..anomalies.deviations import clean, deviation_of_each
+from ..anomalies.metric_kinds import words_in
+from ..weights import fault_named
+from ..words import amount, quoted
+
+_LONG_SECONDS = 240.0
+"""A signal that was beyond its threshold from its first sample, and this long before the alert, is steady."""
+_MOST_READ = 300
+
+
+@dataclass(frozen=True, slots=True)
+class ReadAlert:
+    """A firing alert and what it shows.
+
+    Attributes:
+        fault: The kind of fault that it reports; `unknown` if it reports a symptom, such as errors or latency.
+        onset: When its signal began to move, seconds since the epoch; None if it did not, or was not read.
+        is_beyond: Whether its signal is beyond the threshold now; None if either is unknown.
+        is_steady: Whether its signal has been beyond the threshold, without moving, for as long as there is data.
+        sentence: What it reports, with the values of its signal.
+    """
+
+    alert: AlertSignal
+    fault: FaultKind
+    onset: float | None
+    is_beyond: bool | None
+    is_steady: bool
+    sentence: str
+
+
+def read_alert(alert: AlertSignal, data_begins: float) -> ReadAlert:
+    """Read an alert. `data_begins` is the time of the earliest sample of any metric, in seconds since the epoch."""
+    fault, subject = _reported(alert), f"The alert {quoted(alert.name, 80)}" if alert.name else "An alert"
+    fired = f"{subject} fired at {alert.fired_at:%H:%M} UTC"
+    series = alert.series
+    times, values = clean(series.timestamps, series.values) if series else (np.empty(0), np.empty(0))
+    if series is None or not values.size:
+        return ReadAlert(
+            alert, fault, None, None, False, f"{fired}: {quoted(alert.text, 160)}." if alert.text else f"{fired}."
+        )
+    (moved,) = deviation_of_each((series,))
+    onset = moved.onset if moved is not None and moved.ongoing else None
+    beyond = _beyond(alert, values)
+    if onset is None and beyond is not None and beyond[-1]:
+        # The last crossing; a series such as an error ratio may not exist before it.
+        crossed = float(times[np.flatnonzero(~beyond)[-1] + 1]) if not beyond.all() else float(times[0])
+        onset = crossed if crossed > data_begins + max(series.reach, _LONG_SECONDS / 2) else None
+    is_beyond = None if beyond is None else bool(beyond[-1])
+    is_steady = bool(is_beyond) and onset is None and times[0] < alert.fired_at.timestamp() - _LONG_SECONDS
+    limit = "" if alert.threshold is None else f", and its threshold is {amount(alert.threshold, series.unit)}"
+    said = f"{fired}. Its value is {amount(float(values[-1]), series.unit)}{limit}."
+    return ReadAlert(alert, fault, onset, is_beyond, is_steady, said)
+
+
+def _beyond(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
+    if alert.threshold is None or alert.direction is None:
+        return None
+    return values >= alert.threshold if alert.direction == "above" else values <= alert.threshold
+
+
+def _reported(alert: AlertSignal) -> FaultKind:
+    """The kind by the alert's name; else by the metrics of its rule; else by its text, which says many other things."""
+    own = set(words_in(alert.service or ""))
+    for text in (alert.name, " ".join(alert.metrics), alert.text.replace(alert.service or "\0", "")):
+        words = words_in(text[:_MOST_READ])
+        # In `CacheServiceDown` of cache-service, `cache` is a name and not the resource.
+        named = len(own) > 1 and own <= set(words)
+        if fault := fault_named("alerts", " ".join(word for word in words if not (named and word in own))):
+            return fault
+    return "unknown"

@@ -1,0 +1,162 @@
+"""Applies every rule to every candidate. This is the costly half of a diagnosis, and independent of the weights."""
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind, Impact
+from ...domain.telemetry import Observations
+from ..changes.review import Review, review_changes
+from ..changes.suspicion import Trouble, text_said
+from ..clues import Clue
+from ..weights import Weights, prior_weights
+from . import rules
+from .candidates import Candidate
+from .reading import Reading
+from .registry import CANDIDATE_RULES, FOR_ALL_AGENTS
+from .remedies import settings_only
+from .resources import SIMULTANEOUS_SECONDS, harm_now
+from .weighing import CauseContext
+
+_CLAIMED, _BORNE_OUT = 0.5, 0.8
+"""The impact that an alert alone stands for, and an alert whose service depends on one with a clear fault."""
+_LOOKED_INTO = 8
+"""Number of likely origins whose changes are reviewed."""
+_LEAST = 0.02
+"""Weaker clues are left out."""
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One possible answer: a cause, or no cause if `service` is None. `strengths` are by rule; `fixed` is in nats."""
+
+    service: ServiceName | None
+    fault: FaultKind
+    strengths: Mapping[str, float]
+    fixed: float = 0.0
+
+    def score(self, weights: Weights) -> float:
+        """Its log-odds in nats, up to a constant that all rows of an incident share."""
+        return self.fixed + sum(weights[name] * strength for name, strength in self.strengths.items())
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """A cause with its clues, as (rule, clue). `is_guess`: only words in log lines suggest its kind."""
+
+    service: ServiceName
+    fault: FaultKind
+    onset: float
+    clues: tuple[tuple[str, Clue], ...]
+    is_guess: bool
+
+    @property
+    def row(self) -> Row:
+        """Its clues, summed by rule."""
+        strengths: Counter[str] = Counter()
+        for name, clue in self.clues:
+            strengths.update({name: clue.strength})
+        return Row(self.service, self.fault, dict(strengths))
+
+
+@dataclass(frozen=True, slots=True)
+class Gathered:
+    """All evidence of one incident.
+
+    Attributes:
+        rows: One for each suspect, in their order, and then those that stand for no cause.
+        harm: Whether anything is affected now, in [0, 1].
+    """
+
+    context: CauseContext
+    suspects: tuple[Suspect, ...]
+    rows: tuple[Row, ...]
+    harm: float
+
+
+def gather(
+    observations: Observations, alerting: Mapping[ServiceName, datetime], impact: Impact | None = None
+) -> Gathered:
+    """Find the candidates and their clues at the end of the observed window. Never raises for missing signals.
+
+    Args:
+        alerting: When the alerts of each service began to fire.
+        impact: The measured customer impact, if known; otherwise latency and errors count as impact.
+    """
+    context = CauseContext(Reading(observations, alerting))
+    if observations.changes:
+        context.reviews = _reviews(context)
+    suspects = _suspects(context)
+    harm = _harm(context, impact)
+    rows = [suspect.row for suspect in suspects]
+    # Lasting and passing problems look alike, so a cause that may end by itself is also a way of having no cause.
+    passing = [
+        (row, context.leads.passing_at(each.service, context.reading.graph))
+        for row, each in zip(rows, suspects, strict=True)
+    ]
+    rows += [Row(None, row.fault, row.strengths, passes.clue.strength) for row, passes in passing if passes]
+    rows.append(Row(None, "unknown", {"no_cause": 1.0, "no_harm": 1.0 - max(harm, context.leads.concern)}))
+    return Gathered(context, suspects, tuple(rows), harm)
+
+
+def _suspects(context: CauseContext) -> tuple[Suspect, ...]:
+    """The candidates with their clues. If two turn out to be the same cause, the one with more evidence stays."""
+    priors = prior_weights()
+    judged = sorted((_judged(each, context) for each in context.candidates), key=lambda each: each.row.score(priors))
+    return tuple(reversed({(each.service, each.fault): each for each in judged}.values()))
+
+
+def _judged(candidate: Candidate, context: CauseContext) -> Suspect:
+    clues = [(name, clue) for name, rule in CANDIDATE_RULES.items() for clue in rule(candidate, context)]
+    for lead in {each.rule: each for each in reversed(context.leads.to(candidate.service, candidate.fault))}.values():
+        clues += [(lead.rule, clue) for clue in lead.clues]
+    priors = prior_weights()
+    # One observation counts once, with the rule that makes most of it.
+    once = {clue.what: (name, clue) for name, clue in sorted(clues, key=lambda c: abs(priors[c[0]] * c[1].strength))}
+    fault, is_guess = _kind(candidate, context)
+    kept = tuple((name, clue) for name, clue in once.values() if abs(clue.strength) >= _LEAST)
+    return Suspect(candidate.service, fault, candidate.onset, kept, is_guess)
+
+
+def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]:
+    """The kind of a candidate's fault and whether it is a guess. Logs, changes or traces name it if metrics do not."""
+    service, review = candidate.service, context.blamed(candidate.service)
+    hinted = rules.logs.hinted_fault(service, context)
+    if hinted and (candidate.fault == "unknown" or (candidate.fault == "dependency_failure" and not candidate.led)):
+        return hinted[0], not (candidate.own or review)
+    if review and candidate.fault in ("unknown", "slow_instance"):
+        return "bad_config" if review.change.kind == "config" and settings_only(review.change) else "bad_deploy", False
+    if candidate.fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
+        return "network_fault", False
+    return candidate.fault, False
+
+
+def _reviews(context: CauseContext) -> tuple[Review, ...]:
+    """Review every change as the cause at each of the services that are likeliest without regard to changes."""
+    reading, seen, priors = context.reading, context.reading.observations, prior_weights()
+    likeliest = sorted(_suspects(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
+    said, usual = text_said(seen, reading.onset - SIMULTANEOUS_SECONDS)
+    otherwise = max((lead.strength for lead in context.leads.leads if lead.rule not in FOR_ALL_AGENTS), default=0.0)
+    reviews: list[Review] = []
+    for service in list(dict.fromkeys(each.service for each in likeliest))[:_LOOKED_INTO]:
+        since = min(c.onset for c in context.candidates if c.service == service)
+        trouble = Trouble(
+            reading.symptoms, service, reading.graph, said, usual, otherwise, since, seen.window.end.timestamp()
+        )
+        reviews += review_changes(seen, trouble, reading.names)
+    return tuple(reviews)
+
+
+def _harm(context: CauseContext, impact: Impact | None) -> float:
+    """An alert that its own signal or the metrics of its service bear out is real impact; any other alert may be."""
+    reading = context.reading
+    if any(c.service in reading.alerting for c in context.seen) or any(a.onset and a.is_beyond for a in reading.alerts):
+        return 1.0
+    harm = harm_now(reading.found, impact)
+    refuted = all(each.is_steady or each.is_beyond is False for each in reading.alerts)
+    if refuted or (impact is not None and reading.alerting.keys() <= reading.series.keys()):
+        return harm
+    borne_out = any(context.clear.intersection(reading.graph.dependencies(service)) for service in reading.alerting)
+    return max(harm, context.requests.harm, _BORNE_OUT if borne_out else _CLAIMED)

@@ -1,0 +1,201 @@
+"""The observations of one incident as the rules see them. Each view is computed when a rule first asks for it."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cached_property
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
+from ...domain.texts.wording import counted
+from ..anomalies.deviations import Deviation, deviations_seen
+from ..anomalies.metric_kinds import NO_TROUBLE
+from ..anomalies.shifts import Shift, is_background, shifts_at
+from ..call_graph import CallGraph, call_graph
+from ..logs.patterns import Pattern, rising_patterns
+from ..symptoms import Symptom, symptoms_in
+from ..words import quoted
+from .affected_services import is_machine
+from .alerts import ReadAlert, read_alert
+from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
+
+ALERT_WAITS_SECONDS = 180.0
+"""How long before its alert a problem usually begins."""
+_MORE_OFTEN = 3.0
+_SATURATED = 0.8
+_VARIABLE = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+")
+
+
+@dataclass(frozen=True, slots=True)
+class Line:
+    """A failing log line or span of one service, with its other fields; `since` is in seconds since the epoch."""
+
+    service: ServiceName
+    text: str
+    since: float
+    count: int
+
+    @property
+    def sentence(self) -> str:
+        """`orders logged 12 lines like "connection refused".`"""
+        message = re.split(r"(?<=.{12}) [\w.]+=", self.text, maxsplit=1)[0]
+        return f"{self.service} logged {counted(self.count, 'line')} like {quoted(message, 160)}."
+
+
+@dataclass(frozen=True)
+class Reading:
+    """The observations, and since when the alerts of each service fire."""
+
+    observations: Observations
+    alerting: Mapping[ServiceName, datetime] = field(default_factory=dict)
+
+    @cached_property
+    def graph(self) -> CallGraph:
+        """Who calls whom."""
+        return call_graph(self.observations)
+
+    @cached_property
+    def series(self) -> dict[ServiceName, list[MetricSeries]]:
+        """The metrics of each service."""
+        found: dict[ServiceName, list[MetricSeries]] = {}
+        for each in self.observations.metrics:
+            found.setdefault(each.service, []).append(each)
+        return found
+
+    @cached_property
+    def names(self) -> frozenset[ServiceName]:
+        """Every service that is known."""
+        topology, logged = self.observations.topology, {record.service for record in self.observations.logs}
+        listed = (*(service.name for service in topology.services), *(name for call in topology.calls for name in call))
+        return frozenset((*self.series, *logged, *listed, *self.alerting))
+
+    @cached_property
+    def alerts(self) -> tuple[ReadAlert, ...]:
+        """The firing alerts, with a bare one for each alerting service of which no more is known."""
+        known = self.observations.alerts
+        bare = (AlertSignal("", s, at) for s, at in self.alerting.items() if all(a.service != s for a in known))
+        firsts = [float(each.timestamps[0]) for each in self.observations.metrics if each.timestamps.size]
+        begins = min(firsts, default=self.observations.window.start.timestamp())
+        return tuple(read_alert(alert, begins) for alert in (*known, *bare))
+
+    @cached_property
+    def found(self) -> tuple[Deviation, ...]:
+        """Every significant deviation, the most important first."""
+        return deviations_seen(self.observations)
+
+    @cached_property
+    def harmful(self) -> tuple[Deviation, ...]:
+        """The deviations that are harmful and last."""
+        return tuple(d for d in self.found if d.harmful_now)
+
+    @cached_property
+    def bad(self) -> tuple[Deviation, ...]:
+        """The harmful deviations of services, without those of machines and without background."""
+        machines = {name for name in {d.series.service for d in self.harmful} if is_machine(name, self.observations)}
+        moved: defaultdict[str, list[float]] = defaultdict(list)
+        for d in self.harmful:
+            moved[d.series.metric].append(d.excursion.latest - d.excursion.baseline)
+        measured = {metric: sum(each.metric == metric for each in self.observations.metrics) for metric in moved}
+
+        def is_shared(d: Deviation) -> bool:
+            inside = d.meaning.kind == "saturation" and own_strength(d) < _SATURATED
+            by = d.excursion.latest - d.excursion.baseline
+            return inside and is_background(by, moved[d.series.metric], measured[d.series.metric])
+
+        return tuple(d for d in self.harmful if d.series.service not in machines and not is_shared(d))
+
+    @cached_property
+    def symptomatic(self) -> dict[ServiceName, float]:
+        """How abnormal the latency, errors or availability of each affected service are, in [0, 1]."""
+        return {d.series.service: d.score for d in sorted(filter(is_symptom, self.bad), key=lambda d: d.score)}
+
+    @cached_property
+    def signal_onset(self) -> float | None:
+        """When the signal of an alert first began to move, in seconds since the epoch; None if none was seen to."""
+        return min((each.onset for each in self.alerts if each.onset is not None), default=None)
+
+    @cached_property
+    def onset(self) -> float:
+        """When the problem began: by the alerts' own signals, else by the metrics, else when the first alert fired."""
+        return self.signal_onset or began(self.observations, self.found)
+
+    @cached_property
+    def since(self) -> float:
+        """A moment shortly before the problem began. What stirred minutes before the alert may be another problem."""
+        before = self.onset - SIMULTANEOUS_SECONDS
+        if self.signal_onset is not None or not self.alerting:
+            return before
+        waited = min(self.alerting.values()).timestamp() - ALERT_WAITS_SECONDS
+        return max(before, waited) if self.bad else min(before, waited)
+
+    @cached_property
+    def patterns(self) -> tuple[Pattern, ...]:
+        """Warnings and errors that became more frequent."""
+        return bad_patterns(self.observations, self.onset if self.bad else self.onset - ALERT_WAITS_SECONDS)
+
+    @cached_property
+    def symptoms(self) -> tuple[Symptom, ...]:
+        """What metrics, log lines and failed spans show, by kind."""
+        return symptoms_in(self.observations, tuple(d for d in self.found if d.ongoing), self.patterns)
+
+    @cached_property
+    def shifts(self) -> tuple[Shift, ...]:
+        """The discovered series that shifted at the onset, the clearest first."""
+        return shifts_at(self.observations.discovered, self.since + SIMULTANEOUS_SECONDS)
+
+    @cached_property
+    def lines(self) -> tuple[Line, ...]:
+        """Warnings, errors, events and failed spans that became more frequent; one line for each template."""
+        return tuple(_failing_lines(self.observations, self.onset - SIMULTANEOUS_SECONDS))
+
+    def consumers(self, queue: ServiceName) -> tuple[ServiceName, ...]:
+        """The workers that a queue is connected to; without any, its other neighbours that serve no requests."""
+        kind_of = self.observations.topology.kind_of
+        near = sorted(self.graph.callers.get(queue, frozenset()) | self.graph.callees.get(queue, frozenset()))
+        idle = [
+            name for name in near if kind_of(name) == "unknown" and not self.graph.callers.get(name, {queue}) - {queue}
+        ]
+        return tuple([name for name in near if kind_of(name) == "worker"] or idle) if kind_of(queue) == "queue" else ()
+
+
+def began(observations: Observations, found: tuple[Deviation, ...]) -> float:
+    """When the first problem or its first sign began, in seconds since the epoch; else when the first alert fired."""
+
+    def counts(d: Deviation) -> bool:
+        tells = d.meaning.kind in ("clients", "refusals", "denials", "identity") and d.score >= 0.5
+        return d.harmful_now and (d.meaning.kind not in NO_TROUBLE or tells)
+
+    return min((d.onset for d in found if counts(d)), default=observations.onset_hint.timestamp())
+
+
+def bad_patterns(observations: Observations, began: float) -> tuple[Pattern, ...]:
+    """Return warnings and errors that are new or more frequent since shortly before `began` (epoch seconds)."""
+    start, end = observations.window.start, observations.window.end
+    split = from_epoch(began - SIMULTANEOUS_SECONDS)
+    return tuple(pattern for pattern in rising_patterns(observations.logs, start, split, end) if pattern.bad)
+
+
+def _failing_lines(observations: Observations, since: float) -> Iterator[Line]:
+    seen: dict[tuple[ServiceName, str], tuple[str, list[float]]] = {}
+    for record in observations.logs:
+        if record.level not in ("DEBUG", "INFO") or any(
+            name in ("reason", "event_type") for name, _ in record.attributes
+        ):
+            fields = " ".join(f"{name}={value}" for name, value in record.attributes if "trace" not in name)
+            text = f"{record.message} {fields}".strip()
+            seen.setdefault((record.service, _VARIABLE.sub("#", text)), (text, []))[1].append(record.at.timestamp())
+    for span in observations.traces:
+        if span.error:
+            text = " ".join((span.name, *(value for _, value in span.attributes)))
+            seen.setdefault((span.service, _VARIABLE.sub("#", text)), (text, []))[1].append(span.start.timestamp())
+    before = max(since - observations.window.start.timestamp(), 1.0)
+    after = max(observations.window.end.timestamp() - since, 1.0)
+    for (service, _), (text, times) in seen.items():
+        recent = [at for at in times if at >= since]
+        if recent and len(recent) / after >= _MORE_OFTEN * (len(times) - len(recent)) / before:
+            yield Line(service, text, min(recent), len(recent))
+    for summary in observations.log_summaries:
+        if summary.bad and summary.count >= _MORE_OFTEN * max(1, summary.usual):
+            yield Line(summary.service, summary.template, since, summary.count)

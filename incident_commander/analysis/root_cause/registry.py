@@ -1,0 +1,41 @@
+"""The registry of evidence rules. A rule's name is that of its function, and its weight is in `evidence.toml`.
+
+A lead rule reads the observations and proposes causes. A candidate rule looks at one proposed cause and returns a clue
+for or against it. Neither knows its weight, so the same clues can be weighed in any way.
+"""
+
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
+
+from ..clues import Clue, Lead, Passing
+from .reading import Reading
+
+if TYPE_CHECKING:
+    from .candidates import Candidate
+    from .weighing import CauseContext
+
+LeadRule = Callable[[Reading], Iterable[Lead | Passing]]
+CandidateRule = Callable[["Candidate", "CauseContext"], Iterable[Clue]]
+
+LEAD_RULES: dict[str, LeadRule] = {}
+CANDIDATE_RULES: dict[str, CandidateRule] = {}
+FOR_ALL_AGENTS: set[str] = set()
+"""The lead rules that every voting agent uses. Only diagnosis uses the others."""
+
+
+def lead_rule(function: LeadRule) -> LeadRule:
+    """Register a rule that proposes causes."""
+    LEAD_RULES[function.__name__] = function
+    return function
+
+
+def shared_lead_rule(function: LeadRule) -> LeadRule:
+    """Register a rule that proposes causes to every voting agent."""
+    FOR_ALL_AGENTS.add(function.__name__)
+    return lead_rule(function)
+
+
+def rule(function: CandidateRule) -> CandidateRule:
+    """Register a rule that judges a proposed cause."""
+    CANDIDATE_RULES[function.__name__] = function
+    return function

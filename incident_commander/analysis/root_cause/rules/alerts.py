@@ -1,0 +1,70 @@
+"""Rules about whether a cause explains the alerts: it needs a path to the alerting service and a size that matters."""
+
+from collections.abc import Iterator
+
+from ....domain.base import ServiceName
+from ....domain.telemetry import from_epoch
+from ....domain.texts.wording import clock_time, date_time, listed
+from ...anomalies.metric_kinds import milliseconds
+from ...clues import Clue
+from ...words import amount
+from ..candidates import Candidate
+from ..reading import Reading
+from ..registry import rule
+from ..weighing import CauseContext
+from .topology import graph_certainty, reached_by
+
+_MATTERS = 0.05
+"""The share of an alerting service's added latency that a dependency must add itself to be able to explain it."""
+
+
+@rule
+def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service, reading = candidate.service, context.reading
+    if service in reading.alerting and all(c.service != service for c in context.seen):
+        onset = from_epoch(candidate.onset)
+        since = clock_time(onset) if onset.date() == reading.observations.window.end.date() else date_time(onset)
+        yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")
+
+
+@rule
+def only_alerting_service(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if context.reading.alerting.keys() == {candidate.service}:
+        yield Clue("alerts", f"Only {candidate.service} has an alert.")
+
+
+@rule
+def signal_did_not_move(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if all(each.is_steady and each.fault == "unknown" for each in context.reading.alerts):
+        for each in context.reading.alerts[:1]:
+            yield Clue("alerts", f"{each.sentence} The value has not changed, so the threshold may be wrong.")
+
+
+@rule
+def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    reading = context.reading
+    placed = sorted(s for s in reading.alerting if s in reading.graph.callers or s in reading.graph.callees)
+    if placed and reached_by(candidate, context).isdisjoint(reading.alerting):
+        what = f"No known dependency leads from {listed(placed[:4])}, where the alert fired, to {candidate.service}."
+        yield Clue("topology", what, graph_certainty(reading))
+
+
+@rule
+def too_small(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    reading, service = context.reading, candidate.service
+    fails = any(d.series.service == service and d.meaning.kind in ("errors", "availability") for d in reading.bad)
+    own = _added_ms(service, reading)
+    if own and not fails and not candidate.led and service not in reading.alerting:
+        added, alerting = max(((_added_ms(each, reading), each) for each in reading.alerting), default=(0.0, service))
+        if own < _MATTERS * added:
+            what = f"The latency of {service} rose by {amount(own, 'ms')}, too little to explain"
+            yield Clue(
+                "metrics", f"{what} the {amount(added, 'ms')} added in {alerting}.", 1.0 - own / (_MATTERS * added)
+            )
+
+
+def _added_ms(service: ServiceName, reading: Reading) -> float:
+    slow = (d for d in reading.bad if d.series.service == service and d.meaning.kind == "latency")
+    return max(
+        (milliseconds(d.excursion.extreme - d.excursion.baseline, d.series.unit) or 0.0 for d in slow), default=0.0
+    )

@@ -1,0 +1,56 @@
+"""Rules about the deployments, commits and settings that took effect at a service."""
+
+from collections.abc import Iterator
+
+from ...changes.review import Review
+from ...clues import Clue
+from ...words import sentence
+from ..candidates import Candidate
+from ..registry import rule
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
+from ..weighing import CauseContext
+
+_AT_ONCE_SECONDS = 180.0
+"""Errors that begin within this time of a change are likely to be its effect."""
+
+
+@rule
+def suspicious_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if review := context.blamed(candidate.service):
+        yield _reviewed(review, review.strength)
+
+
+@rule
+def harmless_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    for review in context.reviews:
+        if review.service == candidate.service and not review.blamed:
+            yield _reviewed(review, review.strength)
+
+
+@rule
+def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if review := context.blamed(candidate.service):
+        told = sentence(candidate.own) if candidate.own is not None else ""
+        yield from (Clue(step.signal, step.text, at=step.onset) for step in review.chain if step.text != told)
+
+
+@rule
+def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service, reading = candidate.service, context.reading
+    if candidate.fault != "overload" or traffic_factor(service, reading.found) > GROWN:
+        return
+    failed = [d.onset for d in reading.bad if d.series.service == service and d.meaning.kind == "errors"]
+    review = context.blamed(service)
+    if failed and review and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
+        yield Clue(
+            "changes",
+            f"Requests to {service} did not grow, and they have failed since it was changed. Failing uses CPU.",
+        )
+
+
+def _reviewed(review: Review, strength: float) -> Clue:
+    change = review.change
+    by = f" by {change.author}" if change.author else ""
+    name = change.reference if change.kind == "flag" else change.reference[:12]
+    what = f"{change.kind.capitalize()} {name}{by} at {change.at:%H:%M} UTC: {review.reason}"
+    return Clue("changes", what, strength, change.at.timestamp())

@@ -1,0 +1,125 @@
+"""Rules about what a service's own metrics show, and which of its faults explains its others."""
+
+import math
+from collections.abc import Iterator
+
+from ....domain.findings import FaultKind
+from ....domain.texts.fault_texts import cause_phrase
+from ...anomalies.metric_kinds import meaning_of
+from ...clues import Clue
+from ...words import multiple, sentence
+from ..candidates import Candidate, is_retried
+from ..registry import rule
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, is_symptom, jumped, traffic_factor
+from ..weighing import CauseContext
+
+_VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance"))
+"""Kinds that describe how a service fails rather than why, and so explain no other fault of it."""
+
+
+@rule
+def exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if candidate.own is not None and candidate.strength > 0:
+        yield Clue("metrics", sentence(candidate.own), candidate.strength, candidate.own.onset)
+
+
+@rule
+def own_symptom(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if candidate.own is not None and candidate.strength == 0:
+        yield Clue("metrics", sentence(candidate.own), candidate.own.score, candidate.own.onset)
+
+
+@rule
+def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    felt = [d for d in context.reading.bad if d.series.service == candidate.service and is_symptom(d)]
+    if felt and candidate.strength > 0 and candidate.own not in felt:
+        yield Clue(
+            "metrics",
+            f"Its requests are affected too. {sentence(felt[0])}",
+            candidate.strength * felt[0].score,
+            felt[0].onset,
+        )
+
+
+@rule
+def unaffected_interface(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    reading, service = context.reading, candidate.service
+    measured = any(meaning_of(each.metric, each.unit).kind == "latency" for each in reading.series.get(service, ()))
+    if measured and reading.symptomatic and service not in reading.symptomatic and service not in reading.alerting:
+        yield Clue("metrics", f"The latency and errors of {service} are normal.", 1.0 - candidate.led)
+
+
+@rule
+def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    inside = any(c.service == candidate.service and (c.strength or c.led) for c in context.seen)
+    if candidate.own is not None and not inside:
+        yield Clue("metrics", f"No resource of {candidate.service} is near its limit.")
+
+
+@rule
+def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    fills = candidate.fault in ("memory_leak", "disk_full") and candidate.strength > 0
+    if fills and candidate.own is not None and not context.reading.symptomatic and jumped(candidate.own):
+        yield Clue(
+            "metrics", f"The metric jumped suddenly, but the latency and errors of {candidate.service} are normal."
+        )
+
+
+@rule
+def outlying_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if clue := context.weak_signs.get("outliers", {}).get(candidate.service):
+        yield clue
+
+
+@rule
+def more_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if candidate.fault == "overload" and (grown := traffic_factor(candidate.service, context.reading.found)) > GROWN:
+        yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(grown)} times the usual rate.")
+
+
+@rule
+def retried_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service = candidate.service
+    if candidate.fault == "overload" and service not in context.sources and is_retried(service, context.reading.found):
+        yield Clue("metrics", f"Requests to {service} grew only after it became slow, so they are retries.")
+
+
+@rule
+def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service = candidate.service
+    if candidate.fault == "overload" and traffic_factor(service, context.reading.found) < GROWN:
+        for hog in (c for c in context.seen if (c.service, c.fault) == (service, "memory_leak") and c.strength):
+            if hog.onset <= candidate.onset + SIMULTANEOUS_SECONDS:
+                what = f"The memory of {service} grew without more requests, and allocating memory uses CPU."
+                yield Clue("metrics", what, min(1.0, 2.0 * hog.strength))
+
+
+@rule
+def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    for slowed in (c for c in context.seen if (c.service, c.fault) == (candidate.service, "node_failure")):
+        if (
+            candidate.fault in ("connection_pool_exhaustion", "overload")
+            and slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2
+        ):
+            yield Clue(
+                "metrics", f"{candidate.service} became slower, so requests to it are piling up.", slowed.strength
+            )
+
+
+@rule
+def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    own = context.leads.at(candidate.service, candidate.fault)
+    others = [lead for lead in context.leads.leads if lead.service == candidate.service and lead.fault not in _VAGUE]
+    best = max(others, key=lambda lead: lead.support, default=None)
+    if best is not None and best.strength > 0.5 and (own is None or own.support < best.support):
+        yield Clue(
+            "metrics",
+            f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}.",
+            best.strength,
+        )
+
+
+@rule
+def ends_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if passing := context.leads.passing_at(candidate.service, context.reading.graph):
+        yield Clue(passing.clue.signal, passing.clue.what, -math.log(1.0 - passing.probability))

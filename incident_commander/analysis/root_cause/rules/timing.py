@@ -1,0 +1,42 @@
+"""Rules about whether the time of a cause fits: it begins first, and not long before anything is felt."""
+
+from collections.abc import Iterator
+
+from ....domain.base import ServiceName
+from ...clues import Clue
+from ..candidates import Candidate
+from ..registry import rule
+from ..resources import SIMULTANEOUS_SECONDS
+from ..weighing import CauseContext
+
+_MUCH_LATER_SECONDS = 800.0
+_FAINT = 0.4
+"""A service counts as earlier only if its anomaly is at least this clear, relative to the candidate's."""
+
+
+@rule
+def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if candidate in context.older:
+        yield Clue("metrics", "This anomaly began minutes earlier, while the alerting service was still healthy.")
+
+
+@rule
+def began_first(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if (first := _first(candidate, context)) and candidate.onset - first[0] <= SIMULTANEOUS_SECONDS:
+        yield Clue("metrics", f"{candidate.service} was among the first services to show an anomaly.")
+
+
+@rule
+def began_later(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if (first := _first(candidate, context)) and (lag := candidate.onset - first[0]) > SIMULTANEOUS_SECONDS:
+        what = f"This anomaly in {candidate.service} began {lag / 60:.1f} min after the first one in {first[1]}."
+        yield Clue("metrics", what, min(1.0, lag / _MUCH_LATER_SECONDS))
+
+
+def _first(candidate: Candidate, context: CauseContext) -> tuple[float, ServiceName] | None:
+    """The earliest clear anomaly and its service; None if the candidate's time cannot be compared with another's."""
+    if candidate not in context.seen or candidate in context.older or len({c.service for c in context.seen}) < 2:
+        return None
+    clear = _FAINT * max(c.own.score if c.own else 1.0 for c in context.seen if c.service == candidate.service)
+    rivals = (c for c in context.seen if c not in context.older and (c.own is None or c.own.score >= clear))
+    return min((c.onset, c.service) for c in (candidate, *rivals))

@@ -1,0 +1,115 @@
+"""Rules about how problems spread: waiting and errors travel up the calls, and load travels down."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from ....domain.base import ServiceName
+from ....domain.texts.wording import listed
+from ...clues import SUPPORTING, Clue
+from ..caches import asked_instead
+from ..candidates import LOADS, Candidate
+from ..reading import Reading
+from ..registry import rule
+from ..weighing import CauseContext
+
+
+@rule
+def covers_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    names, share = _affected(candidate, context, reached=True)
+    if names:
+        depend = "depends" if len(names) == 1 else "depend"
+        yield Clue(
+            "topology", f"The problem also affects {listed(names[:4])}, which {depend} on {candidate.service}.", share
+        )
+
+
+@rule
+def misses_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    names, share = _affected(candidate, context, reached=False)
+    if names:
+        what = f"A fault in {candidate.service} does not explain the problems in {listed(names[:4])}."
+        yield Clue("topology", what, share * graph_certainty(context.reading))
+
+
+@rule
+def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    share, by = context.explained[candidate]
+    if candidate.own is not None and candidate.own.meaning.resource == "pool" and by not in context.reading.symptomatic:
+        # A callee that is neither slow nor failing delays nobody: the caller itself holds these connections.
+        share *= 1.0 if any(c.service == by and c.led for c in context.seen) else SUPPORTING
+    if by is not None:
+        yield Clue(
+            "topology", f"{candidate.service} depends on {by}, so a problem there could explain these symptoms.", share
+        )
+
+
+@rule
+def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service, graph = candidate.service, context.reading.graph
+    if candidate.fault == "overload" and (source := context.sources.get(service)):
+        yield Clue("metrics", f"The requests that overload {service} come from {source}, which is also overloaded.")
+    for lead in context.leads.leads:
+        below = lead.fault in ("attack_traffic", "credential_compromise") and service in graph.dependencies(
+            lead.service
+        )
+        if lead.fault == "attack_traffic" and (below or service in graph.dependents(lead.service)):
+            what, share = f"comes from the attack on {lead.service}", 1.0 if below else 0.5
+        elif lead.fault == "cache_failure" and service in asked_instead(lead.service, graph):
+            what, share = f"comes from cache misses in {lead.service}", 1.5
+        elif below:
+            what, share = f"may come from calls made with the stolen credentials of {lead.service}", 1.0
+        else:
+            continue
+        yield Clue("topology", f"The load on {service} {what}.", share * lead.strength)
+
+
+@rule
+def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if clue := context.origin.get(candidate.service):
+        # If a service has neither latency nor errors to read, its problem seems to begin in its callers.
+        called = context.reading.graph.callees.get(candidate.service, frozenset())
+        unread = any(c.service in called and c.service not in context.origin for c in context.candidates)
+        # Load shows at the service that receives it, below the one that it comes through.
+        if not (unread if clue.strength > 0 else candidate.fault in LOADS):
+            yield unless_queued(clue, clue.strength > 0, candidate, context)
+
+
+def unless_queued(clue: Clue, supports: bool, candidate: Candidate, context: CauseContext) -> Clue:
+    """Discount where requests lose time: behind a slow callee they wait in its caller's pool (Little's law)."""
+    graph = context.reading.graph
+    waiting = (candidate.service,) if supports else graph.callers.get(candidate.service, ())
+    slow = {d.series.service for d in context.reading.harmful if d.meaning.kind == "latency"}
+    pools = (c for c in context.seen if c.service in waiting and c.own is not None and c.own.meaning.resource == "pool")
+    shares = (
+        context.explained[c][0] * c.strength
+        for c in pools
+        if context.explained[c][1] in slow & graph.callees.get(c.service, frozenset())
+    )
+    return replace(clue, strength=clue.strength * (1.0 - max(shares, default=0.0)))
+
+
+def reached_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
+    """The services that a cause can affect: its own, those that it loads, and all that depend on these."""
+    service, reading, graph = candidate.service, context.reading, context.reading.graph
+    loaded = {service, *(other for other, source in context.sources.items() if source == service)}
+    loaded |= {queue for queue in graph.callees.get(service, ()) if service in reading.consumers(queue)}
+    if candidate.fault in ("attack_traffic", "credential_compromise") or (candidate.fault in LOADS and candidate.led):
+        loaded |= set(graph.dependencies(service))
+    elif reading.observations.topology.kind_of(service) == "cache":
+        loaded |= asked_instead(service, graph)
+    return loaded.union(*map(graph.dependents, loaded))
+
+
+def graph_certainty(reading: Reading) -> float:
+    """How far a missing dependency counts: a call graph that is read from traces and logs is never complete."""
+    return 1.0 if reading.observations.topology.calls else SUPPORTING
+
+
+def _affected(candidate: Candidate, context: CauseContext, *, reached: bool) -> tuple[list[ServiceName], float]:
+    """The other services with symptoms that a cause can or cannot reach, worst first, and their share of all."""
+    others = {name: score for name, score in context.reading.symptomatic.items() if name != candidate.service}
+    within = reached_by(candidate, context)
+    names = sorted(
+        (n for n in others if context.reading.graph.callees and (n in within) == reached), key=lambda n: (-others[n], n)
+    )
+    return names, sum(others[name] for name in names) / max(1.0, sum(others.values()))

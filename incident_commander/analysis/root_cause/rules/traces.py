@@ -1,0 +1,57 @@
+"""Rules about where requests lose time, end early or fail."""
+
+from collections.abc import Iterator
+
+from ...clues import SLIGHT, Clue
+from ..candidates import Candidate
+from ..registry import rule
+from ..weighing import CauseContext
+from .topology import unless_queued
+
+_MUCH, _LITTLE = 0.3, 0.1
+"""The shares of the added latency from which a service is suspected, and below which it is cleared."""
+
+
+@rule
+def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if (share := min(1.0, context.requests.added.get(candidate.service, 0.0))) >= _MUCH:
+        yield unless_queued(_added(candidate, context, share * _news(candidate, context)), True, candidate, context)
+
+
+@rule
+def no_added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    service, requests = candidate.service, context.requests
+    # A failing cache answers quickly: the time is lost in the stores behind it.
+    if service in requests.traced and requests.added.get(service, 0.0) < _LITTLE and candidate.fault != "cache_failure":
+        yield unless_queued(_added(candidate, context, 1.0), False, candidate, context)
+
+
+@rule
+def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if cut := context.requests.cut.get(candidate.service):
+        step = f"{cut.step.name!r} in {cut.step.service}"
+        what = (
+            f"{cut.operation.name!r} in {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual."
+        )
+        yield Clue("traces", what, cut.clearness * _news(candidate, context))
+
+
+@rule
+def first_error(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    share = context.requests.failing.get(candidate.service, 0.0)
+    if share >= 0.5 or (context.requests.failing and not share and candidate.fault != "cache_failure"):
+        what = f"{share:.0%} of the failed requests had their first error in {candidate.service}."
+        yield unless_queued(Clue("traces", what, 1.0 if share else -0.5), bool(share), candidate, context)
+
+
+def _added(candidate: Candidate, context: CauseContext, strength: float) -> Clue:
+    requests, service = context.requests, candidate.service
+    share = min(1.0, requests.added.get(service, 0.0))
+    what = f"{share:.0%} of the added latency arises in {service} or on the network path to it."
+    # A stall is far rarer by chance than a higher mean.
+    return Clue("traces", what, strength * (requests.slower + requests.stalled / 2) * bool(requests.slower))
+
+
+def _news(candidate: Candidate, context: CauseContext) -> float:
+    """An exhausted resource always slows requests, so traces then add little evidence."""
+    return max(SLIGHT, 1.0 - max(c.strength for c in context.candidates if c.service == candidate.service))

@@ -1,0 +1,91 @@
+"""Loads `evidence.toml`, which holds the weight of every evidence rule and the phrases that the rules look for."""
+
+import re
+import tomllib
+from collections.abc import Mapping
+from functools import cache
+from pathlib import Path
+from typing import Self
+
+from pydantic import Field, model_validator
+
+from ..domain.base import Value
+from ..domain.findings import FaultKind
+
+FILE = Path(__file__).with_name("evidence.toml")
+Weights = Mapping[str, float]
+"""By rule, the log-likelihood ratio in nats of its evidence at full strength."""
+_Phrases = tuple[re.Pattern[str], ...]
+
+
+class _Rule(Value):
+    about: str = Field(min_length=1)
+    prior: float
+    weight: float
+
+    @model_validator(mode="after")
+    def _keeps_its_sign(self) -> Self:
+        if not self.prior or self.prior * self.weight < 0:
+            raise ValueError(f"the weight {self.weight} must have the sign of its prior {self.prior}, which is not 0")
+        return self
+
+
+class _Tables(Value):
+    stated: dict[FaultKind, _Phrases]
+    hints: dict[FaultKind, _Phrases]
+    alerts: dict[FaultKind, _Phrases]
+    metrics: dict[FaultKind, _Phrases]
+    lines: dict[str, _Phrases]
+
+
+class _File(Value):
+    rules: dict[str, _Rule]
+    phrases: _Tables
+
+
+def shipped_weights() -> dict[str, float]:
+    """The weights that were fitted on all labelled sets."""
+    return {name: rule.weight for name, rule in _loaded().rules.items()}
+
+
+def prior_weights() -> dict[str, float]:
+    """The weights that were set by judgement. Every fit starts from them and is pulled towards them."""
+    return {name: rule.prior for name, rule in _loaded().rules.items()}
+
+
+def rule_description(name: str) -> str:
+    """What a rule looks for, in one sentence."""
+    return _loaded().rules[name].about
+
+
+def write_weights(weights: Weights) -> None:
+    """Replace the shipped weights in the file, and leave the rest of it as it is."""
+    text = FILE.read_text(encoding="utf-8")
+    for name, weight in weights.items():
+        text = re.sub(rf"(?m)^({re.escape(name)} = .*? weight = )[-\d.]+", rf"\g<1>{round(weight, 2)}", text)
+    _File.model_validate(tomllib.loads(text))
+    FILE.write_text(text, encoding="utf-8")
+    _loaded.cache_clear()
+
+
+def says(topic: str, text: str) -> bool:
+    """Whether a text has one of the phrases of a topic in `[phrases.lines]`."""
+    return _joined("lines")[topic].search(text.lower()) is not None
+
+
+def fault_named(table: str, text: str) -> FaultKind | None:
+    """The first kind of fault in a table of phrases that has a phrase in the text."""
+    lower = text.lower()
+    kinds: Mapping[FaultKind, _Phrases] = getattr(_loaded().phrases, table)
+    return next((fault for fault in kinds if _joined(table)[fault].search(lower)), None)
+
+
+@cache
+def _joined(table: str) -> dict[str, re.Pattern[str]]:
+    listed: Mapping[str, _Phrases] = getattr(_loaded().phrases, table)
+    return {name: re.compile("|".join(each.pattern for each in phrases)) for name, phrases in listed.items()}
+
+
+@cache
+def _loaded() -> _File:
+    return _File.model_validate(tomllib.loads(FILE.read_text(encoding="utf-8")))

@@ -1,0 +1,53 @@
+"""Chooses the moment at which a recorded incident is diagnosed, since a recording may go on after the problem ended."""
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+from ...analysis.anomalies.deviations import deviation_of_each
+from ...domain.telemetry import MetricSeries, Observations, Window
+from .folder import CaseFolder
+
+_LATER = timedelta(minutes=5)
+"""What had only just begun when the alert fired is clearly visible by then."""
+_AS_CLEAR = 0.7
+"""A later moment is preferred if its anomalies add up to this share of those of the clearest moment."""
+
+
+def at_one_moment(case: CaseFolder) -> Observations:
+    """Return what a live incident would have read at one moment.
+
+    An exported case states its moment. Of any other, it is the latest of these at which the problem is still clear: the
+    end of the recording, five minutes after the alert, and the alert.
+    """
+    seen = case.observations
+    if case.diagnosed_at is not None:
+        return seen
+    return clearest(seen, case.alert.fired_at)
+
+
+def clearest(seen: Observations, fired_at: datetime) -> Observations:
+    """Return the observations up to the latest moment at which the problem is still clear."""
+    earliest, end = seen.window.start + _LATER, seen.window.end
+    moments = sorted({min(end, max(earliest, each)) for each in (fired_at + _LATER, fired_at)} - {end}, reverse=True)
+    if not moments or not seen.metrics:
+        return seen
+    cuts = [seen, *(_until(seen, moment) for moment in moments)]
+    clearness = [sum(d.score for d in deviation_of_each(cut.metrics) if d and d.harmful_now) for cut in cuts]
+    return next(cut for cut, clear in zip(cuts, clearness, strict=True) if clear >= _AS_CLEAR * max(clearness))
+
+
+def _until(seen: Observations, moment: datetime) -> Observations:
+    def cut(series: MetricSeries) -> MetricSeries:
+        kept = slice(int(series.timestamps.searchsorted(moment.timestamp(), side="right")))
+        return replace(series, timestamps=series.timestamps[kept], values=series.values[kept])
+
+    return replace(
+        seen,
+        window=Window(start=seen.window.start, end=moment + timedelta(seconds=1)),
+        metrics=tuple(map(cut, seen.metrics)),
+        instances=tuple(map(cut, seen.instances)),
+        discovered=tuple(map(cut, seen.discovered)),
+        alerts=tuple(replace(each, series=each.series and cut(each.series)) for each in seen.alerts),
+        logs=tuple(record for record in seen.logs if record.at <= moment),
+        traces=tuple(span for span in seen.traces if span.start <= moment),
+    )
