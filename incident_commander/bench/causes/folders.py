@@ -6,6 +6,7 @@ import tarfile
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import get_args
 
 from pydantic import AliasChoices, BaseModel, Field, TypeAdapter
 
@@ -20,6 +21,7 @@ TRUTH = "ground_truth.json"
 ARCHIVE = "cases.tar.xz"
 MOST_UNPACKED_BYTES = 4 * 2**30
 """Twenty times the largest public set. A larger archive is refused before it fills the temporary folder."""
+_KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 
 
 class _Truth(BaseModel):
@@ -27,7 +29,7 @@ class _Truth(BaseModel):
 
     service: ServiceName | None = Field(validation_alias=AliasChoices("service", "first_failing_service"))
     also_right: tuple[ServiceName, ...] = ()
-    kinds: tuple[FaultKind, ...] = ()
+    kinds: tuple[str, ...] = ()
     group: str | None = None
     root_cause_commit: str | None = None
 
@@ -62,8 +64,9 @@ def folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
             impact=impact,
             service=truth.service,
             also_right=tuple(sorted({*truth.also_right, *deployed_to})),
-            kinds=truth.kinds,
+            kinds=tuple(_KINDS[kind] for kind in truth.kinds if kind in _KINDS),
             group=truth.group or "",
+            other_kinds=tuple(kind for kind in truth.kinds if kind not in _KINDS),
         )
 
 

@@ -18,6 +18,7 @@ class LabelledCase:
         service: Where the fault was; None if nothing was wrong. `also_right`: other services that count as right.
         kinds: The kinds of fault that count as right; empty if the kind is not labelled.
         group: The family of the fault within its set; may be empty.
+        other_kinds: Labelled kinds that a diagnosis has no word for. A case with only these never gets its kind right.
     """
 
     set: str
@@ -29,6 +30,7 @@ class LabelledCase:
     also_right: tuple[ServiceName, ...] = ()
     kinds: tuple[FaultKind, ...] = ()
     group: str = ""
+    other_kinds: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

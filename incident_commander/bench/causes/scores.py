@@ -26,14 +26,15 @@ class Label:
     group: str
     service: ServiceName | None
     right: frozenset[ServiceName]
-    kinds: tuple[FaultKind, ...]
+    kinds: tuple[str, ...]
     baselines: Baselines
 
     @classmethod
     def of(cls, case: LabelledCase) -> Self:
         """Return the label of a case, with the answers of the baselines."""
         right = frozenset(() if case.service is None else (case.service, *case.also_right))
-        return cls(case.set, case.name, case.group, case.service, right, case.kinds, baselines(case.observations))
+        kinds = (*case.kinds, *case.other_kinds)
+        return cls(case.set, case.name, case.group, case.service, right, kinds, baselines(case.observations))
 
 
 class CaseScore(Value):
@@ -52,7 +53,7 @@ class CaseScore(Value):
     case: str
     group: str
     service: ServiceName | None
-    kinds: tuple[FaultKind, ...]
+    kinds: tuple[str, ...]
     answer: tuple[ServiceName, ...]
     kind: FaultKind | None
     probability: float

@@ -56,6 +56,11 @@ def test_rootcausebench_accepts_the_first_failing_service_and_the_one_that_got_t
     assert (case.service, case.also_right, case.kinds) == ("db", ("shop",), ())
 
 
+def test_a_labelled_kind_that_the_diagnosis_has_no_word_for_counts_as_missed(tmp_path: Path) -> None:
+    write_case(tmp_path / "one", {"service": "shop", "kinds": ["gremlins"]})
+    assert "one: expected shop (gremlins), got shop" in bench_causes("--data", tmp_path, "--misses").stdout
+
+
 def test_petshop_becomes_observations_that_end_at_the_alert(tmp_path: Path) -> None:
     folder = tmp_path / "dataset" / "calm"
     write_metrics(folder / "noissue" / "metrics.csv", 50, 0, {}, {})
@@ -98,7 +103,7 @@ def test_an_archive_that_is_too_large_or_damaged_is_refused(tmp_path: Path, monk
 
 
 def test_unusable_input_is_an_error_message_that_says_what_is_wrong(tmp_path: Path) -> None:
-    write_case(tmp_path / "a" / "own" / "one", {"service": "shop", "kinds": ["gremlins"]})
+    write_case(tmp_path / "a" / "own" / "one", {"service": "shop", "kinds": [7]})
     write_case(tmp_path / "b" / "own" / "one", {"kinds": []})
     for arguments, message in (
         ((), "There is no set to score"),
