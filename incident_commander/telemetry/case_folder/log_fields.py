@@ -44,14 +44,15 @@ def read_fields(
     """
     level, said = None, ""
     errors: dict[str, None] = {}
-    attributes: dict[tuple[str, str], None] = {}
+    attributes: list[tuple[str, str]] = []
     # The program's own line is the innermost. A collector around it can only guess the level.
     for layer, named in layers(fields):
         message = name_of(named, MESSAGES) or name_of(layer, ("msg", "message", "body"))
         level = stated_level(named) or level
         said = _whole(named.get(message, layer.get(message))) if message else said
         errors.update(dict.fromkeys(_errors(named)))
-        attributes.update(dict.fromkeys(others(layer, (message, name_of(named, LEVELS), *used))))
+        known = set(attributes)
+        attributes += [each for each in others(layer, (message, name_of(named, LEVELS), *used)) if each not in known]
     level = level or ("ERROR" if errors else level_in(text(said)))
     return LogRecord(at, service, level, text(_with_errors(said, tuple(errors))), tuple(attributes), source)
 
@@ -97,6 +98,8 @@ def _is_line(fields: Fields) -> bool:
 
 def _with_errors(said: str, errors: tuple[str, ...]) -> str:
     """The message with the errors that it does not contain yet after its first line."""
+    if not errors:
+        return cause_first(said)
     first, newline, rest = cause_first(said).partition("\n")
     parts = [first.rstrip()] if first else []
     for error in errors:
@@ -132,7 +135,7 @@ def _texts(value: JsonValue) -> list[str]:
 
 def _whole(value: JsonValue) -> str:
     """A value as text. A text is not shortened yet, since the cause is at the end of a trace."""
-    return value.strip() if isinstance(value, str) else text(value)
+    return value if isinstance(value, str) else text(value)
 
 
 def _logfmt(line: str) -> Fields | None:

@@ -55,5 +55,6 @@ def record_of(document: Mapping[str, JsonValue], indexed: JsonValue, source: str
     # The fields are passed under one name each, since the collectors' names for them differ from the loggers'.
     message, level = name_of(fields, MESSAGES), name_of(fields, LEVELS)
     rest = {name: value for name, value in fields.items() if name not in (TIME, owner, message, level)}
-    line = {**rest, "severity_text": fields.get(level), "msg": fields.get(message)}
+    said = fields.get(message)
+    line = {**rest, "severity_text": fields.get(level), "msg": said.strip() if isinstance(said, str) else said}
     return read_fields(line, at, named, source, ("severity_text", "msg"))
