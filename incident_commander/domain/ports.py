@@ -59,6 +59,7 @@ class MetricsPort(Protocol):
         ...
 
 
+@runtime_checkable
 class AlertRulesPort(Protocol):
     async def signals(
         self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]

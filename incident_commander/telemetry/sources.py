@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ..domain.ports import (
+    AlertRulesPort,
     ChangesPort,
     Clock,
     DetailsPort,
@@ -60,6 +61,8 @@ class Sources:
             traces=MergedTraces(self.traces) if self.traces else None,
             topology=MergedTopology(self.topology) if self.topology else None,
             clock=clock,
+            # AWS recognises its own alarms exactly, so it comes before Prometheus, which goes by an alert's name.
+            rules=tuple(source for source in reversed(self.every) if isinstance(source, AlertRulesPort)),
         )
 
     def seen(self) -> tuple[SourceState, ...]:

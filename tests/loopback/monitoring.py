@@ -112,7 +112,9 @@ def prometheus(
                 {
                     "name": "practice company",
                     "rules": [
-                        {
+                        {"record": rule.alert, "expr": rule.expr}
+                        if ":" in rule.alert
+                        else {
                             "alert": rule.alert,
                             "expr": rule.expr,
                             "for": rule.hold,

@@ -2,8 +2,9 @@
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
+from typing import Literal
 
 from ...aws import AwsError, Pascal
 from ...domain.telemetry import Gap
@@ -82,12 +83,15 @@ class WatchedStatistic:
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """A CloudWatch alarm, with its metrics."""
+    """A CloudWatch alarm, with its metrics. `threshold` is None for an alarm on an expression or an anomaly band."""
 
     name: str
     state: str
     reason: str
     metrics: tuple[WatchedStatistic, ...]
+    threshold: float | None = None
+    direction: Literal["above", "below"] | None = None
+    period_seconds: int = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,9 +172,7 @@ class Lister:
         except AwsError as error:
             gaps.append(self._place.gap("alerts", error, "the alarms"))
             return ()
-        return tuple(
-            Alarm(each.alarm_name, each.state_value, each.state_reason, each.watched) for each in found.metric_alarms
-        )
+        return tuple(each.alarm for each in found.metric_alarms)
 
     async def _detectors(self, gaps: list[Gap]) -> tuple[WatchedStatistic, ...]:
         asked = {"PaginationConfig": {"MaxItems": 500}}
@@ -232,6 +234,20 @@ class _MetricAlarm(Pascal):
     statistic: str = ""
     extended_statistic: str = ""
     metrics: tuple[_Query, ...] = ()
+    threshold: float | None = None
+    comparison_operator: str = ""
+    period: int = 60
+
+    @property
+    def alarm(self) -> Alarm:
+        """The alarm with what it watches."""
+        alarm = Alarm(self.alarm_name, self.state_value, self.state_reason, self.watched)
+        is_above, is_below = "Greater" in self.comparison_operator, "Less" in self.comparison_operator
+        if not self.metric_name or is_above == is_below:
+            return alarm
+        return replace(
+            alarm, threshold=self.threshold, direction="above" if is_above else "below", period_seconds=self.period
+        )
 
     @property
     def watched(self) -> tuple[WatchedStatistic, ...]:

@@ -6,9 +6,11 @@ from pathlib import Path
 from typing import TypeVar
 
 from ...aws import Account, Aws, AwsError, Handlers
+from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import (
+    AlertSignal,
     Change,
     Details,
     Gap,
@@ -23,6 +25,7 @@ from ...domain.telemetry import (
 )
 from ..merging import MergedLogs
 from ..source import LastSeen, SourceState
+from .alarm_signals import AlarmSignals
 from .alarms import AlarmHistory
 from .changes import AwsChanges
 from .cloudwatch import CloudWatchMetrics
@@ -76,7 +79,8 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
         metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
         logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
         traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
-        found.append(AwsSource(place, inventory_cache, lister, metrics, logs, alarms, traces, changes))
+        rules = AlarmSignals(place, inventory_cache, lister, readings)
+        found.append(AwsSource(place, inventory_cache, lister, metrics, logs, alarms, traces, changes, rules))
     return tuple(found)
 
 
@@ -93,6 +97,7 @@ class AwsSource:
         alarms: AlarmHistory,
         traces: XRayTraces,
         changes: AwsChanges,
+        rules: AlarmSignals,
     ) -> None:
         self._place = place
         self._metrics = metrics
@@ -100,6 +105,7 @@ class AwsSource:
         databases = RdsFindings(place, inventory_cache)
         self._logs = MergedLogs((logs, alarms, databases))
         self._alarms = alarms
+        self._rules = rules
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
@@ -114,6 +120,12 @@ class AwsSource:
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         """See DetailsPort."""
         return await self._discovery.details(suspects, window)
+
+    async def signals(
+        self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
+    ) -> tuple[AlertSignal | None, ...]:
+        """See AlertRulesPort."""
+        return await self._rules.signals(alerts, window, metrics)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """See LogsPort."""

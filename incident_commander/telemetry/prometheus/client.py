@@ -120,14 +120,14 @@ class PrometheusClient:
         self._places = asyncio.Semaphore(AT_ONCE)
         self.name = f"Prometheus {urlsplit(url).netloc}{urlsplit(url).path.rstrip('/')}"
 
-    async def scalar(self, query: str, at: float | None = None) -> Moment:
-        """The value of a scalar expression, now or `at` a time by the server's clock.
+    async def scalar(self, query: str, at: float | None = None, seconds: float | None = None) -> Moment:
+        """The value of a scalar expression, now or `at` a time by the server's clock. For `seconds`, see `range`.
 
         Raises:
             PrometheusError: the request failed.
         """
         asked, when = time.time(), {} if at is None else {"time": f"{at:.3f}"}
-        document = await self._ask("query", {"query": query, **when, **self._patience()})
+        document = await self._ask("query", {"query": query, **when, **self._patience(seconds)})
         answer = await asyncio.to_thread(self._read, _ScalarAnswer, document)
         at, value = answer.data.result
         return Moment(value=_number(value), at=at, ahead=at - (asked + time.time()) / 2)
@@ -142,8 +142,13 @@ class PrometheusClient:
         answer = await asyncio.to_thread(self._read, _VectorAnswer, document)
         return tuple(sample.metric for sample in answer.data.result)
 
-    async def range(self, query: str, start: float, end: float, step: float) -> RangeAnswer:
+    async def range(
+        self, query: str, start: float, end: float, step: float, seconds: float | None = None
+    ) -> RangeAnswer:
         """The values of an expression at `start`, `start + step`, ... up to `end`, by the server's clock.
+
+        Args:
+            seconds: How long the server may work on it, if that is less than usual.
 
         Raises:
             PrometheusError: the request failed.
@@ -153,9 +158,17 @@ class PrometheusClient:
             "start": f"{start:.3f}",
             "end": f"{end:.3f}",
             "step": f"{step:g}",
-            **self._patience(),
+            **self._patience(seconds),
         }
         return await asyncio.to_thread(self._matrix, await self._ask("query_range", asked))
+
+    async def document(self, path: str, kind: type[A]) -> A:
+        """The answer of an endpoint that has no parameters, such as `rules`.
+
+        Raises:
+            PrometheusError: the request failed.
+        """
+        return await asyncio.to_thread(self._read, kind, await self._ask(path, {}, method="GET"))
 
     async def names(self, selectors: Sequence[str], start: float, end: float) -> frozenset[str]:
         """The names of the selected metrics that have samples in a time span, by the server's clock.
@@ -248,8 +261,9 @@ class PrometheusClient:
             reason = f"{self.name} gave an answer that does not match its API{mistake}"
             raise PrometheusError(reason, self._remedies.url) from error
 
-    def _patience(self) -> dict[str, str]:
-        return {} if self.cloudwatch else {"timeout": f"{max(1.0, self._seconds - 1):g}s"}
+    def _patience(self, seconds: float | None = None) -> dict[str, str]:
+        usual = max(1.0, self._seconds - 1)
+        return {} if self.cloudwatch else {"timeout": f"{min(usual, seconds or usual):g}s"}
 
 
 class _Remedies(NamedTuple):

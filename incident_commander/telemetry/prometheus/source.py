@@ -9,10 +9,10 @@ from urllib.parse import urlsplit
 
 import httpx
 
-from ...domain.alert import PRACTICE_RUN_LABEL
+from ...domain.alert import PRACTICE_RUN_LABEL, Alert
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Details, Firing, Incomplete, MetricSeries, Suspect, Topology, Window
+from ...domain.telemetry import AlertSignal, Details, Firing, Incomplete, MetricSeries, Suspect, Topology, Window
 from ..json_api import checked_secret
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from .client import PrometheusClient, PrometheusError
@@ -22,6 +22,7 @@ from .firings import read_firings
 from .metrics import PrometheusMetrics
 from .pace import Grid
 from .queries import load_queries
+from .signals import PrometheusSignals
 from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
 
@@ -94,6 +95,7 @@ class PrometheusSource:
         self._match = world
         self._metrics = PrometheusMetrics(self._client, queries, world)
         self._discovery = Discovery(self._client, queries, world)
+        self._signals = PrometheusSignals(self._client, world)
         self._topology = PrometheusTopology(self._client, queries, world)
         self._last = LastSeen(self._client.name)
 
@@ -114,6 +116,14 @@ class PrometheusSource:
         """See DetailsPort."""
         server = await self._metrics.server(window)
         return await self._discovery.details(suspects, Grid.of_details(window, server.pace, time.time()), server)
+
+    async def signals(
+        self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
+    ) -> tuple[AlertSignal | None, ...]:
+        """See AlertRulesPort. A server that has just failed to give its metrics is not waited for a second time."""
+        if self._last.state.state == "down":
+            return (None,) * len(alerts)
+        return await self._signals.signals(alerts, window, metrics, (await self._metrics.server(window)).pace)
 
     async def topology(self) -> Topology:
         """See TopologyPort."""
@@ -145,6 +155,7 @@ class PrometheusSource:
         """See Source."""
         self._metrics.close()
         self._discovery.close()
+        self._signals.close()
         self._topology.close()
         if self._signer is not None:
             self._signer.close()

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from incident_commander.domain.telemetry import MetricSeries, Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
-from tests.loopback.monitoring import prometheus
+from tests.loopback.monitoring import Rule, prometheus
 
 EVERY = 15.0
 """Seconds between samples."""
@@ -68,11 +68,11 @@ class Past:
 
 
 @contextmanager
-def remembering(folder: Path, write: Callable[[Past], None]) -> Iterator[tuple[Past, str]]:
+def remembering(folder: Path, write: Callable[[Past], None], rules: Sequence[Rule] = ()) -> Iterator[tuple[Past, str]]:
     """A real Prometheus with a past; its URL."""
     past = Past(end=float(datetime.now(UTC).timestamp() // 120 * 120))
     write(past)
-    with prometheus(folder / "prometheus", history=past.text()) as server:
+    with prometheus(folder / "prometheus", history=past.text(), rules=rules) as server:
         yield past, server.url
 
 

@@ -1,0 +1,94 @@
+"""Chooses an alert's own series among the results of its rule's value, and the threshold that it crossed."""
+
+import operator
+from collections.abc import Callable, Mapping, Sequence
+from typing import Literal
+
+import numpy as np
+
+from ...domain.telemetry import FloatArray
+from .client import RangeSeries
+
+Direction = Literal["above", "below"]
+
+COMPARISONS: dict[str, Callable[[float, float], bool]] = {
+    ">": operator.gt,
+    ">=": operator.ge,
+    "<": operator.lt,
+    "<=": operator.le,
+    "==": operator.eq,
+    "!=": operator.ne,
+}
+_OF_AN_INSTANCE = frozenset(
+    {"instance", "pod", "pod_name", "kubernetes_pod_name", "pod_template_hash", "controller_revision_hash", "uid"}
+    | {"id", "container_id", "image", "name", "node", "pid", "task_id", "service_instance_id", "version"}
+)
+"""Labels that change when a process is restarted, moved or deployed again."""
+
+
+def own_series(
+    results: Sequence[RangeSeries], labels: Mapping[str, str], fired_at: float, is_high_bad: bool
+) -> RangeSeries | None:
+    """The result with an alert's labels, continued by the instances that replaced it; None if there is none.
+
+    Args:
+        labels: Those of the alert that come from the series. A label that only one of the two has is ignored.
+        is_high_bad: Of several results that fit, the worst is chosen.
+    """
+    sign = 1.0 if is_high_bad else -1.0
+    results = [each for each in results if each.values.size]
+    fitting = [each for each in results if not _differing(each, labels)]
+    if not fitting:
+        return None
+    own = max(fitting, key=lambda each: (len(each.labels.keys() & labels.keys()), sign * value_at(each, fired_at)))
+    later: dict[float, float] = {}
+    for each in results:
+        # An instance that was already there when the alert fired is a peer, and may have a problem of its own.
+        if each.timestamps[0] > fired_at and _differing(each, own.labels) <= _OF_AN_INSTANCE:
+            after = each.timestamps > own.timestamps[-1]
+            for at, value in zip(each.timestamps[after].tolist(), each.values[after].tolist(), strict=True):
+                later[at] = sign * max(sign * value, sign * later.get(at, value))
+    times = sorted(later)
+    return RangeSeries(own.labels, np.append(own.timestamps, times), np.append(own.values, [later[at] for at in times]))
+
+
+def value_at(series: RangeSeries, at: float) -> float:
+    """The value of the sample that is nearest to a time."""
+    return float(series.values[np.argmin(np.abs(series.timestamps - at))])
+
+
+def with_zeros(series: RangeSeries, times: FloatArray) -> RangeSeries:
+    """The series with a zero at each of the times at which it has no sample."""
+    missing = times[~np.isin(np.round(times), np.round(series.timestamps))]
+    every = np.append(series.timestamps, missing)
+    order = np.argsort(every)
+    return RangeSeries(series.labels, every[order], np.append(series.values, np.zeros(missing.size))[order])
+
+
+def crossed(series: RangeSeries, limits: Sequence[tuple[str, float]], fired_at: float) -> tuple[float, Direction]:
+    """The threshold by which a series entered the range in which its alert fires, and the side on which it fires.
+
+    Args:
+        limits: Each comparison with its threshold; at least one. If the series shows nothing, the first counts.
+    """
+    before, then = series.values[series.timestamps <= fired_at], value_at(series, fired_at)
+    sides = [(limit, _side(comparison, limit, before, then)) for comparison, limit in limits]
+
+    def evidence(side: tuple[float, Direction]) -> tuple[int, bool]:
+        limit, sign = side[0], 1.0 if side[1] == "above" else -1.0
+        return int(np.sum(sign * before < sign * limit)), bool(sign * then > sign * series.values[0])
+
+    return max(sides, key=evidence)
+
+
+def _side(comparison: str, limit: float, before: FloatArray, then: float) -> Direction:
+    if comparison == "!=":
+        return "above" if then > limit else "below"
+    if comparison == "==":
+        other = before[before != limit]
+        return "below" if (np.median(other) > limit if other.size else limit == 0) else "above"
+    return "above" if ">" in comparison else "below"
+
+
+def _differing(series: RangeSeries, labels: Mapping[str, str]) -> set[str]:
+    return {name for name, value in series.labels.items() if labels.get(name, value) != value}

@@ -1,0 +1,194 @@
+"""Finds in an alert rule's expression the value that is compared with a threshold, and that value's unit.
+
+The expression itself has results only while the alert is active. The value also has them before and afterwards.
+"""
+
+import operator
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+import promql_parser as promql
+
+from .expressions import name_of, parts_of
+
+_MIRRORED = {">": "<", ">=": "<=", "<": ">", "<=": ">=", "==": "==", "!=": "!="}
+_ARITHMETIC: dict[str, Callable[[float, float], float]] = {
+    "+": operator.add,
+    "-": operator.sub,
+    "*": operator.mul,
+    "/": operator.truediv,
+}
+_RATES = ("rate", "irate", "deriv")
+_COUNTS = ("changes", "resets", "count_over_time")
+_KEEP_UNIT = re.compile(
+    r"(avg|min|max|last|quantile)_over_time|abs|ceil|floor|round|clamp.*|i?delta|increase|predict_linear"
+    r"|histogram_quantile|label_.*"
+)
+_UNITS = {
+    "seconds": "seconds",
+    "milliseconds": "ms",
+    "ms": "ms",
+    "bytes": "bytes",
+    "ratio": "ratio",
+    "percent": "percent",
+}
+_RATE_UNITS = {"seconds": "ratio", "bytes": "bytes_per_second"}
+_FAILURES = re.compile(r"error|fail|exception|timeout|reject|drop|(code|status)\w*(=~?\"\W*[45]|!)", re.IGNORECASE)
+
+
+@dataclass(frozen=True, slots=True)
+class Bound:
+    """One comparison, written with the value on the left. `limit` is a number, or the expression on the right."""
+
+    comparison: str
+    limit: float | promql.Expr
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A value and the comparisons that make an alert of it: none, one, or two as in `3 <= x < 20`.
+
+    Attributes:
+        bounds: The outermost first.
+        counts_series: The value is the number of series that `absent` looks for.
+    """
+
+    value: promql.Expr
+    bounds: tuple[Bound, ...] = ()
+    counts_series: bool = False
+
+    @property
+    def unit(self) -> str:
+        """The value's unit, from the names of its metrics and what is done with them; empty if it is not clear."""
+        return _unit(self.value)
+
+    @property
+    def is_zero_if_missing(self) -> bool:
+        """Whether no result means zero: nothing is counted, or a counter of failures has not been created yet."""
+        if not any(bound.comparison in (">", ">=") for bound in self.bounds) or self.unit in ("seconds", "ms"):
+            return False
+        parts = parts_of(self.value)
+        if any(isinstance(part, promql.AggregateExpr) and str(part.op) == "count" for part in parts):
+            return True
+        calls = (part for part in parts if isinstance(part, promql.Call))
+        first = next((call for call in calls if call.func.name in ("rate", "irate", "increase")), None)
+        return first is not None and _FAILURES.search(first.prettify()) is not None
+
+
+def conditions_of(expression: promql.Expr) -> list[Condition]:
+    """The alternatives on which a rule fires, from left to right. There are several only if it uses `or`."""
+    expression = _bare(expression)
+    if isinstance(expression, promql.Call) and expression.func.name in ("absent", "absent_over_time"):
+        looked_for = expression.args[0].prettify()
+        present = looked_for if expression.func.name == "absent" else f"count_over_time({looked_for})"
+        return [Condition(promql.parse(f"count({present}) or vector(0)"), (Bound("==", 0.0),), counts_series=True)]
+    if not isinstance(expression, promql.BinaryExpr):
+        return [Condition(expression)]
+    name, modifier = str(expression.op), expression.modifier
+    if name in _MIRRORED and not (modifier and modifier.return_bool):
+        return _compared(expression)
+    left = conditions_of(expression.lhs)
+    if name == "or":
+        either = [each for each in (*left, *conditions_of(expression.rhs)) if each.bounds]
+        return either or [Condition(expression)]
+    if name == "and" and not left[0].bounds and (right := conditions_of(expression.rhs))[0].bounds:
+        return right
+    # `(x > 5) * on (instance) group_left (nodename) node_uname_info` only adds labels to the alert.
+    adds_labels = modifier is not None and modifier.card == promql.VectorMatchCardinality.ManyToOne and left[0].bounds
+    return left if name in ("and", "unless") or adds_labels else [Condition(expression)]
+
+
+def _compared(comparison: promql.BinaryExpr) -> list[Condition]:
+    name, value, limit = str(comparison.op), comparison.lhs, comparison.rhs
+    if _is_scalar(value):
+        name, value, limit = _MIRRORED[name], limit, value
+    number = _constant(limit)
+    bound = Bound(name, limit if number is None else number)
+    inner = conditions_of(value)
+    if not all(each.bounds for each in inner):
+        return [Condition(value, (bound,))]
+    return [each if each.counts_series else replace(each, bounds=(bound, *each.bounds)) for each in inner]
+
+
+def _bare(expression: promql.Expr) -> promql.Expr:
+    return _bare(expression.expr) if isinstance(expression, promql.ParenExpr) else expression
+
+
+def _is_scalar(expression: promql.Expr) -> bool:
+    match expression:
+        case promql.ParenExpr() | promql.UnaryExpr():
+            return _is_scalar(expression.expr)
+        case promql.BinaryExpr():
+            return _is_scalar(expression.lhs) and _is_scalar(expression.rhs)
+        case promql.Call():
+            return bool(expression.func.return_type == promql.ValueType.Scalar)
+    return isinstance(expression, promql.NumberLiteral)
+
+
+def _constant(expression: promql.Expr) -> float | None:
+    """The value of arithmetic on numbers, such as `14.4 * 0.001`; None for anything else."""
+    expression = _bare(expression)
+    if isinstance(expression, promql.NumberLiteral):
+        return expression.val
+    if isinstance(expression, promql.BinaryExpr) and str(expression.op) in _ARITHMETIC:
+        left, right = _constant(expression.lhs), _constant(expression.rhs)
+        if left is not None and right:
+            return _ARITHMETIC[str(expression.op)](left, right)
+    return None
+
+
+def _unit(expression: promql.Expr) -> str:
+    match expression:
+        case promql.ParenExpr() | promql.UnaryExpr() | promql.SubqueryExpr():
+            return _unit(expression.expr)
+        case promql.MatrixSelector():
+            return _unit(expression.vector_selector)
+        case promql.VectorSelector():
+            name = name_of(expression)
+            if name.endswith("_count") or ":" in name:  # a recording rule's name says nothing certain about its unit
+                return ""
+            return _UNITS.get(re.sub(r"_(total|sum|bucket)$", "", name).rpartition("_")[2], "")
+        case promql.AggregateExpr():
+            return "count" if str(expression.op) == "count" else _unit(expression.expr)
+        case promql.Call():
+            return _unit_of_call(expression)
+        case promql.BinaryExpr():
+            return _unit_of_arithmetic(expression)
+    return ""
+
+
+def _unit_of_call(call: promql.Call) -> str:
+    name = call.func.name
+    if name == "time":
+        return "seconds"
+    if name in _COUNTS:
+        return "count"
+    inner = next((each for each in call.args if not _is_scalar(each)), None)
+    if inner is None:
+        return ""
+    if name == "histogram_quantile":
+        return _unit_of_first_metric(inner)
+    if name in _RATES:
+        return _RATE_UNITS.get(_unit(inner), "per_second")
+    return _unit(inner) if _KEEP_UNIT.fullmatch(name) else ""
+
+
+def _unit_of_arithmetic(expression: promql.BinaryExpr) -> str:
+    name, left, right = str(expression.op), expression.lhs, expression.rhs
+    factor, scaled = (_constant(left), right) if _constant(left) is not None else (_constant(right), left)
+    if name == "*" and factor is not None:
+        return {("ratio", 100.0): "percent", ("seconds", 1000.0): "ms"}.get((_unit(scaled), factor), "")
+    if name == "/" and factor is None:
+        if _first_metric(left).endswith("_sum") and _first_metric(right).endswith("_count"):
+            return _unit_of_first_metric(left)
+        return "ratio" if _unit(left) == _unit(right) else ""
+    return "" if name in ("*", "/", "%", "^") else _unit(left) or _unit(right)
+
+
+def _first_metric(expression: promql.Expr) -> str:
+    return next((name_of(part) for part in parts_of(expression) if isinstance(part, promql.VectorSelector)), "")
+
+
+def _unit_of_first_metric(expression: promql.Expr) -> str:
+    return next((_unit(part) for part in parts_of(expression) if isinstance(part, promql.VectorSelector)), "")

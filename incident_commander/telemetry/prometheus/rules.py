@@ -1,0 +1,108 @@
+"""The rules that a Prometheus lists, and which of them an alert came from.
+
+https://prometheus.io/docs/prometheus/latest/querying/api/#rules
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+import promql_parser as promql
+from pydantic import BaseModel
+
+from ...domain.alert import Alert
+from .client import PrometheusClient, PrometheusError
+from .expressions import Refused, name_of, parsed, reach_of, selectors_of
+
+_DEEPEST_RECORDING = 3
+"""How many recording rules that read each other are followed. Those of kube-prometheus have up to three levels."""
+
+
+class _Active(BaseModel):
+    labels: dict[str, str] = {}
+
+
+class Rule(BaseModel):
+    """An alerting or recording rule. `alerts` are those that it has pending or firing."""
+
+    type: str = ""
+    name: str = ""
+    query: str = ""
+    labels: dict[str, str] | None = None
+    alerts: list[_Active] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """All rules of a server, or the error that it gave instead."""
+
+    rules: tuple[Rule, ...] = ()
+    error: PrometheusError | None = None
+
+    def of_alert(self, alert: Alert, linked: str) -> list[Rule]:
+        """The rules that may have raised an alert. Several rules can have the same name.
+
+        Args:
+            linked: The expression in the alert's `generatorURL`; empty if it has none.
+        """
+        named = [rule for rule in self.rules if rule.type == "alerting" and rule.name == alert.name]
+        labelled = [rule for rule in named if _agree(_fixed(rule.labels or {}), alert.labels)]
+        active = [rule for rule in labelled if any(_agree(each.labels, alert.labels) for each in rule.alerts or ())]
+        if not linked:
+            return active or labelled
+        same = _normal(linked)
+        return [rule for rule in labelled or named if _normal(rule.query) == same] or active
+
+    def read_by(self, expression: promql.Expr, depth: int = 0) -> tuple[tuple[str, ...], float]:
+        """The metrics that an expression reads and the seconds that a value covers, through recording rules too."""
+        names = [name for name in dict.fromkeys(map(name_of, selectors_of(expression))) if name]
+        recorded = self._recorded(names) if depth < _DEEPEST_RECORDING else ()
+        inner = [self.read_by(each, depth + 1) for each in recorded]
+        every = dict.fromkeys((*names, *(name for read, _ in inner for name in read)))
+        return tuple(every), reach_of(expression) + max((reach for _, reach in inner), default=0.0)
+
+    def _recorded(self, names: list[str]) -> Iterator[promql.Expr]:
+        queries = {rule.name: rule.query for rule in self.rules if rule.type == "recording" and rule.name in names}
+        for query in queries.values():
+            try:
+                yield parsed(query)
+            except Refused:
+                continue  # the recorded series can still be read; only the names behind it stay unknown
+
+
+async def read_rules(client: PrometheusClient) -> Rules:
+    """The server's rules. Many servers with this API list none, so an error is returned and not raised."""
+    if client.cloudwatch:
+        return Rules()
+    try:
+        answer = await client.document("rules", _Answer)
+    except PrometheusError as error:
+        return Rules(error=error)
+    return Rules(tuple(rule for group in answer.data.groups or () for rule in group.rules or ()))
+
+
+def _fixed(labels: Mapping[str, str]) -> dict[str, str]:
+    return {name: value for name, value in labels.items() if "{{" not in value}
+
+
+def _agree(own: Mapping[str, str], sent: Mapping[str, str]) -> bool:
+    """Whether no label differs. Labels can be added and dropped on an alert's way here."""
+    return all(sent.get(name, value) == value for name, value in own.items())
+
+
+def _normal(text: str) -> str:
+    try:
+        return parsed(text).prettify()
+    except Refused:
+        return text
+
+
+class _Group(BaseModel):
+    rules: list[Rule] | None = None
+
+
+class _Groups(BaseModel):
+    groups: list[_Group] | None = None
+
+
+class _Answer(BaseModel):
+    data: _Groups

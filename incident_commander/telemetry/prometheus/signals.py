@@ -1,0 +1,227 @@
+"""Evaluates the rules of alerts, so that a diagnosis sees the value that each alert watches."""
+
+import asyncio
+import math
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+import numpy as np
+import promql_parser as promql
+
+from ...domain.alert import Alert
+from ...domain.base import ServiceName
+from ...domain.telemetry import AlertSignal, FloatArray, Gap, Incomplete, MetricSeries, Window
+from ...domain.texts.messages import some_of
+from ..ttl_cache import TtlCache
+from .alert_series import COMPARISONS, crossed, own_series, value_at, with_zeros
+from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries
+from .conditions import Condition, conditions_of
+from .expressions import Refused, expression_in, parsed, parsed_from_outside, reach_of, restricted, selectors_of
+from .pace import MOST_POINTS, Grid, Pace
+from .rules import Rules, read_rules
+
+MOST_QUERIES = 19
+"""For the alerts of one diagnosis, besides the request for the rules. Alerts of the same rule share their queries."""
+READ_SECONDS = 15.0
+"""How long all of them may take. A diagnosis is still useful without them."""
+KEPT_SECONDS = 60.0
+"""How long rules and results are cached: the stages of a response follow each other within seconds."""
+OUTSIDE_SECONDS = 5.0
+"""How long the server may work on an expression from outside."""
+MOST_SERIES = 2000
+"""The most series that an expression from outside may select: as many as fit into one answer."""
+MOST_SAMPLES = 50_000_000
+"""The most samples that it may process, by estimate: a few seconds of one CPU of the server."""
+
+_NAMED = 3
+_FROM_PROMETHEUS = ("alertmanager", "prometheus")
+_ASK_THE_RULER = "connect the Prometheus that evaluates this rule, or simplify the rule"
+
+
+class _Why(NamedTuple):
+    reason: str
+    remedy: str
+
+
+@dataclass(slots=True)
+class _Reading:
+    """What the alerts of one diagnosis share.
+
+    Attributes:
+        scraped: The times of the grid between the first and the last sample that the server has of anything.
+        asked: The queries so far.
+    """
+
+    rules: Rules
+    pace: Pace
+    grid: Grid
+    scraped: FloatArray
+    asked: set[str] = field(default_factory=set)
+
+    def spend(self, query: str) -> None:
+        if query not in self.asked and len(self.asked) >= MOST_QUERIES:
+            raise Refused(f"earlier alerts of this incident have used all {MOST_QUERIES} queries")
+        self.asked.add(query)
+
+
+class PrometheusSignals:
+    """See AlertRulesPort.
+
+    Args:
+        match: Matchers that restrict every selector to the right environment.
+    """
+
+    def __init__(self, client: PrometheusClient, match: str) -> None:
+        self._client = client
+        self._match = match
+        self._rules = TtlCache[None, Rules](KEPT_SECONDS)
+        self._ranges = TtlCache[tuple[str, Grid], RangeAnswer](KEPT_SECONDS, most=MOST_QUERIES)
+        self._sizes = TtlCache[tuple[str, Grid], float](KEPT_SECONDS, most=MOST_QUERIES)
+
+    async def signals(
+        self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries], pace: Pace
+    ) -> tuple[AlertSignal | None, ...]:
+        """See AlertRulesPort. A rule that is refused or fails is a gap of an incomplete result."""
+        deadline = asyncio.get_running_loop().time() + READ_SECONDS
+        grid = _grid(window, pace, alerts[0].starts_at.timestamp())
+        rules = await self._rules.get(None, lambda: read_rules(self._client))
+        reading = _Reading(rules, pace, grid, self._scraped(grid, pace, metrics))
+        read = [await self._signal(alert, reading, deadline) for alert in alerts]
+        return Incomplete((signal for signal, _ in read), _gaps(alerts, [why for _, why in read]))
+
+    def close(self) -> None:
+        """Cancel running reads."""
+        for cache in (self._rules, self._ranges, self._sizes):
+            cache.close()
+
+    async def _signal(self, alert: Alert, reading: _Reading, deadline: float) -> tuple[AlertSignal | None, _Why | None]:
+        linked = expression_in(alert.generator_url)
+        rules = reading.rules.of_alert(alert, linked)
+        if not rules and not linked:
+            if reading.rules.error is None or alert.source not in _FROM_PROMETHEUS:
+                return None, None
+            return None, _Why(reading.rules.error.reason, "allow requests to /api/v1/rules")
+        signal = AlertSignal.of(alert)
+        try:
+            for text, set_by_rule in [(rule.query, rule.labels or {}) for rule in rules] or [(linked, {})]:
+                expression = parsed(text) if rules else parsed_from_outside(text)
+                names, _ = reading.rules.read_by(expression)
+                signal = replace(signal, expression=text, metrics=names, is_trusted=bool(rules))
+                labels = {name: value for name, value in alert.labels.items() if name not in set_by_rule}
+                async with asyncio.timeout_at(deadline):
+                    if not rules:
+                        await self._check_size(expression, reading)
+                    if found := await self._evaluated(signal, expression, labels, reading):
+                        return found, None
+        except Refused as refusal:
+            return signal, _Why(f"its expression was not evaluated, because {refusal}", _ASK_THE_RULER)
+        except PrometheusError as error:
+            return signal, _Why(error.reason, error.remedy if error.down else _ASK_THE_RULER)
+        except TimeoutError:
+            late = f"{self._client.name} did not answer within {READ_SECONDS:g} s"
+            return signal, _Why(late, "use a recording rule for its expression")
+        if alert.starts_at.timestamp() > reading.grid.last:
+            return signal, None  # its series may be newer than the last time that was read
+        empty = f"{self._client.name} has no series with the alert's labels"
+        return signal, _Why(empty, "check that IC_PROMETHEUS_URL and IC_PROMETHEUS_MATCH cover its metrics")
+
+    async def _evaluated(
+        self, signal: AlertSignal, expression: promql.Expr, labels: Mapping[str, str], reading: _Reading
+    ) -> AlertSignal | None:
+        """The signal by the first condition that held when the alert fired, or else by the first with a series."""
+        fired_at, fallback = signal.fired_at.timestamp(), None
+        for condition in conditions_of(expression):
+            is_high_bad = not condition.bounds or condition.bounds[0].comparison in (">", ">=", "!=")
+            results = await self._results(condition.value, signal, reading)
+            own = _completed(own_series(results, labels, fired_at, is_high_bad), condition, reading)
+            if own is None:
+                continue
+            limits = []
+            for bound in condition.bounds:
+                if isinstance(bound.limit, float):
+                    limits.append((bound.comparison, bound.limit))
+                elif other := own_series(await self._results(bound.limit, signal, reading), labels, fired_at, True):
+                    limits.append((bound.comparison, value_at(other, fired_at)))
+            limits = [(comparison, limit) for comparison, limit in limits if math.isfinite(limit)]
+            threshold, direction = crossed(own, limits, fired_at) if limits else (None, None)
+            names, reach = reading.rules.read_by(condition.value)
+            found = replace(
+                signal,
+                metrics=tuple(dict.fromkeys((*names, *signal.metrics))),
+                series=MetricSeries(
+                    service=signal.service or ServiceName(""),
+                    metric=signal.name,
+                    unit=condition.unit,
+                    timestamps=own.timestamps - reading.pace.ahead,
+                    values=own.values,
+                    source=self._client.name,
+                    reach=reach,
+                    instance=own.labels.get("pod") or own.labels.get("instance", ""),
+                ),
+                threshold=threshold,
+                direction=direction,
+            )
+            if all(COMPARISONS[comparison](value_at(own, fired_at), limit) for comparison, limit in limits):
+                return found
+            fallback = fallback or found
+        return fallback
+
+    async def _results(self, value: promql.Expr, signal: AlertSignal, reading: _Reading) -> tuple[RangeSeries, ...]:
+        query, grid = restricted(value, self._match), reading.grid
+        if grid.empty:
+            return ()
+        reading.spend(query)
+        seconds = None if signal.is_trusted else OUTSIDE_SECONDS
+        answer = await self._ranges.get(
+            (query, grid), lambda: self._client.range(query, grid.first, grid.last, grid.step, seconds)
+        )
+        return answer.series
+
+    async def _check_size(self, expression: promql.Expr, reading: _Reading) -> None:
+        """Count the series that an expression from outside selects, and raise Refused if they are too many."""
+        counts = (f"(count({restricted(each, self._match)}) or vector(0))" for each in selectors_of(expression))
+        query, grid = f"scalar({' + '.join(counts)})", reading.grid
+        reading.spend(query)
+
+        async def count() -> float:
+            return (await self._client.scalar(query, grid.last, OUTSIDE_SECONDS)).value
+
+        series = await self._sizes.get((query, grid), count)
+        allowed = min(MOST_SERIES, MOST_SAMPLES / MOST_POINTS / max(1.0, reach_of(expression) / reading.pace.interval))
+        if not series <= allowed:
+            raise Refused(f"it selects {series:,.0f} series, and the limit for its range is {allowed:,.0f}")
+
+    def _scraped(self, grid: Grid, pace: Pace, metrics: Sequence[MetricSeries]) -> FloatArray:
+        own = [each.timestamps for each in metrics if each.source.startswith(self._client.name) and each.values.size]
+        times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
+        first = min((each[0] for each in own), default=math.inf) + pace.ahead
+        last = max((each[-1] for each in own), default=-math.inf) + pace.ahead
+        return times[(first <= times) & (times <= last + grid.step)]
+
+
+def _grid(window: Window, pace: Pace, fired_at: float) -> Grid:
+    """The times to query. One is when the first alert fired, so its signal has a value however soon it is read."""
+    now = time.time()
+    grid = Grid.of(window, pace, now)
+    shift = math.ceil(fired_at % grid.step * 1000) / 1000
+    end = min(window.end.timestamp(), now) + pace.ahead
+    last = math.floor((end - shift) / grid.step) * grid.step + shift
+    return replace(grid, first=grid.first + shift, last=last)
+
+
+def _completed(own: RangeSeries | None, condition: Condition, reading: _Reading) -> RangeSeries | None:
+    """The series with the zeros that Prometheus leaves out, and without those from before anything was scraped."""
+    if own is not None and condition.counts_series:
+        seen = np.maximum.accumulate(own.values) > 0
+        return RangeSeries(own.labels, own.timestamps[seen], own.values[seen]) if seen.any() else own
+    return with_zeros(own, reading.scraped) if own is not None and condition.is_zero_if_missing else own
+
+
+def _gaps(alerts: Sequence[Alert], missing: Sequence[_Why | None]) -> Iterator[Gap]:
+    """One gap for each reason, with the names of its alerts."""
+    for why in dict.fromkeys(filter(None, missing)):
+        names = dict.fromkeys(alert.name[:100] for alert, own in zip(alerts, missing, strict=True) if own == why)
+        reason = f"the signal of {some_of(list(names), _NAMED)} is missing: {why.reason}"
+        yield Gap(signal="alerts", reason=reason, remedy=why.remedy)
