@@ -31,6 +31,7 @@ COMMANDS = (
     "settings",
     "doctor",
     "diagnose",
+    "incident",
     "mcp",
     "record-scenarios",
     "scenario",
@@ -162,6 +163,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .diagnose import diagnose
 
             app.command(command)(diagnose)
+        case "incident":
+            from . import incident
+
+            app.add_typer(incident.app, name=command, help="Export a real incident as a case folder.")
         case "mcp":
             from .mcp import mcp
 

@@ -1,0 +1,127 @@
+"""`incident-commander incident export`: writes a real incident as a case folder."""
+
+from functools import partial
+from pathlib import Path
+from typing import Annotated, NoReturn, get_args
+
+import typer
+
+from ..actions.policy import DenyAll
+from ..connections import sources_of
+from ..domain.base import IncidentId, ServiceName
+from ..domain.findings import FaultKind
+from ..domain.memory import Correction
+from ..domain.settings import read_settings
+from ..onboarding.saved import load_saved
+from ..process import log_to_stderr
+from ..replay.incident_case import Moment, NotExportable, incident_case, shortcomings
+from ..response.memory import said_of
+from ..response.stage_context import load_record
+from ..store import Database, UnknownIncident
+from ..telemetry.case_folder import CaseFolder, CaseFolderError
+from ..telemetry.case_folder.fields import moment
+from ..telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
+from ..telemetry.recorded_changes import RecordedChanges
+from ..views.case_text import printable
+from .installed import on_database
+
+app = typer.Typer(no_args_is_help=True)
+
+_KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
+_FAILED = "Nothing was exported"
+
+
+@app.callback()
+def _incident() -> None:
+    """Commands on one incident."""
+
+
+@app.command()
+def export(
+    incident: Annotated[str, typer.Argument(help="The incident's id.")],
+    folder: Annotated[Path | None, typer.Argument(help="A new or empty folder. [default: the incident's id]")] = None,
+    first: Annotated[bool, typer.Option("--first", help="Export what the first diagnosis saw, not the last.")] = False,
+    at: Annotated[str, typer.Option(help="Export this moment instead, such as 2026-01-31T12:00:00Z.")] = "",
+    service: Annotated[str, typer.Option(help="The service that was at fault, for ground_truth.json.")] = "",
+    kind: Annotated[list[str] | None, typer.Option(help="The kind of fault. Repeat it if several are right.")] = None,
+    compress: Annotated[bool, typer.Option("--compress", help="Compress the large files with gzip.")] = False,
+) -> None:
+    """Write a real incident as a case folder for `diagnose` and `bench causes`, with secrets hidden."""
+    log_to_stderr()
+    key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
+    folder, when, kinds = folder or Path(key), _moment(first, at), _kinds(kind or [])
+    try:
+        case, correction = on_database(_FAILED, partial(_read, key, when, folder))
+        truth = _truth(correction, ServiceName(service.strip()), kinds)
+        write_labelled(folder, case, truth, compress=compress)
+    except UnknownIncident:
+        _refuse(f"There is no incident {key!r}. Copy the id from the address of the incident's page.")
+    except (NotExportable, CaseFolderError) as error:
+        _refuse(str(error))
+    for sentence in (*shortcomings(case), *_unseen(case, truth)):
+        typer.echo(printable(sentence), err=True)
+    seen = case.observations
+    typer.echo(
+        f"Exported {key} as of {case.diagnosed_at:%Y-%m-%d %H:%M:%S} UTC to {folder / DATA}.\n"
+        f"Alerts: {len(seen.alerts):,}. Series: {len(seen.metrics) + len(seen.instances) + len(seen.discovered):,}. "
+        f"Log lines: {len(seen.logs):,}. Spans: {len(seen.traces):,}. Changes: {len(seen.changes):,}."
+    )
+    unlabelled = f"Nobody has confirmed the cause, so there is no {TRUTH}. To add it, use --service and --kind."
+    typer.echo(f"The cause is in {folder / TRUTH}." if truth else unlabelled)
+    typer.echo("Secrets in known formats are hidden, but personal data is not. Review the files before you share them.")
+
+
+async def _read(
+    key: IncidentId, when: Moment, folder: Path, database: Database
+) -> tuple[CaseFolder, Correction | None]:
+    """The case, and what a person said about its cause. The folder is checked before the sources are asked."""
+    record = await load_record(database, key)
+    require_empty(folder)
+    async with database.read() as unit:
+        corrections, _ = await said_of(unit)
+    settings, reported = read_settings(), RecordedChanges(database)
+    sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
+    try:
+        return await incident_case(record, sources.live(DenyAll()), when), corrections.get(key)
+    finally:
+        await sources.close()
+
+
+def _moment(first: bool, at: str) -> Moment:
+    if not at:
+        return "first" if first else "last"
+    if first:
+        _refuse("Give either --first or --at, not both.")
+    return moment(at) or _refuse(f"{at!r} is not a time. Give one such as 2026-01-31T12:00:00Z.")
+
+
+def _kinds(given: list[str]) -> tuple[FaultKind, ...]:
+    if wrong := [each for each in given if each not in _KINDS]:
+        _refuse(f"There is no kind of fault {wrong[0]!r}. Choose from {', '.join(_KINDS)}.")
+    return tuple(_KINDS[each] for each in given)
+
+
+def _truth(correction: Correction | None, service: ServiceName, kinds: tuple[FaultKind, ...]) -> GroundTruth | None:
+    """The cause according to the options; what they leave open is taken from what a person has said."""
+    said = correction.cause if correction else None
+    if said is not None and service in ("", said.service):
+        return GroundTruth(service=said.service, kinds=kinds or (() if said.fault == "unknown" else (said.fault,)))
+    if service:
+        return GroundTruth(service=service, kinds=kinds)
+    if kinds:
+        _refuse("--kind needs --service, because nobody has confirmed which service was at fault.")
+    return GroundTruth(service=None) if correction else None
+
+
+def _unseen(case: CaseFolder, truth: GroundTruth | None) -> list[str]:
+    """A warning if the service at fault may be misspelt."""
+    seen = case.observations
+    known = {each.service for part in (seen.metrics, seen.logs, seen.traces, seen.alerts) for each in part}
+    if truth is None or truth.service in (None, *known, *(each.name for each in seen.topology.services)):
+        return []
+    return [f"The service {truth.service!r} does not appear in the telemetry. Check its spelling in {TRUTH}."]
+
+
+def _refuse(message: str) -> NoReturn:
+    typer.echo(f"{_FAILED}. {printable(message)}", err=True)
+    raise typer.Exit(2)

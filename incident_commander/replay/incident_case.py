@@ -1,0 +1,116 @@
+"""Reads a real incident as a case: its alerts and telemetry as they were at one moment, without secrets."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Literal
+
+from ..domain.alert import Alert
+from ..domain.ports import Environment
+from ..domain.record import IncidentRecord
+from ..domain.telemetry import AlertSignal, Observations, from_epoch
+from ..response.observe import has_telemetry, observe, wave_began
+from ..telemetry.case_folder import CaseAlert, CaseFolder
+from .case_secrets import without_any_secret
+
+Moment = datetime | Literal["first", "last"]
+"""A time, or the time of an incident's first or last diagnosis."""
+
+_SHORTEST_BASELINE = timedelta(minutes=30)
+"""Half of the hour that is read before an alert. With less, a source has probably dropped its oldest data."""
+
+
+class NotExportable(Exception):
+    """An incident cannot be exported; the message says why and what to do."""
+
+
+async def incident_case(record: IncidentRecord, environment: Environment, moment: Moment = "last") -> CaseFolder:
+    """Read the case of an incident with the function that a live diagnosis uses.
+
+    Raises:
+        NotExportable: It is a practice incident, no alert fired at that moment, or the sources have nothing of it.
+    """
+    if record.incident.practice_run is not None:
+        raise NotExportable(
+            "This is a practice incident. Export its scenario with `scenario export NAME --seed N --out FOLDER`."
+        )
+    at = moment if isinstance(moment, datetime) else _diagnosed_at(record, moment)
+    if at > await environment.clock.now():
+        raise NotExportable(f"{_utc(at)} is in the future. Give an earlier time, with its time zone if it is not UTC.")
+    alerts = _firing_then(record, at)
+    if not alerts:
+        raise NotExportable(
+            f"No alert of this incident was firing at {_utc(at)}. The incident was opened at "
+            f"{_utc(record.incident.opened_at)}. Choose another moment with --first or --at."
+        )
+    observations, impact = await observe(environment, wave_began(record.incident, alerts), at, alerts)
+    if not (observations.metrics or observations.logs or observations.traces or _signals(observations)):
+        raise NotExportable(_why_nothing(environment, observations))
+    return without_any_secret(CaseFolder(_case_alert(observations.alerts[0], alerts), observations, impact, at))
+
+
+def shortcomings(case: CaseFolder) -> list[str]:
+    """Sentences about what the sources could not give, and a diagnosis of the case will therefore lack."""
+    seen = case.observations
+    found = [f"Missing {gap.signal}: {gap.reason}." for gap in seen.gaps if gap.signal != "impact"]
+    first = min((each.timestamps[0] for each in seen.metrics if each.timestamps.size), default=None)
+    if first is None:
+        found.insert(0, "The sources have no service metrics for this time. They may have deleted them since.")
+    elif (began := from_epoch(float(first))) > seen.onset_hint - _SHORTEST_BASELINE:
+        found.insert(0, f"The metrics begin only at {_utc(began)}. The sources may have deleted older data since.")
+    return found
+
+
+def _diagnosed_at(record: IncidentRecord, which: Literal["first", "last"]) -> datetime:
+    """The start of the stage that made a diagnosis, which is the time up to which it read the telemetry."""
+    made = record.of_kind("diagnosis.made")
+    if not made:
+        raise NotExportable("This incident has not been diagnosed yet. Wait for that, or give a time with --at.")
+    diagnosis = made[0 if which == "first" else -1]
+    earlier = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence < diagnosis.sequence))
+    return (earlier.stage_event("stage.started", "diagnose") or diagnosis).occurred_at
+
+
+def _firing_then(record: IncidentRecord, at: datetime) -> list[Alert]:
+    """The alerts that had arrived and not yet ended, from the ledger: an alert's row has only its last state."""
+    known: dict[str, Alert] = {}
+    for event in record.of_kind("alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved"):
+        if event.occurred_at > at:
+            continue
+        fingerprint = str(event.payload.get("fingerprint"))
+        if "alert" in event.payload:
+            known[fingerprint] = Alert.model_validate(event.payload["alert"])
+        elif fingerprint in known:
+            stated = {key: event.payload[key] for key in ("starts_at", "severity") if key in event.payload}
+            status = "firing" if event.kind == "alert.resent" else "resolved"
+            known[fingerprint] = Alert.model_validate(dict(known[fingerprint]) | stated | {"status": status})
+    return [alert for alert in known.values() if alert.status == "firing"]
+
+
+def _signals(observations: Observations) -> bool:
+    return any(alert.series is not None and alert.series.values.size for alert in observations.alerts)
+
+
+def _why_nothing(environment: Environment, observations: Observations) -> str:
+    if not has_telemetry(environment):
+        return "No source of metrics, logs or traces is connected. Run the command with the settings of the server."
+    window = observations.window
+    failed = "".join(f" Reason: {gap.reason}; {gap.remedy}." for gap in observations.gaps if gap.signal == "metrics")
+    return f"The sources gave no metrics, logs or traces from {_utc(window.start)} to {_utc(window.end)}." + (
+        failed or " They no longer hold that time, or never did. Export incidents before their data is deleted."
+    )
+
+
+def _case_alert(first: AlertSignal, alerts: Sequence[Alert]) -> CaseAlert:
+    return CaseAlert(
+        service=first.service,
+        metric=first.metrics[0] if first.metrics else "",
+        threshold=first.threshold,
+        fired_at=first.fired_at,
+        severity=next((alert.severity for alert in alerts if alert.name == first.name), ""),
+        summary=first.text.partition("\n")[0] or first.name,
+        other=(("alertname", first.name),),
+    )
+
+
+def _utc(moment: datetime) -> str:
+    return f"{moment:%Y-%m-%d %H:%M:%S} UTC"
