@@ -31,6 +31,8 @@ _MOST_DEMAND = 1.5
 _WAITING_IS_BETTER = 0.8
 """The share of an action's score that is lost if the trouble will pass by itself."""
 _GROWN = 1.2
+_WEIGHT_OF_A_LEAD = 4.0
+"""The weight as evidence of a clue that is decisive by itself."""
 _RUNS_AWAY = 0.7
 """How well a restart fits busy processors: it ends a runaway loop, but not a load of heavier requests."""
 _BUSY: tuple[FaultKind, ...] = ("overload", "memory_leak", "disk_full")
@@ -443,7 +445,7 @@ def _evidence(signs: dict[ServiceName, Signs], observations: Observations) -> tu
     for each in signs.values():
         for lead in each.leads[:1]:
             clue = max(lead.clues, key=lambda c: c.strength)
-            add(clue.signal, clue.what, from_epoch(lead.onset), each.service, clue.weight)
+            add(clue.signal, clue.what, from_epoch(lead.onset), each.service, _WEIGHT_OF_A_LEAD * clue.strength)
         if not each.deviations:
             continue
         worst = max(each.deviations, key=lambda d: d.score)
