@@ -13,12 +13,15 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import FloatArray, Span
+from ...domain.telemetry import FloatArray, LogRecord, Span
 from ..anomalies.frequency import increase
+from .request_paths import Diversion, diversions
 from .span_groups import Execution, Operation, executions_of
 
 _FEWEST = 8
 """Spans of one operation that are needed to know what is usual."""
+_FEWEST_FOR_STALL = 5
+"""Spans that are needed to see that later ones take many times as long."""
 _CLEAR = 2.0
 """Standard errors that a difference must exceed; only the rest counts."""
 _SHARP = 5.0
@@ -57,6 +60,7 @@ class RequestChanges:
         on_the_way: The services whose share is spent mostly between them and their callers or callees.
         stalled: How clearly some operation, however rare, takes many times as long, in [0, 1].
         cut: For each service the clearest step that is skipped because of it.
+        diverted: For each service the clearest way in which requests leave their usual path there.
         failing: Share of the added failures that begin in each service.
         traced: The services of which enough spans are known to clear them.
     """
@@ -66,6 +70,7 @@ class RequestChanges:
     on_the_way: frozenset[ServiceName] = frozenset()
     stalled: float = 0.0
     cut: Mapping[ServiceName, SkippedStep] = field(default_factory=dict)
+    diverted: Mapping[ServiceName, Diversion] = field(default_factory=dict)
     failing: Mapping[ServiceName, float] = field(default_factory=dict)
     traced: frozenset[ServiceName] = frozenset()
 
@@ -95,7 +100,7 @@ class _Delay:
     stalled: float
 
 
-def request_changes(spans: Iterable[Span], onset: float) -> RequestChanges:
+def request_changes(spans: Iterable[Span], onset: float, logs: tuple[LogRecord, ...] = ()) -> RequestChanges:
     """Compare requests since `onset`, or since the moment at which they changed most clearly, with those before."""
     executions = executions_of(spans)
     roots = [run.span for runs in executions.values() for run in runs if run.is_root]
@@ -103,8 +108,9 @@ def request_changes(spans: Iterable[Span], onset: float) -> RequestChanges:
     usual = [root.duration_ms for root in roots if root.start.timestamp() < since]
     compared = [
         (operation, runs, first)
-        for operation, runs in sorted(executions.items())
-        if _FEWEST <= (first := bisect_left(runs, since, key=lambda run: run.at)) < len(runs)
+        for operation, every in sorted(executions.items())
+        for runs in _by_callee(operation, every)
+        if _FEWEST_FOR_STALL <= (first := bisect_left(runs, since, key=lambda run: run.at)) < len(runs)
     ]
     usual_ms = max(float(np.mean(usual)) if usual else 0.0, _LEAST_MS)
     delays = [_delay(*each, usual_ms) for each in compared]
@@ -116,9 +122,20 @@ def request_changes(spans: Iterable[Span], onset: float) -> RequestChanges:
         on_the_way=frozenset(service for service, ms in between.items() if ms > max(4 * inside[service], total / 2)),
         stalled=max((delay.stalled * min(1.0, 5 * delay.ms / total) for delay in delays if delay.ms), default=0.0),
         cut=_cut([skipped for each in compared for skipped in _skipped(*each)]),
+        diverted=diversions(executions, logs, onset),
         failing=_failing(executions, min(since, onset)),
         traced=frozenset(operation.service for operation, _, _ in compared),
     )
+
+
+def _by_callee(operation: Operation, runs: list[Execution]) -> Iterable[list[Execution]]:
+    """Separate the calls to different services, whose spans often have the same name, such as `HTTP GET`."""
+    groups: defaultdict[frozenset[ServiceName], list[Execution]] = defaultdict(list)
+    for run in runs:
+        groups[frozenset(step.service for step in run.steps if step.entry and not operation.entry)].append(run)
+    # A call without an answer may have been to any of them.
+    unanswered = groups.pop(frozenset(), [])
+    return [runs] if len(groups) < 2 else [*groups.values(), unanswered]
 
 
 def _changed_at(roots: list[Span], onset: float) -> float:
@@ -147,7 +164,7 @@ def _delay(operation: Operation, runs: Sequence[Execution], first: int, request_
     own = np.array([run.own_ms for run in runs])
     before, after = own[:first], own[first:]
     ms = stalled = 0.0
-    if after.size >= _FEWEST:
+    if min(first, after.size) >= _FEWEST:
         error = math.sqrt(before.var() / before.size + after.var() / after.size)
         longer = max(0.0, float(after.mean() - before.mean()) - _CLEAR * error)
         ms = longer * after.size * _size(longer, float(before.mean()))

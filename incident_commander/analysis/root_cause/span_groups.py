@@ -11,6 +11,8 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import Span
 
 _IDENTIFIER = re.compile(r"(?<=[/= ])(?!v\d)[\w-]*\d[\w-]*")
+_WRAPPED = 0.9
+"""A span without children only waits for the next span of its parent if that fills this share of it."""
 
 
 class Operation(NamedTuple):
@@ -50,6 +52,8 @@ def executions_of(spans: Iterable[Span]) -> dict[Operation, list[Execution]]:
     known = {(s.trace_id, s.span_id): Execution(s, s.start.timestamp(), True, s.duration_ms) for s in ordered}
     found: defaultdict[Operation, list[Execution]] = defaultdict(list)
     busy_until: dict[tuple[str, str], float] = {}
+    latest: dict[tuple[str, str], Execution] = {}
+    siblings: list[tuple[Execution, Span]] = []
     for run in known.values():
         span = run.span
         above = span.trace_id, span.parent_id or ""
@@ -65,6 +69,14 @@ def executions_of(spans: Iterable[Span]) -> dict[Operation, list[Execution]]:
             parent.own_ms, busy_until[above] = max(0.0, parent.own_ms - waited), max(end, busy)
             parent.steps |= {operation}
             parent.failed_below |= span.error
+            if above in latest:
+                siblings.append((latest[above], span))
+            latest[above] = run
+    # Asynchronous frameworks report a handler and the call that it waits for as children of the same span.
+    for run, inner in siblings:
+        room = run.own_ms - (inner.start.timestamp() - run.at) * 1000
+        if not run.steps and inner.start.microsecond and _WRAPPED * run.own_ms <= inner.duration_ms <= room + 1.0:
+            run.own_ms = max(0.0, run.own_ms - inner.duration_ms)
     return found
 
 

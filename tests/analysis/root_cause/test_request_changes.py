@@ -60,8 +60,8 @@ def test_a_slow_network_is_that_of_the_service_all_of_whose_calls_are_slower() -
 
 def test_requests_that_end_early_are_found_where_the_calls_are_missing() -> None:
     found = request_changes(requests(ends_early=0.7), CHANGED.timestamp())
-    assert found.cut.keys() == {"shop"}
-    assert 0.2 < found.cut[ServiceName("shop")].share < 0.8
+    assert found.diverted.keys() == {"shop"}
+    assert found.diverted[ServiceName("shop")].strength > 0.9
     assert found.suspects() == ("shop",)
 
 
@@ -99,3 +99,21 @@ def test_failures_that_were_always_there_accuse_nobody():
 def test_identifiers_in_the_names_of_spans_change_nothing():
     spans = [replace(span, name=f"{span.name}/{span.trace_id}") for span in requests(inside={"cart": 40.0})]
     assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+
+
+def test_a_slow_call_is_found_among_calls_of_the_same_name_to_other_services():
+    spans = [
+        replace(span, name="HTTP GET") if span.name.startswith("ask") else span
+        for span in requests(on_the_way_to={"cart": 600.0})
+    ]
+    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+
+
+def test_a_handler_that_only_waits_for_its_sibling_adds_no_time():
+    spans = [replace(span, start=span.start + timedelta(milliseconds=1)) for span in requests(inside={"prices": 40.0})]
+    handlers = [
+        replace(span, span_id="handle", name="handle", duration_ms=span.duration_ms + 0.5)
+        for span in spans
+        if span.name == "ask stock"
+    ]
+    assert request_changes((*handlers, *spans), CHANGED.timestamp()).suspects() == ("prices",)

@@ -1,0 +1,74 @@
+"""Where requests leave their usual path, read from log lines that have a trace id."""
+
+from collections.abc import Callable, Sequence
+from datetime import UTC, datetime, timedelta
+
+import numpy as np
+import pytest
+
+from incident_commander.analysis.root_cause.request_changes import request_changes
+from incident_commander.domain.base import ServiceName
+from incident_commander.domain.telemetry import LogRecord
+
+START = datetime(2026, 5, 4, 12, tzinfo=UTC)
+CHANGED = START + timedelta(minutes=3)
+ORDER = (
+    "shop INFO received an order from a customer",
+    "stock INFO looking up the stock of an item",
+    "prices INFO reading the price of an item",
+    "stock INFO reserved the item in the warehouse, city: Oslo",
+    "shop INFO confirmed the order to the customer",
+)
+SEARCH = ("shop INFO received a search from a customer", ORDER[1], "shop INFO returned the results of a search")
+
+
+def diverted(later: Callable[[int], Sequence[str]], onset: datetime = CHANGED, field: str = "trace_id"):
+    """The findings for 60 ordinary orders that are followed by 60 requests with the lines `later(number)`."""
+    logs = tuple(
+        LogRecord(at + timedelta(milliseconds=place), ServiceName(service), level, text, ((field, f"t{number}"),))
+        for number in range(120)
+        for at in [START + timedelta(seconds=3 * number)]
+        for place, line in enumerate(later(number) if at >= CHANGED else ORDER)
+        for service, level, text in [line.split(" ", 2)]
+    )
+    return request_changes((), onset.timestamp(), logs).diverted
+
+
+@pytest.mark.parametrize("seconds_off", [-60, 0, 60])
+def test_the_first_missing_line_names_the_service_and_its_callers_are_not_blamed(seconds_off):
+    failed = (*ORDER[:3], "stock ERROR no such item, password=hunter2", "shop ERROR the order could not be placed")
+    found = diverted(lambda _: failed, CHANGED + timedelta(seconds=seconds_off))
+    assert found.keys() == {"stock"}
+    assert found["stock"].strength > 0.9
+    assert found["stock"].sentence == (
+        '58 of 58 comparable requests skipped a log line like "reserved the item in the warehouse, city: Oslo" in '
+        'stock (0 of 60 before the problem); stock logged "no such item, password=[hidden]" instead.'
+    )
+
+
+@pytest.mark.parametrize("field", ["trace_id", "traceId", "dd.trace_id"])
+def test_a_service_that_falls_silent_while_its_caller_goes_on_is_blamed(field):
+    assert diverted(lambda _: (*ORDER[:2], *ORDER[3:]), field=field).keys() == {"prices"}
+
+
+def test_a_request_that_ends_between_two_services_makes_neither_certain():
+    found = diverted(lambda _: (*ORDER[:2], "stock ERROR connection to prices refused"))
+    assert found.keys() == {"stock", "prices"}
+    assert all(each.strength <= 0.5 for each in found.values())
+
+
+def test_another_mix_of_requests_accuses_nobody():
+    assert not diverted(lambda number: SEARCH if number % 10 else ORDER)
+
+
+def test_other_values_in_a_line_accuse_nobody():
+    assert not diverted(lambda _: [line.replace("Oslo", "Lima") for line in ORDER])
+
+
+def test_a_few_requests_that_end_early_accuse_nobody():
+    early = np.random.default_rng(1).random(120) < 0.05
+    assert not diverted(lambda number: ORDER[:3] if early[number] else ORDER)
+
+
+def test_lines_without_a_trace_id_are_not_requests():
+    assert not diverted(lambda _: ORDER[:3], field="thread")
