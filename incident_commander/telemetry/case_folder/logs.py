@@ -10,6 +10,7 @@ from ...domain.telemetry import LogRecord, LogSummary
 from .documents import Skipped, read_entries, read_lines
 from .fields import SERVICES, TIMES, Fields, moment, name_of, number, pick, service, shown, text
 from .log_fields import layers, read_fields
+from .reading import VERBATIM, verbatim_record
 
 _TIMES = (*TIMES, "@t", "Timestamp", "asctime", "timeUnixNano", "observedTimeUnixNano", "timeMillis")
 _SERVICES = (
@@ -37,6 +38,8 @@ def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
                 skipped.skip(entry.place, f"the time {shown(written)} cannot be read")
             elif named is None:
                 skipped.skip(entry.place, "the line names no service")
+            elif fields.get(VERBATIM) is True:
+                records.append(verbatim_record(fields, at, named))
             else:
                 records.append(read_fields(fields, at, named, used=(owner, clock)))
     return tuple(sorted(records, key=lambda record: record.at)), skipped

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Literal, Self, TypeVar
 
@@ -11,9 +12,14 @@ from pydantic import ConfigDict, ValidationError, model_validator
 from ...domain.base import ServiceName, UtcDatetime, Value
 from ...domain.findings import Impact
 from ...domain.provenance import Provenance
-from ...domain.telemetry import AlertSignal, Gap, MetricSeries, Signal, Window
+from ...domain.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Window
+from .context import SOURCE
 from .documents import Skipped, Unusable, read_lines, read_object
-from .fields import seconds, shown
+from .fields import Fields, others, seconds, shown, text
+from .log_levels import stated_level
+
+VERBATIM = "verbatim"
+"""The key that marks a log line which was parsed before it was exported. Parsing it again could change it."""
 
 
 class _Stored(Value):
@@ -153,6 +159,13 @@ def read_series(path: Path) -> tuple[tuple[GroupedSeries, ...], Skipped]:
     """The series of instances and the discovered series, and the skipped lines."""
     skipped = Skipped(path.name, "metrics", "lines")
     return tuple(each for each in _valid_lines(path, GroupedSeries, skipped) if each.values), skipped
+
+
+def verbatim_record(fields: Fields, at: datetime, service: ServiceName) -> LogRecord:
+    """The log record of an exported line, exactly as it was."""
+    attributes = others({"attributes": fields.get("attributes") or {}}, ())
+    level = stated_level(fields) or "INFO"
+    return LogRecord(at, service, level, text(fields.get("msg")), attributes, text(fields.get(SOURCE)))
 
 
 def _valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:

@@ -31,7 +31,7 @@ from .folder import (
     TRACES,
     CaseFolder,
 )
-from .reading import Described, Reading, StoredAlert, StoredSeries
+from .reading import VERBATIM, Described, Reading, StoredAlert, StoredSeries
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
@@ -141,7 +141,8 @@ def _cell(text: str) -> str:
 
 def _line(record: LogRecord) -> Fields:
     fields: Fields = {"timestamp": _stamp(record.at), "service": record.service}
-    return _with_attributes(fields | {"severity_text": record.level, "msg": record.message}, record.attributes)
+    fields |= {"severity_text": record.level, "msg": record.message, VERBATIM: True}
+    return _with_attributes(fields | ({SOURCE: record.source} if record.source else {}), record.attributes)
 
 
 def _with_attributes(fields: Fields, attributes: tuple[tuple[str, str], ...]) -> Fields:

@@ -57,7 +57,16 @@ CHANGES = st.builds(
     author=TEXTS,
     detail=TEXTS,
 )
-RECORDS = st.builds(LogRecord, at=MOMENTS, service=NAMES, level=st.sampled_from(("INFO", "ERROR")), message=TEXTS)
+KEYS = st.sampled_from(("error", "service", "msg", "level", "timestamp", "attributes"))
+RECORDS = st.builds(
+    LogRecord,
+    at=MOMENTS,
+    service=NAMES,
+    level=st.sampled_from(("DEBUG", "INFO", "WARN", "ERROR", "FATAL")),
+    message=TEXTS | st.just('{"level": 50, "msg": "inner", "service": "other"}'),
+    attributes=st.dictionaries(KEYS, TEXTS).map(lambda pairs: tuple(pairs.items())),
+    source=TEXTS,
+)
 
 
 @given(
