@@ -21,6 +21,7 @@ from .case import Case
 from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
 from .postmortem import postmortem
 from .preference import abstain, prefer
+from .signs import support_for
 from .updates import Moment, draft_update
 
 __all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
@@ -31,6 +32,8 @@ SERIOUS_SHARE = 0.02
 """The share of failed or too slow customer requests from which customers are certainly affected."""
 _IN_MAINTENANCE = 0.4
 """The factor on a plan's score in a maintenance window: alerts are expected then, so waiting is preferred."""
+_DELAYED = 0.8
+"""How much delayed background work affects customers, relative to failed requests."""
 _FULL = 0.95
 _SOON_SECONDS = 1800.0
 
@@ -50,6 +53,7 @@ class CommunicationFindings(Value):
         traces: How many failing customer requests were traced.
         hostile: By edge and attacked service, the strength of an attack with hostile requests, in [0, 1].
         exposed: By service, how far others act under its identity, in [0, 1], which puts customer data at risk.
+        backlogs: By service, the confidence that its background work is piling up, in [0, 1].
         behind: Workers, which serve customers indirectly, through queues.
         seen: Whether any data about the impact on customers could be read.
         confidence: The share of this data that could be read: the impact, metrics, and enough failing traces.
@@ -66,6 +70,7 @@ class CommunicationFindings(Value):
     traces: int
     hostile: dict[ServiceName, float]
     exposed: dict[ServiceName, float]
+    backlogs: dict[ServiceName, float] = {}
     behind: tuple[ServiceName, ...]
     seen: bool
     alerting: tuple[ServiceName, ...]
@@ -81,10 +86,9 @@ def examine(case: Case) -> CommunicationFindings:
     harmful = tuple(d for d in found if d.harmful and d.ongoing)
     symptoms = tuple(d for d in harmful if is_symptom(d))
     facing = _customer_facing(observations.topology)
-    measured = any(
-        series.service in facing and meaning_of(series.metric, series.unit).kind in ("latency", "errors")
-        for series in observations.metrics
-    )
+    meanings = (meaning_of(series.metric, series.unit) for series in observations.metrics if series.service in facing)
+    # A count of rejected connections, which is all that nginx reports, does not show failed requests.
+    measured = any(each.kind == "latency" or (each.kind == "errors" and each.share) for each in meanings)
     # An edge that is not measured does not show that customers are spared.
     felt = tuple(d for d in symptoms if not measured or d.series.service in facing)
     by_metrics = max((d.score for d in felt), default=0.0)
@@ -105,6 +109,7 @@ def examine(case: Case) -> CommunicationFindings:
         traces=paths.failing,
         hostile=_hostile(observations, leads),
         exposed={lead.service: lead.strength for lead in leads.leads if lead.fault == "credential_compromise"},
+        backlogs=support_for(leads, ("queue_backlog",)),
         behind=_behind(observations.topology, facing),
         seen=seen,
         alerting=case.incident.services,
@@ -134,6 +139,9 @@ def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement
         if findings.soon.get(target, 0.0) > score:
             score = findings.soon[target]
             because = f"Customers will be affected soon, when {target} runs out of memory or disk."
+        if _DELAYED * findings.backlogs.get(target, 0.0) > score:
+            score = _DELAYED * findings.backlogs[target]
+            because = f"Customers are waiting for the background work of {target}."
         if plan.action.name == "revoke_credentials" and findings.exposed.get(target, 0.0) > score:
             score = findings.exposed[target]
             because = f"Customer data is at risk, because the credentials of {target} are being misused."
@@ -182,7 +190,7 @@ def _noticed(notice: Notice) -> str:
 def _reach(target: ServiceName, findings: CommunicationFindings) -> tuple[float, str]:
     """How far acting on a service helps the affected customers, in [0, 1], and why."""
     if target in findings.behind:
-        return 0.8, f"Customers depend on the background work of {target}."
+        return _DELAYED, f"Customers depend on the background work of {target}."
     path, blame = findings.on_path.get(target, 0.0), findings.blame.get(target, 0.0)
     told = findings.told.get(target, 0.0)
     if told > blame:

@@ -17,6 +17,7 @@ from ..domain.telemetry import Observations, from_epoch
 from .case import Case
 from .coverage import coverage
 from .preference import abstain, prefer
+from .signs import OF_THE_PROCESS
 
 NAME = "detection"
 _LEAD_SECONDS = 600.0
@@ -138,11 +139,12 @@ def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
             continue
         target, addresses = plan.action.target, catalogue[plan.action.name].addresses
         noun = catalogue[plan.action.name].noun
+        # A bad release, a hang and a leak often show only as symptoms.
+        hidden = "bad_deploy" in addresses or (plan.action.name == "restart" and plan.addresses in OF_THE_PROCESS)
         fits = [
             trouble.strength * math.exp(-trouble.lag_seconds / _LEAD_SECONDS)
             for trouble in findings.troubles
-            if trouble.service == target
-            and (trouble.fault in addresses or (trouble.fault == "unknown" and "bad_deploy" in addresses))
+            if trouble.service == target and (trouble.fault in addresses or (trouble.fault == "unknown" and hidden))
         ]
         fit = max(fits, default=0.0)
         if target in hostile and plan.action.name != "block_sources":

@@ -14,6 +14,7 @@ from ..analysis.forecast.limits import Forecast, time_to_limit
 from ..analysis.root_cause.leads import leads_in
 from ..analysis.root_cause.load_surges import are_repeated
 from ..analysis.root_cause.resources import (
+    GROWN,
     fault_shown,
     harm_now,
     is_symptom,
@@ -32,6 +33,7 @@ from .case import Case
 from .coverage import coverage
 from .error_budget import budget_told
 from .preference import abstain, prefer
+from .signs import OF_THE_PROCESS, RUNS_AWAY, support_for
 
 NAME = "prediction"
 
@@ -51,6 +53,8 @@ _ATTACK_CONTINUES = 0.3
 """The share of the relief that is lost to an attack that is not blocked, since it uses added capacity too."""
 _SLOW_STAYS = 0.9
 """The probability that a slow volume or cache does not recover by itself."""
+_PLAUSIBLE = 0.7
+"""The relief expected from undoing or restarting something where the symptoms start, if no resource explains them."""
 _STILL_PERSISTS = 0.3
 """The probability that trouble persists although there is a reason for it to pass by itself."""
 
@@ -93,6 +97,7 @@ class PredictionFindings(Value):
         stalls: By service, how much slower than usual its volumes are, or how much less its caches answer, in [0, 1].
         misused: By service, how far the calls under its identity are not explained by its requests, in [0, 1].
         stopped: By service, the confidence that it has no running instance, in [0, 1].
+        stuck: By service, the confidence that its processes hang or leak, which they do until they end, in [0, 1].
         calls: Which service calls which, to find what a plan sends downstream.
         symptoms: By service, how abnormal its latency, errors or availability are, in [0, 1].
     """
@@ -109,6 +114,7 @@ class PredictionFindings(Value):
     stalls: dict[ServiceName, float]
     misused: dict[ServiceName, float]
     stopped: dict[ServiceName, float] = {}
+    stuck: dict[ServiceName, float] = {}
     series_read: int
     evidence: tuple[Evidence, ...]
     confidence: float
@@ -175,6 +181,7 @@ def examine(case: Case) -> PredictionFindings:
         stalls=stalls,
         misused=misused,
         stopped=stopped,
+        stuck={s: each for s, each in support_for(leads, OF_THE_PROCESS).items() if traffic_factor(s, found) < GROWN},
         series_read=len(observations.metrics),
         evidence=tuple(
             Evidence(
@@ -202,7 +209,11 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
         harm, victim = _harm(plan.action, spec, findings)
         if plan.action.name != "block_sources":
             relief *= 1.0 - _ATTACK_CONTINUES * findings.attacked.get(plan.action.target, 0.0)
-        scores[plan.digest] = findings.persists * relief * (1.0 - 0.5 * spec.risk) * (1.0 - harm)
+        stuck = _unstuck(plan.action.target, plan.addresses, findings) if plan.action.name == "restart" else 0.0
+        lasting = findings.persists * relief
+        if stuck > lasting:
+            lasting, because = stuck, f"A restart replaces the processes of {plan.action.target} that hang or leak."
+        scores[plan.digest] = lasting * (1.0 - 0.5 * spec.risk) * (1.0 - harm)
         why[plan.digest] = because if harm < 0.5 else f"{spec.noun} would overload {victim}."
     for plan in plans:
         if plan.action is None:
@@ -213,6 +224,14 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
                 else "None of the plans is expected to help."
             )
     return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence))
+
+
+def _unstuck(target: ServiceName, fault: FaultKind | None, findings: PredictionFindings) -> float:
+    """The lasting impact that a restart removes, if leads show a hang or a leak or the symptoms fit one."""
+    symptom = findings.symptoms.get(target, 0.0)
+    passed_on = max((findings.symptoms.get(to, 0.0) for caller, to in findings.calls if caller == target), default=0.0)
+    consistent = fault in OF_THE_PROCESS and findings.grown.get(target, 1.0) < GROWN and passed_on < 0.5 * symptom
+    return max(findings.stuck.get(target, 0.0), _PLAUSIBLE * symptom * findings.persists if consistent else 0.0)
 
 
 def _load(
@@ -332,8 +351,10 @@ def _relief(action: Action, spec: ActionSpec, findings: PredictionFindings) -> t
             used = metric_of(f"{load.resource}_usage", action.target)
             because = f"{used} would fall from {load.now:.0%} to about {after:.0%}."
     best = relieved * max((fills for _, _, fills in loads), default=0.0)
-    if not loads and action.target in findings.symptoms and action.name == "rollback" and _deployed(action, findings):
-        best = 0.7 * findings.symptoms[action.target]
+    # CPU that is not used up explains nothing: failing requests use it too.
+    unexplained = all(load.resource == "cpu" and load.now < FULL for load, _, _ in loads)
+    if unexplained and action.target in findings.symptoms and action.name == "rollback" and _deployed(action, findings):
+        best = max(best, _PLAUSIBLE * findings.symptoms[action.target])
         because = f"A rollback undoes the change made to {action.target} shortly before the problem."
     return best, because
 
@@ -383,9 +404,9 @@ def _after(action: Action, load: Load, findings: PredictionFindings) -> float:
         case "rate_limit":
             return load.now * _number(action, "admit", 0.7)
         case "restart" if load.fault == "overload":
-            # A restart ends a runaway loop, but additional or heavier requests come again. Take the average of both
-            # cases.
-            return min(load.now, (load.now + load.usual * findings.grown.get(action.target, 1.0)) / 2)
+            return load.now - RUNS_AWAY * max(0.0, load.now - load.usual * findings.grown.get(action.target, 1.0))
+        case "restart" if load.resource == "pool" and findings.grown.get(action.target, 1.0) >= GROWN:
+            return load.now
         case "restart" | "failover" | "free_storage":
             return load.usual
         case "rollback" if _deployed(action, findings):

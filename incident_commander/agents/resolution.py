@@ -5,19 +5,21 @@ from datetime import datetime
 
 from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalogue
 from ..analysis.anomalies.deviations import deviations_seen
+from ..analysis.root_cause.reading import Reading
 from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import Diagnosis, Evidence, FaultKind, Hypothesis
 from ..domain.memory import Experience, Tried
-from ..domain.plan import Action, ActionName, Argument, Plan
+from ..domain.plan import Action, ActionName, Plan
 from ..domain.telemetry import Observations, Signal, from_epoch
+from ..domain.texts.fault_texts import cause_phrase
 from ..domain.texts.wording import full_stop
 from .case import Case
 from .coverage import coverage
 from .preference import abstain, prefer
-from .signs import Signs, read_signs
+from .signs import RUNS_AWAY, Signs, read_signs
 from .verification import checks_for
 
 NAME = "resolution"
@@ -33,9 +35,11 @@ _WAITING_IS_BETTER = 0.8
 _GROWN = 1.2
 _WEIGHT_OF_A_LEAD = 4.0
 """The weight as evidence of a clue that is decisive by itself."""
-_RUNS_AWAY = 0.7
-"""How well a restart fits busy processors: it ends a runaway loop, but not a load of heavier requests."""
 _BUSY: tuple[FaultKind, ...] = ("overload", "memory_leak", "disk_full")
+_OF_LOAD: frozenset[FaultKind] = frozenset(("overload", "connection_pool_exhaustion", "queue_backlog"))
+"""The kinds of fault that more requests can cause."""
+_LEAKS: frozenset[FaultKind] = frozenset(("memory_leak", "resource_leak"))
+"""A restart relieves these for a while even if a release causes them."""
 _WAITING: frozenset[FaultKind] = frozenset(("connection_pool_exhaustion",))
 
 
@@ -127,14 +131,18 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
     causes = [cause for cause in diagnosis.hypotheses[:_CAUSES] if cause.probability >= _LEAST_PROBABILITY]
     for hypothesis in causes:
         for name in _promising(hypothesis, signs.get(hypothesis.service), observations, catalogue):
+            if name == "restart" and (futile := _why_no_restart(hypothesis, diagnosis, signs, observations)):
+                ruled_out.append(f"A restart of {hypothesis.service} was ruled out. {futile}")
+                continue
             for target in _targets(name, hypothesis, observations):
                 _add(plans, ruled_out, _plan(name, target, hypothesis, signs, observations, catalogue))
     if not plans:
         # Nothing fits a cause. Propose what is possible where the trouble shows, so that the voters have something to
-        # reject.
+        # reject. A restart is never proposed without a cause, because it cannot be undone and destroys evidence.
         for fallback in (*causes, *_where_it_shows(signs)):
             for name, spec in catalogue.proposed.items():
-                if observations.topology.kind_of(fallback.service) in spec.target_kinds and len(plans) < 2:
+                applies = name != "restart" and observations.topology.kind_of(fallback.service) in spec.target_kinds
+                if applies and len(plans) < 2:
                     _add(plans, ruled_out, _plan(name, fallback.service, fallback, signs, observations, catalogue))
     kept = plans[: MOST_PLANS - 1]
     addressed = {(cause, plan.addresses) for plan in kept for cause in _addressed(plan, observations)}
@@ -230,25 +238,52 @@ def _promising(
     names = list(catalogue.for_fault(hypothesis.fault, kind))
     if hypothesis.fault == "attack_traffic" and "block_sources" not in names:
         names.append("block_sources")  # at the entry point, whatever the target of the attack
-    if hypothesis.change is not None and "rollback" not in names and kind in catalogue["rollback"].target_kinds:
+    suspected = signs is not None and bool(signs.convicted)
+    changed = hypothesis.change is not None or (suspected and hypothesis.fault == "service_down")
+    if changed and "rollback" not in names and kind in catalogue["rollback"].target_kinds:
         names.append("rollback")  # rolling back a change removes its trouble, of whatever kind
-    if hypothesis.fault == "overload" and signs is not None and signs.grown > _GROWN:
-        names = [name for name in names if name != "restart"]  # the additional requests would come again
     if any(change.failure and change.reference == hypothesis.change for change in observations.changes):
         names = [name for name in names if name == "rollback"]  # new instances of this release would fail too
-    suspected = signs is not None and bool(signs.convicted)
     return sorted(
         names,
         key=lambda name: (
             0 if name == "rollback" and suspected else 2 if name == "rollback" else 1,
             name != "block_sources",
-            name == "restart" and hypothesis.fault in ("node_failure", "cache_failure", "overload"),
+            name == "restart" and hypothesis.fault in ("node_failure", "cache_failure", *_OF_LOAD),
             name == "failover" and hypothesis.fault == "disk_full",
             signs is not None and not _suits(name, signs.filler),
             name == "scale_out" and signs is not None and (signs.demand > _MOST_DEMAND or signs.repeated),
             catalogue[name].risk,
         ),
     )
+
+
+def _why_no_restart(
+    hypothesis: Hypothesis, diagnosis: Diagnosis, signs: dict[ServiceName, Signs], observations: Observations
+) -> str:
+    """Why a restart cannot cure a kind of fault that it otherwise fixes; empty if it can."""
+    cause, own = diagnosis.cause, signs.get(hypothesis.service)
+    if cause is not None and cause != hypothesis:
+        return f"The likely cause is {cause_phrase(cause.fault, cause.service)}."
+    if own is None:
+        return ""
+    stopped_by_change = hypothesis.fault == "service_down" and own.convicted
+    if (hypothesis.change is not None and hypothesis.fault not in _LEAKS) or stopped_by_change:
+        return "The problem began with a change, and new instances would run with the same change."
+    fed = (signs[queue].grown for queue in _queues_of(hypothesis, observations) if queue in signs)
+    if hypothesis.fault in _OF_LOAD and max((own.surge, *fed)) > _GROWN:
+        return "It receives more requests than usual, and they would continue after a restart."
+    if hypothesis.fault in _WAITING and own.explained_by is not None:
+        return f"Its connections are waiting for {own.explained_by[0]}."
+    return ""
+
+
+def _queues_of(hypothesis: Hypothesis, observations: Observations) -> tuple[ServiceName, ...]:
+    """The queues that fill because the service at fault does not keep up; none for another kind of fault."""
+    if hypothesis.fault != "queue_backlog":
+        return ()
+    reading = Reading(observations)
+    return tuple(name for name in sorted(reading.names) if hypothesis.service in reading.consumers(name))
 
 
 def _targets(name: ActionName, hypothesis: Hypothesis, observations: Observations) -> list[ServiceName]:
@@ -303,13 +338,17 @@ def _plan(
     missing = own.unmet(spec.preconditions)
     if missing:
         return f"{spec.noun} was ruled out. {missing}"
+    undone = _to_roll_back(own, hypothesis) if name == "rollback" else None
+    if undone == "":
+        return f"{spec.noun} was ruled out. No change to the configuration of {target} is suspected."
     try:
-        action = catalogue.action(name, target, _arguments(name, own, hypothesis))
+        action = catalogue.action(name, target, {"reference": undone} if undone else {})
         catalogue.check(action, observations.topology.kind_of(target))
         undo = catalogue.undo(action)
     except OutOfBounds as error:
         return str(error)
-    checks = checks_for(target, spec, deviations_seen(observations), observations, (hypothesis.service,))
+    relieved = (hypothesis.service, *_queues_of(hypothesis, observations))
+    checks = checks_for(target, spec, deviations_seen(observations), observations, relieved)
     if not checks:
         return f"{spec.noun} was ruled out. No metric of {target} could show whether it worked."
     return Plan(
@@ -322,15 +361,12 @@ def _plan(
     )
 
 
-def _arguments(name: ActionName, signs: Signs, hypothesis: Hypothesis) -> dict[str, Argument]:
-    """The action's arguments: for a rollback the suspected deploy, otherwise the catalogue's defaults."""
-    if name == "rollback":
-        known = {change.reference for change in signs.deploys}
-        if hypothesis.change in known and hypothesis.change is not None:
-            return {"reference": hypothesis.change}
-        suspects = [review.change.reference for review in signs.convicted]
-        return {"reference": (suspects or [change.reference for change in signs.deploys])[0]}
-    return {}
+def _to_roll_back(signs: Signs, hypothesis: Hypothesis) -> str:
+    """The reference of the suspected change, or else of the newest deploy; empty if there is neither."""
+    named = (change for change in signs.deploys if change.reference == hypothesis.change)
+    suspects = (review.change for review in signs.convicted)
+    releases = (change for change in signs.deploys if change.kind == "deploy")
+    return next((change.reference for change in (*named, *suspects, *releases)), "")
 
 
 def _rationale(spec: ActionSpec, action: Action, hypothesis: Hypothesis, signs: Signs) -> str:
@@ -403,7 +439,7 @@ def _chance(
         return 0.0, prospect.unmet[action.name]
     fits = {fault: strength for fault, strength in prospect.fits.items() if fault in spec.addresses}
     if action.name == "restart" and "overload" in fits:
-        fits["overload"] *= _RUNS_AWAY
+        fits["overload"] *= RUNS_AWAY
     fit = max(fits.values(), default=0.0)
     suspect = action.arguments.get("reference") in prospect.suspects
     if action.name == "rollback" and suspect:

@@ -1,5 +1,6 @@
 """Reads each service's own data: used-up resources, log lines, changes, and whether a callee explains its trouble."""
 
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from ..actions.catalogue import Precondition
@@ -19,6 +20,12 @@ from ..domain.telemetry import Change, Observations, from_epoch
 
 SIMULTANEOUS_SECONDS = 120.0
 """Starts closer together than this count as simultaneous."""
+OF_THE_PROCESS: frozenset[FaultKind] = frozenset(
+    ("queue_backlog", "slow_instance", "resource_leak", "memory_leak", "connection_pool_exhaustion")
+)
+"""The kinds of fault that lie in the state of a process, unless it receives more requests. Few metrics show them."""
+RUNS_AWAY = 0.7
+"""How well a restart fits busy CPUs: it ends a runaway loop, but not a load of heavier requests."""
 _NEARLY_FULL = 0.85
 _BUSY = 0.7
 _RECENT_SECONDS = 5400.0
@@ -36,13 +43,15 @@ class Signs:
         own_logs: Warnings and errors that increased and name no other service.
         blames: The services named in its own increasing log lines.
         blamed_by: The services whose increasing log lines name it.
-        deploys: Its deploys, newest first.
+        deploys: Its deploys and the configurations that were pushed to it, newest first.
         convicted: The deploys that may have caused its trouble, by time and content.
         explained_by: A dependency whose own trouble began no later, and how far it explains this service's trouble.
         dependents: How many services depend on it.
         carries_traffic: Whether it has a metric of its request rate.
         slow: How abnormal its latency is, in [0, 1].
         grown: Its current requests relative to the usual number; 1 if that is normal.
+        surge: The same for it or for a service that calls it, whichever grew most. A saturated service cannot count
+            all the requests that it is sent.
         repeated: Whether most of its requests are retries by its callers.
         demand: Its current requests relative to what its processors can handle; 0 if their use is normal.
         leads: Signs of faults that no used-up resource shows; for an edge also attacks on the services behind it.
@@ -65,6 +74,7 @@ class Signs:
     carries_traffic: bool
     slow: float
     grown: float
+    surge: float
     repeated: bool
     demand: float
     leads: tuple[Lead, ...]
@@ -128,7 +138,7 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
     for name, pointing in leads.items():
         strengths[name] = _with_leads(strengths[name], pointing)
     named = {id(p): frozenset(mentioned(p.example, names)) - {p.service} for p in patterns}
-    faults = {name: max(kinds, key=kinds.__getitem__) for name, kinds in strengths.items() if kinds}
+    faults = {name: _main_fault(strengths[name], own[name]) for name in own}
     reviews = review_by_words(observations.changes, began, names, faults)
     symptom = {
         name: max((d.score for d in deviations if is_symptom(d)), default=0.0) for name, deviations in own.items()
@@ -147,12 +157,13 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
             blames=frozenset().union(*(named[id(p)] for p in patterns if p.service == name)),
             blamed_by=frozenset(p.service for p in patterns if name in named[id(p)]),
             deploys=_deploys(name, observations, began.get(name, observations.window.end.timestamp())),
-            convicted=tuple(r for r in reviews if r.service == name and r.blamed and r.change.kind == "deploy"),
+            convicted=tuple(r for r in reviews if r.service == name and _may_have_caused(r, faults[name])),
             explained_by=None if leads[name] else _explained(name, strengths, symptom, began, graph),
             dependents=len(graph.dependents(name)),
             carries_traffic=name in carrying,
             slow=max((d.score for d in own[name] if d.meaning.kind == "latency"), default=0.0),
             grown=traffic_factor(name, found),
+            surge=max(traffic_factor(each, found) for each in (name, *graph.callers.get(name, ()))),
             repeated=are_repeated(name, found, graph),
             demand=traffic_factor(name, found) * _usual_load(own[name]),
             leads=leads[name],
@@ -161,6 +172,15 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
         )
         for name in own
     }
+
+
+def support_for(leads: Leads, faults: Collection[FaultKind]) -> dict[ServiceName, float]:
+    """By service, the combined strength of the leads to these kinds of fault, in [0, 1]."""
+    support: dict[ServiceName, float] = {}
+    for lead in leads.leads:
+        if lead.fault in faults:
+            support[lead.service] = min(1.0, support.get(lead.service, 0.0) + lead.strength)
+    return support
 
 
 def _strengths(own: tuple[Deviation, ...]) -> dict[FaultKind, float]:
@@ -210,13 +230,32 @@ def _deploys(name: ServiceName, observations: Observations, began: float) -> tup
                 change
                 for change in observations.changes
                 if change.service == name
-                and change.kind == "deploy"
+                and _can_be_rolled_back(change)
                 and began - change.at.timestamp() < _RECENT_SECONDS
             ),
             key=lambda change: change.at,
             reverse=True,
         )
     )
+
+
+def _can_be_rolled_back(change: Change) -> bool:
+    """A rollback undoes what a pipeline pushed, but not a setting that a platform's audit log shows to have changed."""
+    return change.kind == "deploy" or (change.kind == "config" and not change.source)
+
+
+def _may_have_caused(review: Review, fault: FaultKind) -> bool:
+    """Whether a rollback is the fix for a blamed change. A setting that made a resource too small has its own fix."""
+    too_small = review.change.kind == "config" and fault in FAULT_OF_RESOURCE.values()
+    return review.blamed and _can_be_rolled_back(review.change) and not too_small
+
+
+def _main_fault(strengths: dict[FaultKind, float], own: tuple[Deviation, ...]) -> FaultKind:
+    """The kind of fault that a change must be able to cause; `unknown` if any change could."""
+    fault = max(strengths, key=strengths.__getitem__, default="unknown")
+    # Any change can stop a process. Failing requests use CPU too, but without using it up.
+    failing = any(d.meaning.kind == "errors" for d in own) and strengths.get(fault, 0.0) < _BUSY
+    return "unknown" if fault in ("service_down", "bad_config") or (fault == "overload" and failing) else fault
 
 
 def _explained(

@@ -190,10 +190,12 @@ def _running_again(target: ServiceName, spec: ActionSpec, observations: Observat
 
 
 def _guards(target: ServiceName, observations: Observations) -> tuple[Check, ...]:
-    """The guards of the edge services; if no edge has metrics, those of the target."""
+    """The guards of the edge services; if no edge has metrics, those of the target or of what the edges call."""
     edges = [service.name for service in observations.topology.services if service.kind == "edge"]
     guards = [guard for edge in sorted(edges) for guard in _guards_of(edge, observations)]
-    return tuple(guards[:_GUARDS] or _guards_of(target, observations)[:_GUARDS] or _replicas_kept(target, observations))
+    guards = guards or _guards_of(target, observations) or _replicas_kept(target, observations)
+    behind = sorted({callee for edge in edges for callee in observations.topology.callees(edge)})
+    return tuple((guards or [guard for service in behind for guard in _guards_of(service, observations)])[:_GUARDS])
 
 
 def _replicas_kept(service: ServiceName, observations: Observations) -> list[Check]:

@@ -82,9 +82,9 @@ def test_a_deploy_after_the_trouble_began_is_no_reason_to_roll_back() -> None:
 
 def test_the_second_cause_gets_a_plan_too_and_an_unthinkable_one_does_not() -> None:
     both = Shop(broken={**OVERLOADED.broken, **LEAKING.broken}, impact=0.1)
-    found = causes((SEARCH, "overload", 0.6), (CHECKOUT, "memory_leak", 0.3), (GATEWAY, "overload", 0.01))
+    found = causes((CHECKOUT, "memory_leak", 0.6), (SEARCH, "overload", 0.3), (GATEWAY, "overload", 0.01))
     assert acts(propose(both.case(), found, CATALOGUE)) == [
-        ("scale_out", SEARCH), ("rate_limit", SEARCH), ("restart", CHECKOUT), None
+        ("restart", CHECKOUT), ("scale_out", SEARCH), ("rate_limit", SEARCH), None
     ]  # fmt: skip
 
 

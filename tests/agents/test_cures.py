@@ -1,0 +1,120 @@
+"""Where only a restart and a rollback are offered, the agents choose the one that can cure the fault, or neither."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.agents import panel
+from incident_commander.agents.case import Case
+from incident_commander.agents.resolution import Proposal, doable, propose
+from incident_commander.domain.base import ServiceName
+from incident_commander.domain.findings import Diagnosis, FaultKind
+from incident_commander.domain.plan import Plan
+from incident_commander.domain.telemetry import AlertSignal, Change, Service, Topology
+
+from .shop import BROKE, CALM, CHECKOUT, DATABASE, GATEWAY, OVERLOADED, SEARCH, TOPOLOGY, Shop, causes
+
+QUEUE, WORKER = ServiceName("jobs"), ServiceName("sender")
+SLOW = Shop(
+    broken={(CHECKOUT, "latency_p99_ms"): 900.0, (GATEWAY, "latency_p99_ms"): 500.0},
+    failing=frozenset((CHECKOUT,)),
+    impact=0.1,
+)
+PUSHED = Change(at=BROKE - timedelta(seconds=30), service=CHECKOUT, kind="config", reference="c18", summary="18")
+MISCONFIGURED = replace(
+    SLOW,
+    broken={(CHECKOUT, "error_ratio"): 0.8, (CHECKOUT, "cpu_utilization"): 72.0, (GATEWAY, "error_ratio"): 0.4},
+    changes=(PUSHED,),
+)
+
+
+def proposed(case: Case, diagnosis: Diagnosis) -> Proposal:
+    return propose(case, diagnosis, load_catalogue())
+
+
+def names(plans: tuple[Plan, ...]) -> list[str]:
+    return [plan.action.name for plan in plans if plan.action is not None]
+
+
+def agreed(case: Case, diagnosis: Diagnosis) -> set[str]:
+    """What the four agents other than Diagnosis choose."""
+    plans = doable(proposed(case, diagnosis).plans, lambda action: action.name in ("restart", "rollback"))
+    by_digest = {plan.digest: f"{plan.action.name} {plan.action.target}" for plan in plans if plan.action}
+    judgements = [vote.judgement for vote in panel.votes(case, plans) if vote.voter != "diagnosis"]
+    return {by_digest.get(each.choice, "nothing") if each and each.choice else "no vote" for each in judgements}
+
+
+@pytest.mark.parametrize("fault", ["slow_instance", "connection_pool_exhaustion", "resource_leak", "memory_leak"])
+def test_a_fault_of_the_process_is_restarted_although_only_its_symptoms_are_measured(fault: FaultKind) -> None:
+    assert agreed(SLOW.case(), causes((CHECKOUT, fault, 0.9))) == {"restart checkout"}
+
+
+def test_a_busy_thread_without_more_traffic_is_restarted() -> None:
+    burning = replace(SLOW, broken={**SLOW.broken, (CHECKOUT, "cpu_utilization"): 99.0})
+    assert agreed(burning.case(), causes((CHECKOUT, "overload", 0.9))) == {"restart checkout"}
+
+
+def test_a_hung_consumer_is_restarted_and_its_queue_proves_the_fix() -> None:
+    case = CALM.case()
+    seen = case.observations
+    times = seen.metrics[0].timestamps
+    depth = (times - BROKE.timestamp()).clip(0.0)
+    queue = replace(seen.metrics[0], service=QUEUE, metric="queue_depth", unit="count", values=depth)
+    idle = replace(seen.metrics[3], service=WORKER)
+    services = (*TOPOLOGY.services, Service(name=QUEUE, kind="queue"), Service(name=WORKER, kind="worker"))
+    seen = replace(
+        seen,
+        metrics=(*seen.metrics, queue, idle),
+        alerts=(AlertSignal("TooManyMessagesInQueue", QUEUE, seen.onset_hint),),
+        topology=Topology(services=services, calls=(*TOPOLOGY.calls, (CHECKOUT, QUEUE), (WORKER, QUEUE))),
+    )
+    case, found = replace(case, observations=seen), causes((WORKER, "queue_backlog", 0.9))
+    assert agreed(case, found) == {"restart sender"}
+    assert (QUEUE, "queue_depth") in {(check.service, check.metric) for check in proposed(case, found).plans[0].checks}
+
+
+@pytest.mark.parametrize("fault", ["bad_config", "bad_deploy", "overload", "service_down"])
+def test_a_pushed_configuration_is_rolled_back_and_never_restarted(fault: FaultKind) -> None:
+    found = causes((CHECKOUT, fault, 0.7), (CHECKOUT, "memory_leak", 0.2), change="c18")
+    assert "restart" not in names(proposed(MISCONFIGURED.case(), found).plans)
+    assert agreed(MISCONFIGURED.case(), found) == {"rollback checkout"}
+
+
+def test_a_setting_from_an_audit_log_is_not_undone_by_rolling_back_a_release() -> None:
+    audited = replace(MISCONFIGURED, changes=(PUSHED.model_copy(update={"source": "CloudTrail"}),))
+    plans = proposed(audited.case(), causes((CHECKOUT, "bad_config", 0.9), change="c18")).plans
+    assert not {"restart", "rollback"} & set(names(plans))
+
+
+@pytest.mark.parametrize("counted_at", [SEARCH, GATEWAY])
+@pytest.mark.parametrize("fault", ["overload", "connection_pool_exhaustion"])
+def test_more_traffic_is_never_restarted(fault: FaultKind, counted_at: ServiceName) -> None:
+    broken = {key: now for key, now in OVERLOADED.broken.items() if key[1] != "request_rate"}
+    surge = replace(OVERLOADED, broken={**broken, (counted_at, "request_rate"): 300.0})
+    proposal = proposed(surge.case(), causes((SEARCH, fault, 0.9)))
+    assert "restart" not in names(proposal.plans)
+    assert any("more requests than usual" in reason for reason in proposal.ruled_out)
+
+
+@pytest.mark.parametrize(
+    ("service", "fault"),
+    [
+        (DATABASE, "lock_contention"),
+        (DATABASE, "slow_queries"),
+        (DATABASE, "disk_full"),
+        (CHECKOUT, "certificate_expiry"),
+        (CHECKOUT, "dependency_failure"),
+        (CHECKOUT, "authentication_failure"),
+        (CHECKOUT, "clock_skew"),
+        (CHECKOUT, "unknown"),
+    ],
+)
+def test_what_a_restart_cannot_cure_gets_none_even_for_a_second_suspect(service: ServiceName, fault: FaultKind) -> None:
+    found = causes((service, fault, 0.7), (CHECKOUT, "connection_pool_exhaustion", 0.25))
+    assert "restart" not in names(proposed(SLOW.case(), found).plans)
+
+
+def test_nothing_is_restarted_without_a_suspect() -> None:
+    assert "restart" not in names(proposed(SLOW.case(), Diagnosis(verdict="inconclusive")).plans)
