@@ -1,4 +1,4 @@
-"""Finds where requests changed, from their spans: which service adds time to them, ends them early, or fails first.
+"""Finds where requests changed, from their spans: which service adds time to them, diverts them, or fails first.
 
 A span's own time is its duration without that of its children. If they run in another service, that time is spent on
 the way between the two. It counts for the service whose other calls became slower too: the one with the slow network.
@@ -6,9 +6,9 @@ the way between the two. It counts for the service whose other calls became slow
 
 import math
 from bisect import bisect_left
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 
 import numpy as np
 
@@ -36,21 +36,6 @@ _LEAST_MS = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class SkippedStep:
-    """A step that an operation takes less often than it did.
-
-    Attributes:
-        share: Of the executions that would have taken it, those that do not, in [0, 1].
-        clearness: How far that is beyond chance, and how frequent compared with other skipped steps, in [0, 1].
-    """
-
-    operation: Operation
-    step: Operation
-    share: float
-    clearness: float
-
-
-@dataclass(frozen=True, slots=True)
 class RequestChanges:
     """How requests differ from those before a moment.
 
@@ -59,7 +44,6 @@ class RequestChanges:
         added: The share of that time which each service explains, in [0, 1].
         on_the_way: The services whose share is spent mostly between them and their callers or callees.
         stalled: How clearly some operation, however rare, takes many times as long, in [0, 1].
-        cut: For each service the clearest step that is skipped because of it.
         diverted: For each service the clearest way in which requests leave their usual path there.
         failing: Share of the added failures that begin in each service.
         traced: The services of which enough spans are known to clear them.
@@ -69,7 +53,6 @@ class RequestChanges:
     added: Mapping[ServiceName, float] = field(default_factory=dict)
     on_the_way: frozenset[ServiceName] = frozenset()
     stalled: float = 0.0
-    cut: Mapping[ServiceName, SkippedStep] = field(default_factory=dict)
     diverted: Mapping[ServiceName, Diversion] = field(default_factory=dict)
     failing: Mapping[ServiceName, float] = field(default_factory=dict)
     traced: frozenset[ServiceName] = frozenset()
@@ -81,13 +64,13 @@ class RequestChanges:
 
     @property
     def harm(self) -> float:
-        """How clearly requests stall or end early, in [0, 1]."""
-        return max((self.stalled, *(step.clearness for step in self.cut.values())))
+        """How clearly requests stall or leave their path, in [0, 1]."""
+        return max((self.stalled, *(found.strength for found in self.diverted.values())))
 
     def suspects(self) -> tuple[ServiceName, ...]:
-        """The services that explain much of the added time or failures, or end requests early."""
+        """The services that explain much of the added time or failures, or divert requests."""
         shares = (*((service, share * self.slower) for service, share in self.added.items()), *self.failing.items())
-        return tuple(sorted({*self.cut, *(service for service, share in shares if share >= _MUCH_OF_IT)}))
+        return tuple(sorted({*self.diverted, *(service for service, share in shares if share >= _MUCH_OF_IT)}))
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +104,6 @@ def request_changes(spans: Iterable[Span], onset: float, logs: tuple[LogRecord, 
         added={service: (ms + between[service]) / total for service, ms in inside.items()},
         on_the_way=frozenset(service for service, ms in between.items() if ms > max(4 * inside[service], total / 2)),
         stalled=max((delay.stalled * min(1.0, 5 * delay.ms / total) for delay in delays if delay.ms), default=0.0),
-        cut=_cut([skipped for each in compared for skipped in _skipped(*each)]),
         diverted=diversions(executions, logs, onset),
         failing=_failing(executions, min(since, onset)),
         traced=frozenset(operation.service for operation, _, _ in compared),
@@ -213,30 +195,6 @@ def _slowed(delays: Sequence[_Delay]) -> float:
     """The share of these operations that became slower."""
     most = max((delay.ms for delay in delays), default=0.0)
     return sum(delay.ms > _NOTICED * most or delay.stalled > _CHANCE for delay in delays) / max(1, len(delays))
-
-
-def _skipped(
-    operation: Operation, runs: Sequence[Execution], first: int
-) -> Iterator[tuple[float, ServiceName, SkippedStep]]:
-    """Yield the usual steps that an operation now skips, each with how often and the service to suspect."""
-    taken = Counter(step for run in runs[:first] for step in run.steps)
-    for step in sorted(step for step, count in taken.items() if count >= max(_FEWEST, first / 8)):
-        # A step that is skipped after a child span failed is explained by that failure.
-        more = increase(np.array([step not in run.steps and not run.failed_below for run in runs]), first)
-        share = (more.after - more.before) / (1.0 - more.before)
-        # How often an optional step is taken also varies with what customers ask for.
-        if share >= _MUCH_OF_IT + more.before * 0.7 and (clear := _clearness(more.evidence * (1.0 - more.before / 2))):
-            unanswered = len(taken) == 1 and not operation.entry
-            times = (more.after - more.before) * (len(runs) - more.start)
-            yield times, (step if unanswered else operation).service, SkippedStep(operation, step, share, clear)
-
-
-def _cut(skipped: Sequence[tuple[float, ServiceName, SkippedStep]]) -> dict[ServiceName, SkippedStep]:
-    most = max((times for times, _, _ in skipped), default=0.0)
-    return {
-        service: replace(step, clearness=step.clearness * math.sqrt(times / most))
-        for times, service, step in sorted(skipped, key=lambda each: each[0] * each[2].clearness)
-    }
 
 
 def _failing(executions: Mapping[Operation, Sequence[Execution]], since: float) -> dict[ServiceName, float]:

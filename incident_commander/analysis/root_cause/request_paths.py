@@ -11,7 +11,7 @@ import re
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from itertools import pairwise
 from statistics import median
@@ -19,7 +19,7 @@ from statistics import median
 import numpy as np
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord
+from ...domain.telemetry import LogRecord, Signal
 from ..anomalies.frequency import increase
 from ..call_graph import mentioned
 from ..logs.patterns import templates_of
@@ -59,6 +59,7 @@ class Diversion:
         strength: Roughly the probability that this is neither chance nor caused by another service, in [0, 1].
     """
 
+    signal: Signal
     strength: float
     sentence: str
 
@@ -107,7 +108,7 @@ def diversions(
     # Log lines show finer steps than spans do. If they show where it begins, spans show the consequences.
     doubt = 1.0 - max((found.strength for _, found in logged), default=0.0)
     traced = [
-        (service, Diversion(found.strength * doubt, found.sentence))
+        (service, replace(found, strength=found.strength * doubt))
         for service, found in _diversions(_requests(_traced_steps(executions)), onset)
     ]
     ranked = sorted((*logged, *traced), key=lambda each: each[1].strength)
@@ -169,8 +170,9 @@ def _diversions(requests: Sequence[_Request], onset: float) -> Iterator[tuple[Se
         instead = Counter([*request.places, None][request.places[habit.step] + 1] for request in by).most_common()[0][0]
         # Beside a far clearer change, a small one is usually an unrelated burst of errors.
         strength = habit.strength * first * math.sqrt(habit.evidence / clearest)
+        signal: Signal = "logs" if habit.step.logged else "traces"
         for service, share in _blamed(habit, instead):
-            yield service, Diversion(strength * share, _sentence(habit, instead))
+            yield service, Diversion(signal, strength * share, _sentence(habit, instead))
 
 
 def _broken_habits(requests: Sequence[_Request], onset: float) -> Iterator[_BrokenHabit]:

@@ -48,7 +48,8 @@ class CauseContext:
     @cached_property
     def requests(self) -> RequestChanges:
         """Where requests became slower or take another path."""
-        return request_changes(self.reading.observations.traces, self.reading.since)
+        seen = self.reading.observations
+        return request_changes(seen.traces, self.reading.since, seen.logs)
 
     @cached_property
     def weak_signs(self) -> dict[str, dict[ServiceName, Clue]]:

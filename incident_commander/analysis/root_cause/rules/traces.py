@@ -1,4 +1,4 @@
-"""Rules about where requests lose time, end early or fail."""
+"""Rules about where requests lose time, leave their path or fail."""
 
 from collections.abc import Iterator
 
@@ -28,12 +28,8 @@ def no_added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 
 @rule
 def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if cut := context.requests.cut.get(candidate.service):
-        step = f"{cut.step.name!r} in {cut.step.service}"
-        what = (
-            f"{cut.operation.name!r} in {cut.operation.service} reaches {step} {cut.share:.0%} less often than usual."
-        )
-        yield Clue("traces", what, cut.clearness * _news(candidate, context))
+    if found := context.requests.diverted.get(candidate.service):
+        yield Clue(found.signal, found.sentence, found.strength * _news(candidate, context))
 
 
 @rule
