@@ -10,6 +10,8 @@ from .topology import unless_queued
 
 _MUCH, _LITTLE = 0.3, 0.1
 """The shares of the added latency from which a service is suspected, and below which it is cleared."""
+_PARTIAL = 0.5
+"""How much a changed path counts if its logs or traces have a gap."""
 
 
 @rule
@@ -21,15 +23,20 @@ def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
 @rule
 def no_added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service, requests = candidate.service, context.requests
-    # A failing cache answers quickly: the time is lost in the stores behind it.
-    if service in requests.traced and requests.added.get(service, 0.0) < _LITTLE and candidate.fault != "cache_failure":
+    # A failing cache answers quickly: the time is lost in the stores behind it. So does a service that skips its work.
+    quick = candidate.fault == "cache_failure" or service in requests.diverted
+    if service in requests.traced and requests.added.get(service, 0.0) < _LITTLE and not quick:
         yield unless_queued(_added(candidate, context, 1.0), False, candidate, context)
 
 
 @rule
 def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if found := context.requests.diverted.get(candidate.service):
-        yield Clue(found.signal, found.sentence, found.strength * _news(candidate, context))
+        # In telemetry that was read only in part, steps seem to be missing.
+        whole = not any(gap.signal == found.signal for gap in context.reading.observations.gaps)
+        yield Clue(
+            found.signal, found.sentence, found.strength * _news(candidate, context) * (1.0 if whole else _PARTIAL)
+        )
 
 
 @rule
