@@ -266,7 +266,7 @@ def nab(
     threshold: Annotated[Path | None, typer.Option(help="Use the thresholds that --fit wrote here.")] = None,
     as_json: Json = False,
 ) -> None:
-    """Score the streaming anomaly detector on the Numenta Anomaly Benchmark, compared with published results."""
+    """Score the anomaly detector on the Numenta Anomaly Benchmark, compared with published results."""
     from .public_data.nab import nab_table, read_thresholds, run_nab, write_thresholds
 
     if fit is not None and threshold is not None:

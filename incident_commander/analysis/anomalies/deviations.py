@@ -15,7 +15,7 @@ import numpy as np
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
 from .metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
-from .screening import SMOOTHING, THRESHOLD, Courses, courses, median, smoothing
+from .screening import HUGE, SMOOTHING, THRESHOLD, Courses, courses, median, smoothing
 
 SEEN = 0.15
 """Deviations with a lower score are ignored."""
@@ -23,7 +23,6 @@ MINIMUM_POINTS = 12
 """With fewer points, a baseline and an excursion cannot be separated."""
 _YEAR_1, _YEAR_10000 = -62135596800.0, 253402300800.0
 """The years 1 and 10000 in seconds since the epoch: the range of `datetime`."""
-_HUGE = 1e150
 _SLACK = 1.0
 _BACK = 1.0
 """Robust deviations within which a series has returned to normal."""
@@ -137,10 +136,10 @@ def clean(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, Float
     times = np.asarray(timestamps[:n_points], dtype=np.float64)
     points = np.asarray(values[:n_points], dtype=np.float64)
     ascending = n_points and times[0] >= _YEAR_1 and times[-1] < _YEAR_10000 and (times[1:] > times[:-1]).all()
-    if ascending and np.abs(points).max() < _HUGE:
+    if ascending and np.abs(points).max() < HUGE:
         return times, points
     dated = (times >= _YEAR_1) & (times < _YEAR_10000)
-    finite = dated & np.isfinite(points) & (np.abs(points) < _HUGE)
+    finite = dated & np.isfinite(points) & (np.abs(points) < HUGE)
     times, points = times[finite], points[finite]
     if times.size > 1 and not bool(np.all(np.diff(times) > 0)):
         order = np.argsort(times, kind="stable")

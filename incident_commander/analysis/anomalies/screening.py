@@ -1,4 +1,4 @@
-"""Compares many series with their own beginning at once and selects those worth a closer look.
+"""The anomaly detector: how far each sample of many series is from normal, for incidents and for `streaming`.
 
 The robust baseline of each series (median and scaled MAD, Rousseeuw & Croux 1993) is taken from the quiet beginning of
 its window. Everything is computed along the rows of a matrix, so ten thousand series take as many numpy calls as one; a
@@ -19,6 +19,8 @@ THRESHOLD = 4.0
 """Robust deviations from which a smoothed point is abnormal."""
 FARTHEST = 50.0
 """Larger distances are clipped to this."""
+HUGE = 1e150
+"""Larger values would overflow a float in calculations, so they count as missing."""
 SMOOTHING = 5
 """Points of the running median that removes single outliers; fewer if samples are far apart."""
 _SMOOTHED_SECONDS = 100.0
@@ -30,6 +32,20 @@ _SMALLEST_REFERENCE_SHARE = 0.15
 _SMALLEST_REFERENCE = 8
 _SHORT = 30
 """A series of up to so many minutes may have no quiet beginning."""
+_SHARE_OF_RANGE = 0.02
+"""The smallest spread, as a share of the series' range: a constant reference has no spread of its own."""
+_RECURRING_POINTS, _RECURRING_SECONDS = 8, 2400.0
+"""A value recurs if the reference reached it in this many points and for this long in total; one blip does not."""
+_RECURRING_DEVIATIONS = 3.0
+"""The largest distance of a value that recurs; below `THRESHOLD`, so that the spikes of a periodic job are normal."""
+_LONG_SECONDS, _LONG_POINTS = 6 * 3600.0, 100
+"""The reference that a slow signal needs, so that its own normal range is known."""
+_SUSTAINED_POINTS = 13
+"""Points of the median that shows a small, lasting shift: an hour at one sample every five minutes."""
+_DAYS_BEFORE = 86_400.0 * np.arange(1, 8)
+"""A sample is compared with the same time on each day of the week before."""
+_SAME_TIME_SECONDS = 3600.0
+"""How far from that time the earlier sample may be."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -76,24 +92,73 @@ def courses(
         alerted: When the first alert began, in seconds, if known. It keeps a long problem out of the baseline.
     """
     smooth = running_median(values, width)
-    reach = smooth.max(axis=1) - smooth.min(axis=1)
-    varies = reach > 1e-12 * np.maximum(1e-12, np.abs(smooth).max(axis=1))
     lengths = _reference_lengths(timestamps, alerted)
-    drifting = np.flatnonzero(gauges & varies)
-    lengths[drifting] = _undrifted_lengths(values[drifting], smooth[drifting], lengths[drifting])
+    lengths[gauges] = _undrifted_lengths(values[gauges], smooth[gauges], lengths[gauges])
+    extremes = smooth.min(axis=1, keepdims=True), smooth.max(axis=1, keepdims=True)
+    return compare(timestamps, values, smooth, lengths, extremes, floors[:, None], width)
+
+
+def compare(
+    timestamps: FloatArray,
+    values: FloatArray,
+    smooth: FloatArray,
+    lengths: LengthArray,
+    extremes: tuple[FloatArray, FloatArray],
+    floors: FloatArray | float = 0.0,
+    width: int = SMOOTHING,
+) -> Courses:
+    """Compare k series with their references; arguments are as in `courses`.
+
+    The distance is that of the level. If the reference is long enough for a slow signal, and that signal is further
+    from its own normal range, the distance is that of the slow signal.
+
+    Args:
+        lengths: How many points at the beginning of each series are its reference, intp[k].
+        extremes: The lowest and highest level, of each series (float64[k, 1]) or up to each point (float64[k, n]).
+    """
     baseline, spread = np.empty(len(values)), np.empty(len(values))
+    seconds = timestamps[np.arange(len(values)), lengths - 1] - timestamps[:, 0]
+    steps = np.maximum(seconds / (lengths - 1), _RECURRING_SECONDS / lengths)
+    recurring = np.maximum(_RECURRING_POINTS, np.round(_RECURRING_SECONDS / steps)).astype(np.intp)
     for length in np.unique(lengths).tolist():
         rows = lengths == length
-        baseline[rows], spread[rows] = _baseline_and_spread(values[rows, :length])
+        baseline[rows], spread[rows] = _baseline_and_spread(values[rows, :length], recurring[rows])
     stride = 1 if width == 1 else 2  # about one sample a minute
     if width < SMOOTHING and (_SMALLEST_REFERENCE + 2) * stride < values.shape[1] <= _SHORT * stride:
         began, jitter = _began_at_once(values[:, ::stride])
         baseline[began], spread[began] = values[began, 0], jitter[began]
-    spread = np.maximum(np.maximum(spread, 0.02 * reach), floors)
-    divisor = np.where(varies, spread, 1.0)[:, None]
-    distance = np.clip((smooth - baseline[:, None]) / divisor, -FARTHEST, FARTHEST)
+    lowest, highest = extremes
+    varies = highest - lowest > 1e-12 * np.maximum(1e-12, np.maximum(np.abs(lowest), np.abs(highest)))
+    least = np.maximum(_SHARE_OF_RANGE * (highest - lowest), floors)
+    divisor = np.where(varies, least, np.inf)
+    distance = (smooth - baseline[:, None]) / np.maximum(spread[:, None], divisor)
+    for row in np.flatnonzero((seconds >= _LONG_SECONDS) & (lengths >= _LONG_POINTS)).tolist():
+        for signal in (_sustained(smooth[row], baseline[row]), _off_time_of_day(timestamps[row], smooth[row])):
+            reference = signal[: lengths[row]][~np.isnan(signal[: lengths[row]])]
+            if reference.size >= _LONG_POINTS:
+                usual, deviation = _baseline_and_spread(reference[None], np.array([_RECURRING_POINTS]))
+                slow = (signal - usual) / np.maximum(deviation, divisor[row])
+                distance[row] = np.where(np.abs(slow) > np.abs(distance[row]), slow, distance[row])
+    distance = np.clip(distance, -FARTHEST, FARTHEST)
     beyond = np.maximum((distance >= THRESHOLD).sum(axis=1), (distance <= -THRESHOLD).sum(axis=1))
-    return Courses(smooth, baseline, spread, distance, varies & (beyond >= 2))
+    return Courses(smooth, baseline, np.maximum(spread, least[:, -1]), distance, beyond >= 2)
+
+
+def _sustained(level: FloatArray, baseline: float) -> FloatArray:
+    """The median of the latest points, but no further from the baseline than the level, so that a recovery shows."""
+    lasting = running_median(level, _SUSTAINED_POINTS)[: -(_SUSTAINED_POINTS // 2)]
+    lasting = np.concatenate((np.full(_SUSTAINED_POINTS // 2, np.nan), lasting))
+    return np.clip(lasting, np.minimum(level, baseline), np.maximum(level, baseline))
+
+
+def _off_time_of_day(timestamps: FloatArray, level: FloatArray) -> FloatArray:
+    """The level minus its median at the same time of the days before; NaN where there is no such day."""
+    wanted = timestamps - _DAYS_BEFORE[:, None]
+    found = np.searchsorted(timestamps, wanted)
+    same_time = (wanted >= timestamps[0]) & (timestamps[found] < wanted + _SAME_TIME_SECONDS)
+    earlier = np.sort(np.where(same_time, level[found], np.nan).T, axis=1)  # NaN sorts last
+    points, days = np.arange(level.size), same_time.sum(axis=0)
+    return np.asarray(level - 0.5 * (earlier[points, (days - 1) // 2] + earlier[points, days // 2]), dtype=np.float64)
 
 
 def running_median(values: FloatArray, width: int = SMOOTHING) -> FloatArray:
@@ -154,14 +219,19 @@ def _began_at_once(values: FloatArray) -> tuple[BoolArray, FloatArray]:
     return steady & (away[:, _SMALLEST_REFERENCE - 2 : -2].min(axis=1) > 2 * THRESHOLD * jitter), jitter
 
 
-def _baseline_and_spread(reference: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """The median, and one robust deviation: the scaled MAD, or the outer quantiles for heavy tails."""
+def _baseline_and_spread(reference: FloatArray, recurring: LengthArray) -> tuple[FloatArray, FloatArray]:
+    """The median, and one robust deviation: the scaled MAD, or more for heavy tails and recurring spikes.
+
+    `recurring`: how many points of each row make a value recur, intp[k].
+    """
     baseline = _medians(reference)
     distance = np.abs(reference - baseline[:, None])
     n = distance.shape[1]
     middle, outer = n // 2, int(0.95 * (n - 1))
     distance.sort(axis=1)
-    return baseline, np.maximum(1.4826 * distance[:, middle], distance[:, outer] / 1.96)
+    spread = np.maximum(1.4826 * distance[:, middle], distance[:, outer] / 1.96)
+    recurs = distance[np.arange(len(distance)), np.maximum(0, n - recurring)]
+    return baseline, np.maximum(spread, recurs / _RECURRING_DEVIATIONS)
 
 
 def median(values: FloatArray) -> float:

@@ -1,4 +1,4 @@
-"""`bench nab`: the streaming anomaly detector on the Numenta Anomaly Benchmark, compared with published results."""
+"""`bench nab`: the anomaly detector of incidents on the Numenta Anomaly Benchmark, compared with published results."""
 
 import json
 import time
@@ -15,7 +15,7 @@ from .nab_corpus import LabelledSeries, read_corpus
 from .nab_scoring import best_threshold, judge_rows, nab_score
 from .nab_validation import CrossValidation, cross_validate, folder_of, sampling_of
 
-_STREAMED_ROWS = 20_000
+_STREAMED_ROWS = 1_000
 """Number of rows that are also run through the streaming detector, to measure its rate."""
 _PUBLISHED_WHOLE = (
     ("ARTime", 74.9), ("Numenta HTM", 70.5), ("CAD OSE", 69.9), ("earthgecko Skyline", 58.2), ("KNN-CAD", 58.0),
@@ -140,15 +140,13 @@ def write_thresholds(path: Path, thresholds: Mapping[str, float]) -> None:
 
 
 def _streaming_rate(corpus: tuple[LabelledSeries, ...]) -> float:
-    """Rows per second of the streaming detector, over the beginnings of all series."""
-    share = max(1, _STREAMED_ROWS // len(corpus))
-    rows, begun = 0, time.perf_counter()
-    for series in corpus:
-        detector = StreamingDetector()
-        for timestamp, value in zip(series.timestamps[:share].tolist(), series.values[:share].tolist(), strict=True):
-            detector.update(timestamp, value)
-            rows += 1
-    return rows / (time.perf_counter() - begun)
+    """Rows per second of `StreamingDetector.update`, over the beginning of the longest series."""
+    series = max(corpus, key=lambda each: each.values.size)
+    rows = list(zip(series.timestamps.tolist(), series.values.tolist(), strict=True))[:_STREAMED_ROWS]
+    detector, begun = StreamingDetector(), time.perf_counter()
+    for timestamp, value in rows:
+        detector.update(timestamp, value)
+    return len(rows) / (time.perf_counter() - begun)
 
 
 def _validation_table(name: str, found: CrossValidation) -> str:

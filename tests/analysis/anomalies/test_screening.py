@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.anomalies.deviations import deviation_of_each, deviations_in
+from incident_commander.analysis.anomalies.deviations import SEEN, deviation_of_each, deviations_in
 from incident_commander.analysis.anomalies.screening import THRESHOLD, BoolArray, courses, running_median
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import FloatArray, MetricSeries
@@ -116,6 +116,25 @@ def test_more_series_than_are_screened_at_once_are_all_looked_at() -> None:
     loud = [series(f"l{n}", "latency_p99_ms", "ms", np.append(level(100, 40, n), level(900, 20, n))) for n in (1, 2)]
     found = deviations_in((*quiet[:300], loud[0], *quiet[300:], loud[1]))
     assert {"l1", "l2"} <= {each.series.service for each in found if each.score > 0.9}
+
+
+@pytest.mark.parametrize(("every", "normal"), [(240, True), (100_000, False)])
+def test_the_spike_of_an_hourly_job_is_normal_but_one_earlier_blip_hides_nothing(every: int, normal: bool) -> None:
+    values = level(100, 14_990, 1)
+    for start in (*range(100, values.size, every), values.size - 10):
+        values[start : start + 10] = 300.0
+    found = deviation_of(series("orders", "latency_p99_ms", "ms", values))
+    assert (found is None or found.score < SEEN) == normal
+
+
+def test_with_days_of_history_a_missing_daily_rise_is_a_deviation() -> None:
+    hours = np.arange(10 * 24 * 6 + 72) / 6
+    values = np.where(hours % 24 >= 9, 400.0, 100.0) * level(1, hours.size, 1)
+    values[-18:] = level(100, 18, 2)
+    times = clock(1)[0] + 3600.0 * hours
+    found = deviation_of(MetricSeries(ServiceName("orders"), "requests_per_second", "", times, values))
+    assert found is not None
+    assert (found.excursion.direction, found.ongoing, found.onset) == ("down", True, times[-18])
 
 
 @pytest.mark.parametrize("width", [3, 5, 7])
