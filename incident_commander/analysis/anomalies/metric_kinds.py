@@ -161,7 +161,7 @@ def _meaning(known: frozenset[str], unit_name: str) -> Meaning:
     if known & _LIMIT and resource != "none" and not known & _USED:
         return Meaning("limit", resource, "down", False)
     if known & _SUCCESS and (share or "rate" in known):
-        return Meaning("availability", "none", "down", share)
+        return Meaning("availability", "none", "down", unit_name not in _RATE_UNITS)
     if {"un", "healthy"} <= known or (known & _THROTTLED and known & _TRAFFIC):
         return Meaning("errors", "none", "up", share)
     if known & _DENIED or (known & _AUTH and known & _ERRORS):

@@ -25,7 +25,7 @@ CLEAR = 4.0
 _FEWEST, _MOST = 3, 600
 """Samples before the onset that are needed, and that are read."""
 _LEAST_SPREAD, _LEAST_OF_NEW = 0.05, 0.01
-"""The smallest spread, as a share of the usual value and of the new one. A constant series has none of its own."""
+"""The smallest spread, as a share of the earlier values and of the new one. A constant series has none of its own."""
 _COMMON, _STANDS_OUT = 0.6, 3.0
 """A change is background if this share of the services have it, unless it is this many times as large as theirs."""
 
@@ -102,7 +102,7 @@ def shift_of(series: MetricSeries, onset: float) -> Shift | None:
         return None
     usual, now = _middle(before), _middle(after)
     spread = float(before[-1 - before.size // 4] - before[before.size // 4])
-    spread += _LEAST_SPREAD * abs(usual) + _LEAST_OF_NEW * abs(now)
+    spread += _LEAST_SPREAD * (abs(usual) + 2.0 * float(before[-1] - before[0])) + _LEAST_OF_NEW * abs(now)
     return Shift(series, usual, now, abs(now - usual) / spread if spread else 0.0)
 
 

@@ -11,7 +11,7 @@ from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import clean
 from ..anomalies.metric_kinds import meaning_of, words_in
 from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from ..weights import fault_named
+from ..weights import fault_named, says
 from ..words import amount, sentence
 from .alerts import ReadAlert
 from .reading import Reading
@@ -36,7 +36,7 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead]:
         if service is None or each.fault == "unknown" or not _is_borne_out(each, service, reading):
             continue
         onset = each.onset or each.alert.fired_at.timestamp()
-        strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else STRONG if each.is_beyond is None else DECISIVE
+        strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else DECISIVE
         subjects = each.fault == "queue_backlog" and reading.consumers(service)
         for subject in subjects or (service,):
             clue = Clue("alerts", each.sentence, strength / len(subjects or (service,)) ** 0.5, onset)
@@ -80,6 +80,19 @@ def always_full(reading: Reading) -> Iterator[Lead]:
             what = f"{metric_of(series.metric, series.service)} has been near {amount(level, series.unit)}"
             clue = Clue("metrics", f"{what} for the whole period.", STRONG)
             yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)
+
+
+@shared_lead_rule
+def held_connections(reading: Reading) -> Iterator[Lead]:
+    """Connections that a database sees idle inside transactions are held by its worst affected caller."""
+    rose = (s for s in reversed(reading.shifts) if s.factor >= _GREW and says("held_connections", s.series.metric))
+    for database, shift in {shift.series.service: shift for shift in rose}.items():
+        callers = reading.graph.callers.get(database, frozenset()) & reading.symptomatic.keys()
+        if holder := max(
+            sorted(callers), key=lambda name: (name in reading.alerting, reading.symptomatic[name]), default=None
+        ):
+            what = f"{shift.sentence} {holder} calls {database}, and its requests are affected."
+            yield Lead(holder, "connection_pool_exhaustion", reading.onset, (Clue("metrics", what, STRONG),), 0.0)
 
 
 @shared_lead_rule

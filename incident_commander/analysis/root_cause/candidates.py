@@ -109,6 +109,8 @@ def explained_by(
         share = math.exp(-max(0.0, other.onset - candidate.onset - _ONE_SCRAPE_SECONDS) / SIMULTANEOUS_SECONDS)
         if shown := max(other.strength, other.led):
             share *= shown * (1.0 if waits else _PARTLY)
+        elif candidate.service in reading.consumers(other.service) and other.own is None:
+            continue
         else:
             share *= _PARTLY * (other.own.score if other.own else 1.0) * (candidate.strength == 0)
         if share > best[0]:

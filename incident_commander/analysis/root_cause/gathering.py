@@ -126,7 +126,7 @@ def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]
     hinted = rules.logs.hinted_fault(service, context)
     if hinted and (candidate.fault == "unknown" or (candidate.fault == "dependency_failure" and not candidate.led)):
         return hinted[0], not (candidate.own or review)
-    if review and candidate.fault in ("unknown", "slow_instance"):
+    if review and candidate.fault in ("unknown", "slow_instance", "service_down"):
         return "bad_config" if review.change.kind == "config" and settings_only(review.change) else "bad_deploy", False
     if candidate.fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
         return "network_fault", False

@@ -1,5 +1,6 @@
 """Runs the localisation on the observations of a diagnosis and returns the blame as clues."""
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -18,7 +19,8 @@ _LEAST_REFERENCE = 12
 _MOST_ROWS = 2000
 _LEAD = 0.25
 """Rows before the onset that belong to the window, as a share of those after it: they show the level just before."""
-_MOST_NATS = 2.5
+_CLEARED = 0.08
+"""A service with this part of an equal share of the blame, or less, is cleared."""
 _STATISTICS = (("average", "avg", "mean"), ("p50", "median"), (), ("p75", "p90"), ("p95",), ("p99", "p999", "max"))
 """Latency statistics, those that add up best over calls first; the empty entry: no statistic is named."""
 
@@ -44,7 +46,7 @@ def observed_origin(
 ) -> ObservedOrigin | None:
     """Localise an alerting service's problem from latency, errors (or availability) and traffic of all services.
 
-    A clue's strength is the log of the service's blame relative to an equal share, scaled to [-1, 1].
+    A clue's strength is the service's share of the blame, or down to -1 if that is less than an equal share.
 
     Args:
         onset: When the problem began, seconds since the epoch. Rows well before it are the reference.
@@ -78,13 +80,13 @@ def _clues(found: Localisation, table: CallMetrics, graph: CallGraph, alerting: 
     for service in known:
         suspect = blame.get(service)
         part = 0.0 if suspect is None else suspect.probability
-        weight = float(np.clip(np.log(max(part, 1e-6) * len(known)), -_MOST_NATS, _MOST_NATS))
-        what = (
-            " ".join(suspect.evidence)
-            if suspect is not None and weight > 0
-            else f"{part:.0%} of the problem in {alerting} originates in {service}."
+        # Blame below an equal share counts against a service.
+        strength = (
+            part if part * len(known) >= 1 else max(-1.0, math.log(max(part * len(known), _CLEARED), 1 / _CLEARED))
         )
-        clues[ServiceName(service)] = Clue("metrics", what, weight / _MOST_NATS)
+        said = f"{part:.0%} of the problem in {alerting} originates in {service}."
+        what = " ".join(suspect.evidence) if suspect is not None and strength > 0 else said
+        clues[ServiceName(service)] = Clue("metrics", what, strength)
     return clues
 
 
@@ -107,9 +109,9 @@ class _Rows:
         start = min(float(each[0]) for each in known)
         step = max(float(np.median([np.median(np.diff(each)) for each in known])), (until - start) / _MOST_ROWS)
         count = int((until - start) / step - 1e-9) + 1
-        began = int((onset - start) / step)
+        began = min(int((onset - start) / step), count - 2)
         first = began - max(1, int(_LEAD * (count - began)))
-        if first < _LEAST_REFERENCE or began >= count:
+        if first < _LEAST_REFERENCE:
             return None
         return cls(start, step, count, first)
 

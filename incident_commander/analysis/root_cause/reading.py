@@ -8,6 +8,7 @@ from datetime import datetime
 from functools import cached_property
 
 from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
 from ...domain.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
 from ...domain.texts.wording import counted
 from ..anomalies.deviations import Deviation, deviations_seen
@@ -19,7 +20,7 @@ from ..symptoms import Symptom, symptoms_in
 from ..words import quoted
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
-from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
+from .resources import FAULT_OF_RESOURCE, SIMULTANEOUS_SECONDS, is_symptom, own_strength
 
 ALERT_WAITS_SECONDS = 180.0
 """How long before its alert a problem usually begins."""
@@ -117,6 +118,12 @@ class Reading:
         return min((each.onset for each in self.alerts if each.onset is not None), default=None)
 
     @cached_property
+    def felt_at(self) -> float | None:
+        """When an alerting service was first affected, in seconds since the epoch; None if that was not seen."""
+        felt = (d.onset for d in self.bad if is_symptom(d) and d.series.service in self.alerting)
+        return self.signal_onset or min(felt, default=None)
+
+    @cached_property
     def onset(self) -> float:
         """When the problem began: by the alerts' own signals, else by the metrics, else when the first alert fired."""
         return self.signal_onset or began(self.observations, self.found)
@@ -149,6 +156,11 @@ class Reading:
     def lines(self) -> tuple[Line, ...]:
         """Warnings, errors, events and failed spans that became more frequent; one line for each template."""
         return tuple(_failing_lines(self.observations, self.onset - SIMULTANEOUS_SECONDS))
+
+    def shown(self, service: ServiceName, fault: FaultKind) -> float:
+        """How clearly the resources of a service show a kind of fault, in [0, 1]."""
+        own = (d for d in self.bad if d.series.service == service)
+        return max((own_strength(d) for d in own if FAULT_OF_RESOURCE.get(d.meaning.resource) == fault), default=0.0)
 
     def consumers(self, queue: ServiceName) -> tuple[ServiceName, ...]:
         """The workers that a queue is connected to; without any, its other neighbours that serve no requests."""

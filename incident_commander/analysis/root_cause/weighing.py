@@ -6,7 +6,7 @@ from functools import cached_property
 from ...domain.base import ServiceName
 from ..anomalies.outliers import outliers
 from ..changes.review import Review
-from ..clues import Clue
+from ..clues import SLIGHT, Clue
 from ..logs.vanished import vanished_lines
 from .affected_services import is_machine
 from .candidates import Candidate, explained_by, further_candidates, load_sources, seen_candidates
@@ -14,7 +14,7 @@ from .leads import Leads, read_leads
 from .observed_origin import observed_origin
 from .reading import Reading
 from .request_changes import RequestChanges, request_changes
-from .resources import is_symptom, jumped
+from .resources import jumped
 from .signs import new_errors
 
 _CLEAR = 0.7
@@ -73,6 +73,7 @@ class CauseContext:
         for signs in self.weak_signs.values():
             suspected |= {s: c.at or reading.onset for s, c in signs.items() if not is_machine(s, reading.observations)}
         suspected |= dict.fromkeys(self.requests.suspects(), max(reading.onset, reading.since))
+        suspected |= {s: reading.felt_at or reading.since for s, clue in self.origin.items() if clue.strength > SLIGHT}
         suspected |= {c.service: c.onset for c in self.seen if c.service in suspected}
         return (*self.seen, *further_candidates(suspected, self.seen))
 
@@ -90,8 +91,7 @@ class CauseContext:
     def older(self) -> frozenset[Candidate]:
         """The sudden changes that came so long before any effect that they are other problems. A slow rise may."""
         reading = self.reading
-        felt = (d.onset for d in reading.bad if is_symptom(d) and d.series.service in reading.alerting)
-        early = min(felt, default=reading.signal_onset or 0.0) - _SPREADS_SECONDS
+        early = (reading.felt_at or 0.0) - _SPREADS_SECONDS
         others = (c for c in self.seen if c.service not in reading.alerting)
         return frozenset(c for c in others if c.own is not None and c.own.onset < early and jumped(c.own))
 
@@ -99,11 +99,12 @@ class CauseContext:
     def origin(self) -> dict[ServiceName, Clue]:
         """Where the problem of the alerting service nearest to customers begins. A failing cache is fast itself."""
         reading, seen = self.reading, self.reading.observations
-        affected = [service for service in reading.alerting if service in reading.symptomatic]
+        affected = [service for service in reading.alerting if service in reading.graph.callees]
         if not affected:
             return {}
-        nearest = max(affected, key=lambda s: (len(reading.graph.dependencies(s)), reading.symptomatic[s], s))
-        found = observed_origin(seen.metrics, reading.graph, nearest, reading.onset, seen.window.end.timestamp())
+        nearest = max(affected, key=lambda s: (s in reading.symptomatic, len(reading.graph.dependencies(s)), s))
+        onset = reading.felt_at or reading.since
+        found = observed_origin(seen.metrics, reading.graph, nearest, onset, seen.window.end.timestamp())
         caches = {service.name for service in seen.topology.services if service.kind == "cache"}
         return {name: clue for name, clue in found.clues.items() if name not in caches} if found else {}
 

@@ -13,7 +13,7 @@ from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, is_symptom, jumped, traffic_factor
 from ..weighing import CauseContext
 
-_VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance"))
+_VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
 """Kinds that describe how a service fails rather than why, and so explain no other fault of it."""
 
 
@@ -111,7 +111,7 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     own = context.leads.at(candidate.service, candidate.fault)
     others = [lead for lead in context.leads.leads if lead.service == candidate.service and lead.fault not in _VAGUE]
     best = max(others, key=lambda lead: lead.support, default=None)
-    if best is not None and best.strength > 0.5 and (own is None or own.support < best.support):
+    if best is not None and best.strength > 0.5 and (own is None or own.fault in _VAGUE or own.support < best.support):
         yield Clue(
             "metrics",
             f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}.",

@@ -65,13 +65,18 @@ def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator
 
 @rule
 def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if clue := context.origin.get(candidate.service):
-        # If a service has neither latency nor errors to read, its problem seems to begin in its callers.
-        called = context.reading.graph.callees.get(candidate.service, frozenset())
-        unread = any(c.service in called and c.service not in context.origin for c in context.candidates)
-        # Load shows at the service that receives it, below the one that it comes through.
-        if not (unread if clue.strength > 0 else candidate.fault in LOADS):
-            yield unless_queued(clue, clue.strength > 0, candidate, context)
+    # If a service has neither latency nor errors to read, its problem seems to begin in its callers.
+    called = context.reading.graph.callees.get(candidate.service, frozenset())
+    unread = any(c.service in called and c.service not in context.origin for c in context.seen)
+    if (clue := context.origin.get(candidate.service)) and clue.strength > 0 and not unread:
+        yield unless_queued(clue, True, candidate, context)
+
+
+@rule
+def not_the_origin(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    # Load shows at the service that receives it, below the one that it comes through.
+    if (clue := context.origin.get(candidate.service)) and clue.strength < 0 and candidate.fault not in LOADS:
+        yield unless_queued(replace(clue, strength=-clue.strength), False, candidate, context)
 
 
 def unless_queued(clue: Clue, supports: bool, candidate: Candidate, context: CauseContext) -> Clue:
