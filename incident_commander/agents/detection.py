@@ -84,7 +84,8 @@ def examine(case: Case) -> DetectionFindings:
     for service, lead in pointed:
         if lead.strength >= 0.1:
             known = strengths.get((service, lead.fault), (0.0, math.inf))
-            strengths[service, lead.fault] = (max(known[0], lead.strength), min(known[1], lead.onset))
+            together = sum(each.strength for at, each in pointed if (at, each.fault) == (service, lead.fault))
+            strengths[service, lead.fault] = (max(known[0], min(1.0, together)), min(known[1], lead.onset))
     most = max((strength for strength, _ in strengths.values()), default=0.0)
     first = min((onset for strength, onset in strengths.values() if strength >= _CLEAR * most), default=0.0)
     harm = max(harm_now(found, case.impact), max((lead.concern for _, lead in pointed), default=0.0))

@@ -208,7 +208,8 @@ def _with_leads(strengths: dict[FaultKind, float], leads: tuple[Lead, ...]) -> d
     merged = {fault: 0.3 * strength if fault == "disk_full" else strength for fault, strength in strengths.items()}
     for lead in leads:
         shown = strengths.get(lead.fault, 0.0) if lead.fault == "disk_full" else 0.0
-        merged[lead.fault] = max(merged.get(lead.fault, 0.0), lead.strength, shown)
+        together = min(1.0, sum(each.strength for each in leads if each.fault == lead.fault))
+        merged[lead.fault] = max(merged.get(lead.fault, 0.0), together, shown)
     return merged
 
 
