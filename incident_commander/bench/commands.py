@@ -113,6 +113,11 @@ def causes(
     only: Annotated[list[str] | None, typer.Option("--set", help="Use only this set; may be repeated.")] = None,
     seeds: Annotated[int, typer.Option(min=0, help="Number of seeds of each practice scenario; 0 for none.")] = 10,
     first_seed: FirstSeed = 1,
+    shipped: Annotated[
+        bool, typer.Option("--shipped", help="Use the shipped weights instead of weights fitted without each set.")
+    ] = False,
+    fit: Annotated[bool, typer.Option("--fit", help="Fit the weights on all sets, and write evidence.toml.")] = False,
+    ablate: Annotated[bool, typer.Option("--ablate", help="Show what changes without each rule.")] = False,
     misses: Annotated[bool, typer.Option("--misses", help="List the cases that were not solved.")] = False,
     as_json: Json = False,
 ) -> None:
@@ -121,8 +126,11 @@ def causes(
     from .causes.run import run_causes
     from .causes.sets import find_sets
 
+    if shipped and fit:
+        raise typer.BadParameter("--fit replaces the weights that --shipped uses; give one of them")
     with _bad_data_told():
-        report = run_causes(find_sets(data or (), range(first_seed, first_seed + seeds), only or ()))
+        sets = find_sets(data or (), range(first_seed, first_seed + seeds), only or ())
+        report = run_causes(sets, "fitted" if fit else "shipped" if shipped else "held_out", with_ablation=ablate)
     typer.echo(report.model_dump_json(indent=2) if as_json else report_text(report, misses=misses))
 
 

@@ -14,7 +14,8 @@ _WEIGHTS: dict[WeightsUsed, str] = {
     "shipped": "All sets are scored with the shipped weights, which may have been fitted on these sets.",
     "single_set": "There is no other set to fit weights on, so the shipped weights are used. "
     "They may have been fitted on this set.",
-    "fitted": "The weights were fitted on these very sets, so expect lower scores on other systems.",
+    "fitted": "The weights were fitted on these sets and written to analysis/evidence.toml. "
+    "Expect lower scores on other systems.",
 }
 _ACCURACY = """\
 Top-1, top-3 and the two baselines (top-1 / top-3) count the cases with a fault. Kind needs the right service too.

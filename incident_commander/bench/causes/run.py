@@ -1,24 +1,87 @@
-"""Diagnoses labelled sets and scores the answers."""
+"""Gathers the evidence of each labelled case once, chooses the weights, and scores the diagnoses."""
 
+import pickle
+import tempfile
 import time
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import IO, Literal
 
-from ...agents.diagnosis import diagnose
-from .labelled import LabelledSet
-from .report import CausesReport, report_of
-from .scores import Label, score
+from ...agents.diagnosis import conclude
+from ...analysis.learning.fitting import Example, fit_weights
+from ...analysis.root_cause.ranking import gather
+from ...analysis.weights import Weights, prior_weights, shipped_weights, write_weights
+from ..reading import BadData
+from .ablation import ablate
+from .labelled import LabelledCase, LabelledSet
+from .report import CausesReport, WeightsUsed, report_of
+from .scores import CaseScore, Label, score
+
+Mode = Literal["held_out", "shipped", "fitted"]
 
 
-def run_causes(sets: Sequence[LabelledSet]) -> CausesReport:
-    """Diagnose every case of the sets with the shipped weights.
+@dataclass(frozen=True, slots=True)
+class _Case:
+    """What stays in memory of a case. `cpu_seconds`: the time that gathering its evidence took."""
+
+    label: Label
+    example: Example
+    cpu_seconds: float
+
+
+def run_causes(sets: Iterable[LabelledSet], mode: Mode = "held_out", *, with_ablation: bool = False) -> CausesReport:
+    """Diagnose every case of the sets, and compare the answers with the labels.
+
+    Args:
+        mode: `held_out` fits the weights for each set on the other sets. `fitted` fits them on all sets, and writes
+            them to analysis/evidence.toml.
 
     Raises:
-        BadData: a case cannot be read.
+        BadData: a case cannot be read, there is none, or the weights cannot be written.
     """
-    scores = []
-    for case in (case for each in sets for case in each.cases()):
-        begun = time.process_time()
-        diagnosis = diagnose(case.observations, case.alerting, case.impact).diagnosis
-        seconds = time.process_time() - begun
-        scores.append(score(Label.of(case), diagnosis, seconds))
-    return report_of(scores, "shipped")
+    # A conclusion needs the telemetry of its case, which waits in a file until the weights are known.
+    with tempfile.TemporaryFile(prefix="incident-commander-causes-") as waiting:
+        cases = [_gather(case, waiting) for each in sets for case in each.cases()]
+        if not cases:
+            raise BadData("The sets hold no incident. Give another folder with --data, or more seeds with --seeds.")
+        used, weights = _weights_by_set(cases, mode)
+        waiting.seek(0)
+        scores = [_score(case, waiting, weights[case.label.set]) for case in cases]
+    ablation = ablate([(case.label.set, case.example) for case in cases], weights) if with_ablation else ()
+    return report_of(scores, used, ablation)
+
+
+def _gather(case: LabelledCase, waiting: IO[bytes]) -> _Case:
+    begun = time.process_time()
+    gathered = gather(case.observations, case.alerting, case.impact)
+    seconds = time.process_time() - begun
+    pickle.dump(gathered, waiting, pickle.HIGHEST_PROTOCOL)
+    return _Case(Label.of(case), Example(gathered.rows, case.service, case.kinds, also_right=case.also_right), seconds)
+
+
+def _score(case: _Case, waiting: IO[bytes], weights: Weights) -> CaseScore:
+    gathered = pickle.load(waiting)
+    begun = time.process_time()
+    diagnosis = conclude(gathered, weights).diagnosis
+    return score(case.label, diagnosis, case.cpu_seconds + time.process_time() - begun)
+
+
+def _weights_by_set(cases: Sequence[_Case], mode: Mode) -> tuple[WeightsUsed, Mapping[str, Weights]]:
+    names = list(dict.fromkeys(case.label.set for case in cases))
+    if mode == "held_out" and len(names) > 1:
+        return mode, {name: _fitted_on([case for case in cases if case.label.set != name]) for name in names}
+    if mode == "fitted":
+        try:
+            write_weights(_fitted_on(cases))
+        except OSError as error:
+            raise BadData(f"{error.filename} cannot be written: {error.strerror}. Use --fit in a checkout.") from error
+    return "single_set" if mode == "held_out" else mode, dict.fromkeys(names, shipped_weights())
+
+
+def _fitted_on(cases: Sequence[_Case]) -> Weights:
+    """Every set counts the same, whatever its size."""
+    sizes = Counter(case.label.set for case in cases)
+    mean_size = len(cases) / len(sizes)
+    examples = [replace(case.example, weight=mean_size / sizes[case.label.set]) for case in cases]
+    return fit_weights(examples, prior_weights())
