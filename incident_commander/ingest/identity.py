@@ -29,6 +29,8 @@ _LOOPBACK = re.compile(r"localhost|127\..*|0\.0\.0\.0|\[?::1\]?")
 _UNFILLED = re.compile(r"-+|\{.*\}|[$%]\{.*\}|\$[A-Z_]+", re.DOTALL)
 _JAVA_ROOTS = ("com", "org", "net", "io", "de", "eu")
 """The first parts of Java package names, in which the last part is the most specific."""
+_NUMBERED_SERVER = re.compile(r"srv\d+")
+"""What Caddy calls its own listeners."""
 _EXPORTER = re.compile(r"(.+?)[-_]?exporter(?:[-_].*)?", re.IGNORECASE)
 
 # Random parts of Kubernetes names have no vowels and no 0, 1 or 3; other tools use any letters.
@@ -272,13 +274,15 @@ def workload_of_claim(claim: str) -> str:
 def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: frozenset[str]) -> tuple[str, ...]:
     reading = identity_reading()
     named = [_plain(read[name]) for name in reading.service if name in read] or _named_otherwise(read)
-    stated = [name for name in named if not _is(name, "tools")]
+    stated = [_unscraped(name) for name in named if not _is(name, "tools")]
     if workload and "endpoint" in read:
         # A ServiceMonitor adds the scraped service, which is an exporter if the workload has another name.
         stated = [name for name in stated if related(name, workload)]
     if any(workload.startswith(f"{name}-") for name in stated) and workload == _first(read, reading.pod):
         workload = ""
     targets = [name for label in reading.target if label in read and (name := _host(read[label]))]
+    if "handler" in read and _NUMBERED_SERVER.fullmatch(read.get("server", "")):
+        targets = []
     if targets and (reported or not stated or _is(stated[0], "proxies")):
         stated = [*targets[:1], *stated]
     job = _scrape(read.get("job", ""))
@@ -287,7 +291,12 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
     thing = _plain(_first(read, [label for label in reading.thing if label != "name" or not named_parts]) or "")
     server = _server(read) if _is(job, "kinds_of_servers") else ""
     last = [_first(read, reading.container) or "", server, job]
-    found = [*stated, workload, thing if reported else "", *(name for name in last if not _is(name, "tools"))]
+    found = [
+        *stated,
+        workload,
+        thing if reported else "",
+        *(_unscraped(name) for name in last if not _is(name, "tools")),
+    ]
     found += _exported(read) if reported else [thing]
     names = list(dict.fromkeys(name for name in found if name))
     if known and not (names and names[0] in known):
@@ -297,6 +306,11 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
         names = [name for name in values if name in known][:1] + names
     # The first is the service and the workload another name of it; the others were only fallbacks.
     return tuple(dict.fromkeys(name for name in (*names[:1], workload) if name))
+
+
+def _unscraped(name: str) -> str:
+    """`orders` of `orders-metrics`, the Kubernetes service or job that exists only to scrape it."""
+    return name.removesuffix("-metrics") or name
 
 
 def _named_otherwise(read: Mapping[str, str]) -> list[str]:

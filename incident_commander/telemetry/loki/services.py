@@ -58,7 +58,7 @@ class LokiServices:
 
     def __init__(self, client: LokiClient, labels: Sequence[Label], match: str) -> None:
         self._client = client
-        self._labels = labels
+        self._labels = [each for each in labels if each.when is None]  # conditions are about how metrics are scraped
         self._match = match
         self._cache = TtlCache[int, tuple[StreamGroup, ...]](KNOWN_SECONDS, lacking=lambda groups: not groups)
 

@@ -2,21 +2,18 @@
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Set
 from dataclasses import dataclass
+from itertools import islice
 
 from ...domain.telemetry import Suspect
 from .queries import Queries
 from .readings import POD_WORKLOAD, Label
 
-_PLACES = (
-    Label(label="exported_pod", take=POD_WORKLOAD),
-    Label(label="pod", take=POD_WORKLOAD),
-    Label(label="instance", take=r"(?:[a-z]+://)?(.+?)(?::[0-9]+)?(?:/.*)?"),
-)
-"""A pod of the service, or a host or probed address with its name, belongs to it whoever reports on it."""
+_PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
+"""The series about a pod belong to its workload, whoever reports them."""
 _MOST_ALERT_LABELS = 3
-_GROUP = re.compile(r"\(\.\+\??\)")
+_GROUP = re.compile(r"(?<!\\)\((?!\?)[^()]*\)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,25 +58,31 @@ class Owner:
     def __init__(self, suspect: Suspect, queries: Queries) -> None:
         self._service = suspect.service
         self._general = [label for label in queries.labels if label.label.isidentifier()]
-        general = {label.label for label in self._general}
-        in_alert = sorted({name for name, value in suspect.labels if value == suspect.service and name.isidentifier()})
+        general = [
+            _claim(Label(label=name, take=each.take), self._service)
+            for each in self._general
+            for name in (each.label, *each.otherwise)
+        ]
         self._specific = (
-            *(_claim(label, self._service) for label in _PLACES if label.label not in general),
+            *(_claim(label, self._service) for label in _PODS),
             *(_claim(label, self._service, prefixes) for label, prefixes in _of_exporters(queries)),
-            *[_claim(Label(label=name), self._service) for name in in_alert if name not in general][
-                :_MOST_ALERT_LABELS
-            ],
+            *islice(_of_alerts(suspect, {claim.label for claim in general}), _MOST_ALERT_LABELS),
         )
-        self.claims = tuple(dict.fromkeys((*(_claim(each, self._service) for each in self._general), *self._specific)))
+        self.claims = tuple(dict.fromkeys((*general, *self._specific)))
 
     def owns(self, labels: Mapping[str, str]) -> bool:
         """Whether a series belongs to the service: not if only a label with less precedence than another names it."""
-        return _named(labels, self._general) == self._service or any(each.selects(labels) for each in self._specific)
+        named = next(filter(None, (each.name_in(labels) for each in self._general)), "")
+        return named == self._service or any(each.selects(labels) for each in self._specific)
 
 
-def _named(labels: Mapping[str, str], by: Sequence[Label]) -> str:
-    found = (re.fullmatch(each.take, labels[each.label]) for each in by if each.label in labels)
-    return next((name[1] for name in found if name and name[1]), "")
+def _of_alerts(suspect: Suspect, general: Set[str]) -> Iterator[Claim]:
+    """The other labels by which its alerts name it: a proxy's backend, or the address of a server or of a probe."""
+    address = re.compile(rf"(?:[a-z]+://)?{re.escape(suspect.service)}(?:-[0-9]+)?(?:[.:/].*)?")
+    for name, value in sorted(set(suspect.labels)):
+        is_named = address.fullmatch(value) if name == "instance" else value == suspect.service
+        if is_named and name.isidentifier() and name not in general:
+            yield Claim(name, escaped(value))
 
 
 def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
@@ -90,9 +93,10 @@ def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
     for labels, names in named:
         for label in labels:
             prefixes.setdefault(label, set()).update(name.partition("_")[0] for name in names)
+    pods = {label.label for label in _PODS}
     for label, words in prefixes.items():
         usable = tuple(sorted(word for word in words if word.isidentifier()))
-        if usable and label.label.isidentifier() and label not in (*queries.labels, *_PLACES):
+        if usable and label.label.isidentifier() and label.label not in pods:
             yield label, usable
 
 

@@ -2,10 +2,10 @@
 
 import json
 import re
-from collections.abc import Sequence
-from typing import Literal, Self
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from ...domain.base import Value
 
@@ -27,28 +27,56 @@ POD_WORKLOAD = "(.+?)(?:(?:-[b-df-hj-np-tv-xz24-9]{7,10}|-[0-9]{7,})?-[b-df-hj-n
 Unit = Literal["ms", "ratio", "percent", "count", "per_second", "bytes", "bytes_per_second", "seconds"]
 
 _WHOLE_VALUE = "(.+)"
+_NAMED_PATTERNS = {"$workload": POD_WORKLOAD, "$any_container": "app|application|main|server|service"}
+_FIRST, _TESTED = "ic_first", "ic_tested"
+"""Labels that hold a step of a query."""
+
+LabelName = Annotated[str, Field(pattern=r"^[a-zA-Z_@][a-zA-Z0-9_.]*$")]
+Pattern = Annotated[str, AfterValidator(lambda text: _NAMED_PATTERNS.get(text, text))]
+
+
+class Condition(Value):
+    """A regular expression, without a capturing group, that the whole value of a label must match."""
+
+    label: LabelName
+    matches: Pattern
 
 
 class Label(Value):
-    """A label that may name the service, and a regular expression whose one group matches the name in it."""
+    """A label that may name the service, and a regular expression whose one group matches the name in it.
 
-    label: str = Field(pattern=r"^[a-zA-Z_@][a-zA-Z0-9_.]*$")
-    take: str = _WHOLE_VALUE
+    Attributes:
+        when: It counts only in the series for which this holds.
+        otherwise: With `when`: the labels to try in turn if a series does not have `label`.
+    """
+
+    label: LabelName
+    take: Pattern = _WHOLE_VALUE
+    when: Condition | None = None
+    otherwise: tuple[LabelName, ...] = ()
 
     @model_validator(mode="after")
     def _one_group(self) -> Self:
-        try:
-            groups = re.compile(self.take).groups
-        except re.error as error:
-            raise ValueError(f"{self.take!r} is not a regular expression: {error}") from error
-        if groups != 1:
+        if (groups := _groups(self.take)) != 1:
             raise ValueError(f"{self.take!r} has {groups} groups; use exactly one, around the service's name")
+        if self.when is not None and _groups(self.when.matches):
+            raise ValueError(f"{self.when.matches!r} has a group; write it as (?:...)")
+        if self.otherwise and self.when is None:
+            raise ValueError("otherwise needs when; without a condition, list the labels one after another")
         return self
 
     @property
-    def written(self) -> str:
-        """The label in a `by` clause, where a name with dots needs quotes."""
-        return self.label if self.label.isidentifier() else json.dumps(self.label)
+    def written(self) -> list[str]:
+        """The labels that it reads in a `by` clause, where a name with dots needs quotes."""
+        read = (self.label, *self.otherwise, *((self.when.label,) if self.when else ()))
+        return [name if name.isidentifier() else json.dumps(name) for name in read]
+
+    def name_in(self, labels: Mapping[str, str]) -> str:
+        """The service that it names in the labels of a series; empty if it names none."""
+        if self.when is not None and not re.fullmatch(self.when.matches, labels.get(self.when.label, "")):
+            return ""
+        found = re.fullmatch(self.take, next(filter(None, map(labels.get, (self.label, *self.otherwise))), ""))
+        return (found[1] or "") if found else ""
 
 
 class Reading(Value):
@@ -114,18 +142,24 @@ class Reading(Value):
         by = self.named_by or tuple(labels)
         scale = f"{self.times:g} * " if self.times != 1 else ""
         group = f"{SERVICE}, {INSTANCE}" if by_instance else SERVICE
+        instances = INSTANCE_LABELS if by_instance else ()
 
-        def labelled(expression: str) -> str:
-            return _first_value(named(expression, by), INSTANCE_LABELS if by_instance else (), INSTANCE)
+        def combined(function: str, expression: str, *also: str) -> str:
+            # Naming costs the server time for each series, so they are combined first. Old servers refuse quoted labels.
+            kept = dict.fromkeys((*(name for each in by for name in each.written), *instances, *also))
+            if function != "avg" and all(map(str.isidentifier, kept)):
+                expression = f"{function} by ({','.join(kept)}) ({expression})"
+            labelled = _first_value(named(expression, by), instances, INSTANCE)
+            return f"{function} by ({', '.join((group, *also))}) ({labelled})"
 
         for expression, function in ((self.sum, "sum"), (self.mean, "avg"), (self.max, "max")):
             if expression:
-                return f"{scale}{function} by ({group}) ({labelled(expression)})"
+                return scale + combined(function, expression)
         if self.part:
-            part, whole = (f"sum by ({group}) ({labelled(each)})" for each in (self.part, self.whole))
+            part, whole = (combined("sum", each) for each in (self.part, self.whole))
             return f"{scale}({part} or 0 * {whole}) / ({whole} > 0)"
         if self.buckets:
-            return f"{scale}histogram_quantile({self.quantile}, sum by ({group}, le) ({labelled(self.buckets)}))"
+            return f"{scale}histogram_quantile({self.quantile}, {combined('sum', self.buckets, 'le')})"
         return scale + named(f"({self.query})", (Label(label="service"),))
 
 
@@ -133,7 +167,7 @@ def named(expression: str, labels: Sequence[Label]) -> str:
     """Add the service to an expression as the label `ic_service`, from the first of the labels that a series has."""
     whole_values: list[str] = []
     for each in reversed(labels):  # the last one that a series has counts, since it replaces the others
-        if each.take == _WHOLE_VALUE:
+        if each.take == _WHOLE_VALUE and each.when is None:
             whole_values.insert(0, each.label)
             continue
         expression = relabelled(_first_value(expression, whole_values), SERVICE, each)
@@ -143,7 +177,13 @@ def named(expression: str, labels: Sequence[Label]) -> str:
 
 def relabelled(expression: str, name: str, label: Label) -> str:
     """Copy a label's value, or the part of it that `label` takes, to another label."""
-    return f'label_replace({expression}, "{name}", "$1", "{label.label}", {json.dumps(label.take)})'
+    source, take = label.label, label.take
+    if label.otherwise:
+        expression, source = _first_value(expression, (source, *label.otherwise), _FIRST), _FIRST
+    if label.when is not None:
+        expression = f'label_join({expression}, "{_TESTED}", "\\n", "{label.when.label}", "{source}")'
+        source, take = _TESTED, f"(?:{label.when.matches})\n(?:{take})"
+    return f'label_replace({expression}, "{name}", "$1", "{source}", {json.dumps(take)})'
 
 
 def selected_names(expression: str) -> list[str]:
@@ -163,6 +203,13 @@ def check_selectors(expression: str) -> None:
             f'begin every selector of {expression!r} with $match, such as {{$match}} or {{$match,code="500"}}: '
             "it excludes practice runs and other environments"
         )
+
+
+def _groups(pattern: str) -> int:
+    try:
+        return re.compile(pattern).groups
+    except re.error as error:
+        raise ValueError(f"{pattern!r} is not a regular expression: {error}") from error
 
 
 def _first_value(expression: str, labels: Sequence[str], name: str = SERVICE) -> str:

@@ -94,7 +94,7 @@ class Requests(Value):
             for name in _matching(self.histograms, names) if names is not None else ():
                 yield from self._counted("histogram_count(rate({}[$range]))", name, _NATIVE, where)
                 # Prometheus 2.42 loses a native histogram whose labels are replaced, so its quantiles come first.
-                by = ", ".join(label.written for label in self.named_by or labels)
+                by = ", ".join(written for label in self.named_by or labels for written in label.written)
                 buckets = f"sum by ({by}) (rate({_selector(name, '$match', _NATIVE, where)}[$range]))"
                 for metric, quantile in QUANTILES.items():
                     highest = f"histogram_quantile({quantile}, {buckets})"
@@ -119,7 +119,8 @@ class Requests(Value):
 
     def _mean(self, name: str, where: str) -> Reading:
         """The mean, for what has no buckets, such as a summary."""
-        without = "unless ignoring (le) " + _selector(f"{name}_bucket", "$match", 'le="+Inf"', where)
+        bucket = _selector(f"{name}_bucket", "$match", 'le="+Inf"', where)
+        without = f"unless ignoring (le) rate({bucket}[$range])"  # a rate outlasts the series of a target that is down
         total, count = (_selector(f"{name}_{end}", "$match", where) for end in ("sum", "count"))
         return self._reading(
             "latency_mean_ms",
