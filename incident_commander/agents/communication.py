@@ -6,7 +6,7 @@ from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.anomalies.metric_kinds import meaning_of
 from ..analysis.forecast.limits import time_to_limit
-from ..analysis.root_cause.leads import Leads, leads_in
+from ..analysis.root_cause.leads import Leads
 from ..analysis.root_cause.reading import bad_patterns, began
 from ..analysis.root_cause.resources import is_symptom
 from ..analysis.words import sentence
@@ -21,7 +21,7 @@ from .case import Case
 from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
 from .postmortem import postmortem
 from .preference import abstain, prefer
-from .signs import support_for
+from .signs import leads_to_act_on, support_for
 from .updates import Moment, draft_update
 
 __all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
@@ -33,7 +33,7 @@ SERIOUS_SHARE = 0.02
 _IN_MAINTENANCE = 0.4
 """The factor on a plan's score in a maintenance window: alerts are expected then, so waiting is preferred."""
 _DELAYED = 0.8
-"""How much delayed background work affects customers, relative to failed requests."""
+"""How much delayed background work, or a failure that is still to come, counts relative to failed requests."""
 _FULL = 0.95
 _SOON_SECONDS = 1800.0
 
@@ -96,12 +96,12 @@ def examine(case: Case) -> CommunicationFindings:
     suffering = by_metrics if share is None else min(1.0, share / SERIOUS_SHARE)
     until = observations.window.end.timestamp()
     paths = follow(observations.traces, min((d.onset for d in symptoms), default=until - RECENT_SECONDS), until)
-    leads = leads_in(replace(observations, changes=()))
+    leads = leads_to_act_on(replace(observations, changes=()))
     seen = share is not None or bool(observations.metrics)
     readable = (share is not None, bool(observations.metrics), paths.failing >= FEWEST_TRACES)
     return CommunicationFindings(
         suffering=suffering,
-        soon=_running_out(harmful),
+        soon=_leaking(leads) | _running_out(harmful),
         failed_share=share,
         on_path=paths.on_path,
         blame=paths.blame,
@@ -138,7 +138,7 @@ def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement
         score = findings.suffering * reach
         if findings.soon.get(target, 0.0) > score:
             score = findings.soon[target]
-            because = f"Customers will be affected soon, when {target} runs out of memory or disk."
+            because = f"Customers will be affected soon, when {target} runs out of a resource such as memory."
         if _DELAYED * findings.backlogs.get(target, 0.0) > score:
             score = _DELAYED * findings.backlogs[target]
             because = f"Customers are waiting for the background work of {target}."
@@ -203,6 +203,11 @@ def _reach(target: ServiceName, findings: CommunicationFindings) -> tuple[float,
     if blame == 1.0:
         return blame, f"Failing customer requests point to {target}. {passing}"
     return blame, f"{passing} Another service explains the failures better."
+
+
+def _leaking(leads: Leads) -> dict[ServiceName, float]:
+    """By service, the probability that a leak stops it, for resources whose limit is not known."""
+    return {name: _DELAYED * each for name, each in support_for(leads, ("memory_leak", "resource_leak")).items()}
 
 
 def _running_out(harmful: tuple[Deviation, ...]) -> dict[ServiceName, float]:

@@ -6,7 +6,6 @@ from dataclasses import replace
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.clues import Lead
-from ..analysis.root_cause.leads import leads_in
 from ..analysis.root_cause.resources import fault_shown, harm_now, is_symptom, own_strength, waits_for_callee
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement
@@ -17,7 +16,7 @@ from ..domain.telemetry import Observations, from_epoch
 from .case import Case
 from .coverage import coverage
 from .preference import abstain, prefer
-from .signs import OF_THE_PROCESS
+from .signs import OF_THE_PROCESS, leads_to_act_on
 
 NAME = "detection"
 _LEAD_SECONDS = 600.0
@@ -119,7 +118,7 @@ def _leads(observations: Observations) -> list[tuple[ServiceName, Lead]]:
     Changes are excluded, since an announced change does not make a signal normal.
     """
     pointed: list[tuple[ServiceName, Lead]] = []
-    for lead in leads_in(replace(observations, changes=())).leads:
+    for lead in leads_to_act_on(replace(observations, changes=())).leads:
         pointed.append((lead.service, lead))
         if lead.fault == "attack_traffic":
             edges = [s.name for s in observations.topology.services if s.kind == "edge" and s.name != lead.service]

@@ -11,7 +11,6 @@ from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.anomalies.metric_kinds import NO_TROUBLE, Resource, meaning_of
 from ..analysis.call_graph import call_graph
 from ..analysis.forecast.limits import Forecast, time_to_limit
-from ..analysis.root_cause.leads import leads_in
 from ..analysis.root_cause.load_surges import are_repeated
 from ..analysis.root_cause.resources import (
     GROWN,
@@ -33,7 +32,7 @@ from .case import Case
 from .coverage import coverage
 from .error_budget import budget_told
 from .preference import abstain, prefer
-from .signs import OF_THE_PROCESS, RUNS_AWAY, support_for
+from .signs import OF_THE_PROCESS, RUNS_AWAY, leads_to_act_on, support_for
 
 NAME = "prediction"
 
@@ -142,7 +141,7 @@ def examine(case: Case) -> PredictionFindings:
     predictions.extend(_lasting(case, d, cost) for d in lasting[:3])
     predictions.sort(key=lambda p: (-p.probability, p.by, p.service, p.metric))
     abnormal = tuple(d for d in found if d.harmful and d.ongoing)
-    leads = leads_in(observations)
+    leads = leads_to_act_on(observations)
     filling = max((p.probability for p in predictions if meaning_of(p.metric, p.unit).resource == "disk"), default=0.0)
     full = max((load.fills for load in loads if load.resource == "disk" and load.began is not None), default=0.0)
     stalls = {lead.service: lead.strength for lead in leads.leads if lead.fault in ("node_failure", "cache_failure")}

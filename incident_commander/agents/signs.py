@@ -8,12 +8,20 @@ from ..analysis.anomalies.deviations import Deviation, deviations_seen
 from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.call_graph import CallGraph, call_graph, mentioned
 from ..analysis.changes.review import Review, review_by_words
-from ..analysis.clues import Lead, Passing
+from ..analysis.clues import Clue, Lead, Passing
 from ..analysis.logs.patterns import Pattern, rising_patterns
 from ..analysis.root_cause.leads import Leads, leads_in
 from ..analysis.root_cause.load_surges import are_repeated
-from ..analysis.root_cause.resources import FAULT_OF_RESOURCE, is_symptom, onset_of, own_strength, traffic_factor
+from ..analysis.root_cause.resources import (
+    FAULT_OF_RESOURCE,
+    is_symptom,
+    jumped,
+    onset_of,
+    own_strength,
+    traffic_factor,
+)
 from ..analysis.root_cause.volumes import Filler, what_fills
+from ..analysis.words import sentence
 from ..domain.base import ServiceName
 from ..domain.findings import FaultKind
 from ..domain.telemetry import Change, Observations, from_epoch
@@ -26,6 +34,9 @@ OF_THE_PROCESS: frozenset[FaultKind] = frozenset(
 """The kinds of fault that lie in the state of a process, unless it receives more requests. Few metrics show them."""
 RUNS_AWAY = 0.7
 """How well a restart fits busy CPUs: it ends a runaway loop, but not a load of heavier requests."""
+_LEAKED = 2.0
+"""The factor by which memory must have grown, beyond the growth of traffic, to confirm a leak."""
+_LEAK_CONCERN = 0.8
 _NEARLY_FULL = 0.85
 _BUSY = 0.7
 _RECENT_SECONDS = 5400.0
@@ -133,7 +144,7 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
         for pattern in rising_patterns(observations.logs, observations.window.start, split, observations.window.end)
         if pattern.bad
     )
-    read = leads_in(observations)
+    read = leads_to_act_on(observations)
     leads = {name: _leads_at(name, read, observations, graph) for name in own}
     for name, pointing in leads.items():
         strengths[name] = _with_leads(strengths[name], pointing)
@@ -172,6 +183,22 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
         )
         for name in own
     }
+
+
+def leads_to_act_on(observations: Observations) -> Leads:
+    """The leads that all voters share, and a decisive one for each suspected leak that the service's memory confirms.
+
+    A process without a known memory limit never looks nearly full, so its leak would count only once customers fail.
+    """
+    leads, found = leads_in(observations), deviations_seen(observations)
+    confirmed = tuple(
+        Lead(d.series.service, "memory_leak", d.onset, (Clue("metrics", sentence(d), d.score, d.onset),), _LEAK_CONCERN)
+        for d in found
+        if d.harmful_now and d.meaning.resource == "memory" and d.capacity is None and not jumped(d)
+        and d.excursion.latest >= _LEAKED * d.excursion.baseline * traffic_factor(d.series.service, found)
+        and leads.at(d.series.service, "memory_leak") is not None
+    )  # fmt: skip
+    return Leads((*leads.leads, *confirmed), leads.passing)
 
 
 def support_for(leads: Leads, faults: Collection[FaultKind]) -> dict[ServiceName, float]:

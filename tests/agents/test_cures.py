@@ -56,6 +56,17 @@ def test_a_busy_thread_without_more_traffic_is_restarted() -> None:
     assert agreed(burning.case(), causes((CHECKOUT, "overload", 0.9))) == {"restart checkout"}
 
 
+def test_a_leak_that_an_alert_reports_is_restarted_before_customers_notice() -> None:
+    case = CALM.case()
+    seen = case.observations
+    values = 8e7 + 4e6 * (seen.metrics[0].timestamps - BROKE.timestamp()).clip(0.0)
+    memory = replace(seen.metrics[0], service=SEARCH, metric="resident_memory_bytes", unit="bytes", values=values)
+    alert = AlertSignal("ProcessHighMemory", SEARCH, seen.onset_hint)
+    others = tuple(each for each in seen.metrics if each.metric != "memory_utilization")
+    case = replace(case, observations=replace(seen, metrics=(*others, memory), alerts=(alert,)))
+    assert agreed(case, causes((SEARCH, "memory_leak", 0.9))) == {"restart search"}
+
+
 def test_a_hung_consumer_is_restarted_and_its_queue_proves_the_fix() -> None:
     case = CALM.case()
     seen = case.observations

@@ -1,0 +1,88 @@
+"""The messages of common pools, runtimes and databases identify the kind of fault, and routine lines do not."""
+
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.agents.diagnosis import diagnose
+from incident_commander.analysis.weights import fault_named
+from incident_commander.domain.base import ServiceName
+from incident_commander.domain.findings import FaultKind
+from incident_commander.domain.telemetry import Observations, Service, Topology, Window
+from incident_commander.telemetry.log_line import read_line
+
+from .series import EPOCH
+
+NOW = EPOCH + timedelta(minutes=20)
+WEB, CART, DATABASE, CACHE = (ServiceName(name) for name in ("web", "cart", "cart-db", "cart-cache"))
+TOPOLOGY = Topology(
+    services=(Service(name=DATABASE, kind="database"), Service(name=CACHE, kind="cache")),
+    calls=((WEB, CART), (CART, DATABASE), (CART, CACHE)),
+)
+LINES: dict[FaultKind, tuple[str, ...]] = {
+    "connection_pool_exhaustion": (
+        "carts - Connection is not available, request timed out after 250ms.",
+        "sqlalchemy.exc.TimeoutError: QueuePool limit of size 3 overflow 1 reached, connection timed out",
+        "psycopg_pool.PoolTimeout: couldn't get a connection after 4.00 sec",
+        "Cannot get a connection, pool error Timeout waiting for idle object",
+        "Error: timeout exceeded when trying to connect",
+        "Timed out fetching a new connection from the connection pool.",
+        "could not obtain a connection from the pool within 2.000 seconds",
+        "The timeout period elapsed prior to obtaining a connection from the pool.",
+        "get cart: redis: connection pool timeout",
+    ),
+    "memory_leak": (
+        "fatal error: runtime: out of memory",
+        "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory",
+        "MemoryError",
+        "Exception of type 'System.OutOfMemoryException' was thrown.",
+        "memory allocation of 4096 bytes failed",
+    ),
+    "resource_leak": (
+        "accept tcp [::]:80: accept4: too many open files",
+        "java.lang.OutOfMemoryError: unable to create native thread",
+    ),
+    "lock_contention": (
+        "(1205, 'Lock wait timeout exceeded; try restarting transaction')",
+        "psycopg.errors.DeadlockDetected: deadlock detected",
+        "pq: deadlock detected",
+    ),
+    "slow_queries": ("canceling statement due to statement timeout",),
+    "cache_failure": ("OOM command not allowed when used memory > 'maxmemory'.",),
+    "queue_backlog": ("consumer poll timeout has expired.",),
+    "disk_full": ("OSError: [Errno 28] No space left on device",),
+    "authentication_failure": ("ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN.",),
+    "clock_skew": ("ImmatureSignatureError: The token is not yet valid (iat)",),
+    "certificate_expiry": ("java.security.cert.CertificateExpiredException",),
+    "bad_config": ("Failed to bind properties under 'cart.limit' to int",),
+}
+
+
+@pytest.mark.parametrize(("fault", "line"), [(fault, line) for fault, lines in LINES.items() for line in lines])
+def test_a_message_identifies_its_kind(fault: FaultKind, line: str) -> None:
+    assert fault_named("stated", line) == fault
+
+
+@pytest.mark.parametrize("fault", LINES)
+def test_a_repeated_message_is_diagnosed_at_the_service_whose_fault_it_is(fault: FaultKind) -> None:
+    times = (NOW - timedelta(seconds=seconds) for seconds in range(120, 0, -5))
+    logs = tuple(read_line(f"ERROR {LINES[fault][0]}", at, CART) for at in times)
+    seen = Observations(Window(start=EPOCH, end=NOW), NOW, topology=TOPOLOGY, logs=logs)
+    first = diagnose(seen, {WEB: NOW}).diagnosis.hypotheses[0]
+    at_fault = {"lock_contention": DATABASE, "slow_queries": DATABASE, "cache_failure": CACHE}.get(fault, CART)
+    assert (first.service, first.fault) == (at_fault, fault)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "carts - Pool stats (total=10, active=1, idle=9, waiting=0)",
+        "parameter query_wait_timeout = 120",
+        "Picked up JAVA_TOOL_OPTIONS: -XX:+HeapDumpOnOutOfMemoryError -XX:+ExitOnOutOfMemoryError",
+        "fatal error: all goroutines are asleep - deadlock!",
+        "authentication failed for customer 17: wrong password",
+        "the certificate expires in 80 days",
+    ],
+)
+def test_a_line_that_only_has_similar_words_identifies_nothing(line: str) -> None:
+    assert fault_named("stated", line) is None
