@@ -146,7 +146,7 @@ def wrong_clock(reading: Reading) -> Iterator[Lead]:
         line for line in _lines(reading, "clock", stating="clock_skew") if not says("under_a_second", line.text)
     ][:1]:
         said = Clue("logs", line.sentence, STRONG)
-        if line.service in reading.series and not is_machine(line.service, reading.observations):
+        if line.service in (reading.series or reading.names) and not is_machine(line.service, reading.observations):
             yield Lead(
                 line.service, "clock_skew", line.since, (said, _traffic(line.service, reading, against=0.0)), 0.5
             )
