@@ -135,6 +135,7 @@ class ActionSpec(Value):
         risk: The probability that it makes things worse although it was the right one, in [0, 1]: an estimate.
         on: How it is run on each type of AWS resource that supports it.
         approval_only: Whether a person must always agree, although it can be undone.
+        works_around: Whether it leaves the fault in place, so that an alert of the target itself may go on firing.
         patches: The Kubernetes resources that it patches.
     """
 
@@ -157,6 +158,7 @@ class ActionSpec(Value):
     risk: float = Field(ge=0, le=1)
     on: dict[ResourceType, Means] = {}
     approval_only: bool = False
+    works_around: bool = False
     patches: tuple[str, ...] = ()
 
     @model_validator(mode="after")

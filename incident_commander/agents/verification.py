@@ -15,7 +15,8 @@ from ..analysis.words import amount
 from ..domain.base import ServiceName
 from ..domain.plan import Check, CheckOutcome, Registered
 from ..domain.telemetry import MetricSeries, Observations, from_epoch
-from ..domain.texts.wording import duration, metric_of
+from ..domain.texts.wording import check_subject, duration
+from .alert_check import alert_check
 
 NAME = "verification"
 
@@ -54,8 +55,9 @@ def checks_for(
         relieves: Other services that the action relieves, whose metrics also prove it.
 
     Returns:
-        Up to two checks of metrics that must improve, and up to two guards of the edge services, or of the target if no
-        edge has metrics. Empty if nothing would prove the action, or show its harm: then it must not be proposed.
+        The check of the alert's own signal if its rule is trusted, up to two checks of metrics that must improve, and
+        up to two guards of the edge services, or of the target if no edge has metrics. Empty if nothing would prove the
+        action, or show its harm: then it must not be proposed.
     """
     kinds = {shown for kind, direction in spec.effects if direction == "down" for shown in _SHOWN_BY.get(kind, (kind,))}
     moved = [
@@ -74,6 +76,8 @@ def checks_for(
     checks = [_promise(deviation, spec) for deviation in promised[:_PROMISES]]
     if ("availability", "up") in spec.effects:
         checks = [*_running_again(target, spec, observations), *checks][:_PROMISES]
+    if first := alert_check((target, *relieves), spec, observations, RECOVERY_SECONDS, HOLD_SECONDS):
+        checks = [first, *checks]
     guards = _guards(target, observations)
     return (*checks, *guards) if checks and guards else ()
 
@@ -140,7 +144,8 @@ def judge_checks(
     A check passes as soon as its condition held for `hold_seconds` without a break, and fails if its deadline passes
     first. A guard fails as soon as it was violated for `hold_seconds`, and passes when its deadline has passed and no
     check that must improve is still undecided. A metric without samples fails its check, since missing data proves
-    nothing.
+    nothing. Only an alert's signal passes by disappearing, since its rule then has nothing to fire on. The guards
+    still need their samples.
 
     Args:
         blind: Why metrics cannot be read now; empty if they can.
@@ -269,7 +274,10 @@ class _Watch:
         # A rate covers the time before the action for as long as it looks back; that is not caused by the action.
         since = completed_at.timestamp() + (series.reach if check.guard and series is not None else 0.0)
         self._samples = _samples(series, since, until.timestamp())
-        self._metric = metric_of(check.metric, check.service)
+        self._last_seen = None
+        if check.alert and series is not None and series.timestamps.size and not blind:
+            self._last_seen = max(float(series.timestamps[-1]), completed_at.timestamp())
+        self._metric = check_subject(check)
         self._limit = f"{check.direction} {amount(check.threshold, self._unit)}"
 
     def promise(self) -> CheckOutcome | None:
@@ -277,6 +285,8 @@ class _Watch:
         held = f"{self._limit} for {duration(self.check.hold_seconds)}"
         if _held(self._samples, self.check, self.check.direction, self._gap):
             return self._outcome(True, f"{self._metric} stayed {held}.")
+        if self._last_seen is not None and self._now.timestamp() - self._last_seen > self._gap:
+            return self._outcome(True, f"{self._metric} has disappeared, so its rule no longer fires.")
         if self._now < self._deadline:
             return None
         if unseen := self._unseen(self._deadline):

@@ -41,6 +41,8 @@ class Check(Value):
         deadline_seconds: Counted from the end of the action, on the incident's clock.
         hold_seconds: How long the condition must hold for the check to be met.
         guard: True for a metric that must not get worse, False for one that must improve.
+        alert: The `key` of the alert whose own signal is checked, which `metric` then names; empty for a metric.
+        unit: That of an alert's signal. A metric has its unit in its name.
     """
 
     service: ServiceName
@@ -50,6 +52,8 @@ class Check(Value):
     deadline_seconds: float = Field(gt=0)
     hold_seconds: float = Field(default=0, ge=0)
     guard: bool = False
+    alert: str = Field(default="", exclude_if=lambda text: not text)
+    unit: str = Field(default="", exclude_if=lambda text: not text)
 
 
 class Registered(Value):

@@ -4,6 +4,8 @@ Series, log records and spans are plain dataclasses, not pydantic models: an hou
 of them, and they are sent to worker processes.
 """
 
+import hashlib
+import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -109,6 +111,11 @@ class AlertSignal:
         texts = dict.fromkeys(alert.annotations.get(name, "").strip() for name in ("summary", "description", "message"))
         text = "\n".join(filter(None, texts))[:_LONGEST_ALERT_TEXT]
         return cls(alert.name, alert.service, alert.starts_at, text, tuple(sorted(alert.labels.items())))
+
+    @property
+    def key(self) -> str:
+        """Identifies the alert among those of an incident, without repeating its labels."""
+        return hashlib.sha256(json.dumps((self.name, self.labels)).encode()).hexdigest()[:16]
 
     def without_series(self) -> Self:
         """The same alert, as if metrics could not be read."""
@@ -354,11 +361,21 @@ class MetricTrace(Value):
     values: tuple[float | None, ...]
 
 
+class AlertTrace(Value):
+    """The signal of an alert for a chart. `key` is that of its AlertSignal."""
+
+    name: str
+    key: str
+    trace: MetricTrace
+    threshold: float | None = None
+
+
 class Snapshot(Value):
     """What is stored of an incident's telemetry for its page: abnormal metrics, calls and changes.
 
     Attributes:
         all_changes: Whether `changes` is complete for the window.
+        alert: The signal of the earliest alert that has one.
     """
 
     window: Window | None = None
@@ -366,4 +383,5 @@ class Snapshot(Value):
     calls: tuple[tuple[ServiceName, ServiceName], ...] = ()
     changes: tuple[Change, ...] = ()
     all_changes: bool = False
+    alert: AlertTrace | None = Field(default=None, exclude_if=lambda trace: trace is None)
     provenance: Provenance | None = None

@@ -31,6 +31,14 @@ async def alert_signals(
     return Incomplete((found.get(number) or AlertSignal.of(alert) for number, alert in enumerate(alerts)), gaps)
 
 
+async def signal_again(
+    rules: Sequence[AlertRulesPort], alerts: Sequence[Alert], key: str, window: Window, metrics: Sequence[MetricSeries]
+) -> Incomplete[AlertSignal]:
+    """The signal with a `key` in another window, also if its alert is resolved; none if no alert has that key."""
+    same = sorted((alert for alert in alerts if AlertSignal.of(alert).key == key), key=_order)
+    return await alert_signals(rules, same[-1:], window, metrics)
+
+
 def firing_at(alerts: Sequence[Alert], now: datetime) -> list[Alert]:
     """The alerts that fired at a time, the earliest first. Of too many, the first of each name are preferred."""
     firing = sorted(

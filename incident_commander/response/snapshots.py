@@ -9,14 +9,25 @@ from ..agents.case import Case
 from ..analysis.anomalies.deviations import clean
 from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.call_graph import call_graph
+from ..domain.alert import Alert
 from ..domain.base import IncidentId
 from ..domain.findings import Anomaly, Diagnosis
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
-from ..domain.telemetry import MetricSeries, MetricTrace, Observations, Snapshot, Window, from_epoch
+from ..domain.telemetry import (
+    AlertSignal,
+    AlertTrace,
+    MetricSeries,
+    MetricTrace,
+    Observations,
+    Snapshot,
+    Window,
+    from_epoch,
+)
 from ..domain.texts.wording import mentions_metric
 from ..sandbox.alarms import load_rules
 from ..store import Database, Unit
+from .alert_signals import signal_again
 from .observe import LONGEST_WAVE
 from .stage_context import StageContext
 
@@ -42,18 +53,20 @@ async def renew_snapshot(database: Database, record: IncidentRecord, case: Case,
     seen = case.observations
     if record.diagnosis is None or (snapshot := _snapshot(record, record.diagnosis, seen)) is None:
         return
-    if snapshot.traces and seen.window.end < case.now:
+    if (snapshot.traces or snapshot.alert) and seen.window.end < case.now:
         window = Window(start=max(seen.window.start, case.now - LONGEST_PLOT), end=case.now)
         try:
-            traces = _traces(snapshot.traces, await environment.metrics.metrics(window))
+            metrics = await environment.metrics.metrics(window)
         except SourceUnavailable:
             return  # the stored plots are more recent than the case's
-        snapshot = snapshot.updated({"traces": traces or snapshot.traces})
+        alert = await _continued(snapshot.alert, environment, case.alerts, window, metrics)
+        snapshot = snapshot.updated({"traces": _traces(snapshot.traces, metrics) or snapshot.traces, "alert": alert})
     await _store(database, record.incident.id, snapshot)
 
 
 def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> Snapshot | None:
-    if not (seen.metrics or seen.changes or seen.topology.calls or seen.traces):
+    alert = next(filter(None, map(_alert_trace, seen.alerts)), None)
+    if not (alert or seen.metrics or seen.changes or seen.topology.calls or seen.traces):
         return None
     involved = {*record.incident.services, *found.blast_radius, found.first_failing}
     calls = [(caller, callee) for caller, callees in call_graph(seen).callees.items() for callee in callees]
@@ -62,6 +75,7 @@ def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> S
     return Snapshot(
         window=seen.window,
         traces=_traces(worth_plotting(record.anomalies, found), seen.metrics),
+        alert=alert,
         calls=tuple(calls[:MOST_CALLS]),
         changes=tuple(change.updated({"detail": "", "files": ()}) for change in changes[:MOST_CHANGES]),
         all_changes=len(changes) <= MOST_CHANGES and not any(gap.signal == "changes" for gap in seen.gaps),
@@ -73,16 +87,18 @@ async def extend_snapshot(database: Database, context: StageContext, until: date
     """Continue the stored metrics until the start of the stage, or `until`, to show what became of them."""
     async with database.read() as unit:
         snapshot = await load_snapshot(unit, context.incident.id)
-    if snapshot.window is None or not snapshot.traces:
+    if snapshot.window is None or not (snapshot.traces or snapshot.alert):
         return
     window = Window(start=snapshot.window.start, end=min(until or context.began_at, snapshot.window.end + LONGEST_WAVE))
     try:
-        traces = _traces(snapshot.traces, await context.environment.metrics.metrics(window))
+        metrics = await context.environment.metrics.metrics(window)
     except SourceUnavailable as error:
         context.gaps = error.gaps
         return
+    traces = _traces(snapshot.traces, metrics)
     if len(traces) == len(snapshot.traces):
-        await _store(database, context.incident.id, snapshot.updated({"traces": traces}))
+        alert = await _continued(snapshot.alert, context.environment, await context.alerts(), window, metrics)
+        await _store(database, context.incident.id, snapshot.updated({"traces": traces, "alert": alert}))
 
 
 async def follow_metrics(database: Database, context: StageContext) -> None:
@@ -123,6 +139,26 @@ def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> lis
     for anomaly in ranked[1:]:
         others.setdefault(anomaly.service, anomaly)
     return [*ranked[:1], *others.values()][:PLOTS]
+
+
+def _alert_trace(signal: AlertSignal) -> AlertTrace | None:
+    trace = _sampled(signal.series) if signal.series else None
+    return AlertTrace(name=signal.name, key=signal.key, trace=trace, threshold=signal.threshold) if trace else None
+
+
+async def _continued(
+    stored: AlertTrace | None,
+    environment: Environment,
+    alerts: Sequence[Alert],
+    window: Window,
+    metrics: Sequence[MetricSeries],
+) -> AlertTrace | None:
+    """An alert's signal in a later window; the stored one if it cannot be read again."""
+    if stored is None:
+        return None
+    read = await signal_again(environment.rules, alerts, stored.key, window, metrics)
+    traces = _traces((stored.trace,), (*metrics, *(each.series for each in read if each.series)))
+    return stored.updated({"trace": traces[0]}) if traces else stored
 
 
 def _traces(wanted: Iterable[Anomaly | MetricTrace], metrics: Sequence[MetricSeries]) -> tuple[MetricTrace, ...]:

@@ -6,6 +6,7 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
+from ..domain.alert import Alert
 from ..domain.ballot import Certificate
 from ..domain.base import IncidentId, JsonObject, Value
 from ..domain.event import Event, EventKind, NewEvent
@@ -135,6 +136,11 @@ class StageContext:
     def set_verdict(self, verdict: Verdict) -> None:
         """Set the verdict about the cause at the next flush."""
         self._verdict = verdict
+
+    async def alerts(self) -> tuple[Alert, ...]:
+        """The incident's alerts as they are now, also the resolved ones."""
+        async with self._database.read() as unit:
+            return tuple(await unit.alerts.of_incident(self.incident.id))
 
     async def firing(self) -> bool:
         """Whether an alert of the incident is firing now."""

@@ -6,10 +6,11 @@ from datetime import UTC, datetime, timedelta
 
 from ..agents import verification
 from ..domain.event import AgentRun
-from ..domain.plan import CheckOutcome, Plan, Receipt
+from ..domain.plan import Check, CheckOutcome, Plan, Receipt
 from ..domain.ports import SourceUnavailable
 from ..domain.telemetry import Incomplete, MetricSeries, Window
-from ..domain.texts.wording import as_sentence, metric_of
+from ..domain.texts.wording import as_sentence, check_subject
+from .alert_signals import signal_again
 from .observe import LOOKBACK
 from .stage_context import StageContext
 
@@ -30,17 +31,17 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     if context.findings.registered_for(plan.digest):
         return ""
     now = await context.environment.clock.now()
-    series, gap = await _read(context, Window(start=context.incident.began_at - LOOKBACK, end=now))
+    series, gap = await _read(context, plan.checks, Window(start=context.incident.began_at - LOOKBACK, end=now))
     registered = verification.at_action(plan.checks, series, now)
     if all(each.check.guard for each in registered):
         return "No check could show whether the action works."
     unseen = next((each.check for each in registered if each.before is None), None)
     if unseen is not None:
-        missing = f"{metric_of(unseen.metric, unseen.service)} has no recent data, so the result could not be checked."
+        missing = f"{check_subject(unseen)} has no recent data, so the result could not be checked."
         return f"{missing} {as_sentence(gap)}".rstrip()
     if verification.kept_already(plan.checks, series, now):
         promised = next(each.check for each in registered if not each.check.guard)
-        return f"{metric_of(promised.metric, promised.service)} has already recovered."
+        return f"{check_subject(promised)} has already recovered."
     await context.note(
         "checks.registered",
         "verification",
@@ -78,7 +79,7 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
     while True:
         now = await clock.now()
         if now >= receipt.completed_at - CLOCK_TOLERANCE:
-            series, gap = await _read(context, Window(start=context.incident.began_at - LOOKBACK, end=now))
+            series, gap = await _read(context, checks, Window(start=context.incident.began_at - LOOKBACK, end=now))
         else:
             series, gap = (), "the clock was set back"
             now = receipt.completed_at + timedelta(days=1)  # past every deadline
@@ -120,12 +121,17 @@ async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[Non
         await clock.advance_to(now + POLL)
 
 
-async def _read(context: StageContext, window: Window) -> tuple[tuple[MetricSeries, ...], str]:
-    """The metrics, and why the source could not answer, or not completely; empty if it could."""
+async def _read(context: StageContext, checks: Sequence[Check], window: Window) -> tuple[tuple[MetricSeries, ...], str]:
+    """The series for the checks, and why a source could not answer, or not completely; empty if all could."""
     try:
         found = await context.environment.metrics.metrics(window)
         gaps = found.gaps if isinstance(found, Incomplete) else ()
     except SourceUnavailable as error:
         found, gaps = (), error.gaps
+    for key in (check.alert for check in checks if check.alert):
+        read = await signal_again(context.environment.rules, await context.alerts(), key, window, found)
+        # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.
+        found = (*found, *(each.series for each in read if each.is_trusted and each.series is not None))
+        gaps = (*gaps, *read.gaps)
     context.gaps = tuple(dict.fromkeys((*context.gaps, *gaps)))
     return found, "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)

@@ -354,7 +354,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     elif outcome.observed is None:
         observed, state = "no data", "met" if outcome.met else "unmet"
     else:
-        observed = text.quantity(outcome.observed, text.metric_unit(check.metric))
+        observed = text.quantity(outcome.observed, text.check_unit(check))
         state = "met" if outcome.met else "unmet"
     return CheckRow.model_validate(
         {

@@ -8,6 +8,8 @@ from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.replay.rebuilding import RebuiltIncident, VisibleState, Withheld, observe_run, rebuild
+from incident_commander.response.alert_signals import alert_signals, firing_at
+from incident_commander.sandbox.alarm_signals import PracticeRules
 
 from ..real_run import SCENARIO, SEED, RealRun
 
@@ -39,6 +41,16 @@ def test_plans_and_judgements_are_those_of_the_run_itself(rebuilt: RebuiltIncide
     events = [each for each in record.of_kind("alert.grouped") if each.occurred_at <= now]
     came = [Alert.model_validate(event.payload["alert"]) for event in events]
     assert {condition(alert) for alert in rebuilt.cases[0].alerts} == {condition(alert) for alert in came}
+
+
+async def test_a_replay_sees_the_alerts_as_the_run_itself_does(rebuilt: RebuiltIncident) -> None:
+    case = rebuilt.cases[0]
+    seen = case.observations
+    live = await alert_signals((PracticeRules(),), firing_at(case.alerts, case.now), seen.window, seen.metrics)
+    assert [(each.key, each.fired_at, each.text, each.series) for each in live] == [
+        (each.key, each.fired_at, each.text, each.series) for each in seen.alerts
+    ]
+    assert live[0].series is not None
 
 
 def test_a_second_round_looks_anew_a_little_later(rebuilt: RebuiltIncident) -> None:

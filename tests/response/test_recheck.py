@@ -49,7 +49,7 @@ class Watched:
             patch.setattr(building, "sources_of", lambda *_: Sources(metrics=(ports,), topology=(ports,)))
             patch.setattr(stages, "observe", self._observe)
 
-    async def _observe(self, environment, began_at, now):
+    async def _observe(self, environment, began_at, now, alerts):
         case = self.shop.case()
         return replace(case.observations, gaps=self.gaps), case.impact
 

@@ -257,16 +257,27 @@ def mentions_metric(observation: str, metric: str, service: str) -> bool:
     return any(f"{name.lower()} " in observation.lower() for name in names)
 
 
+def check_unit(check: Check) -> str:
+    """The unit of a check's threshold and values."""
+    return check.unit if check.alert else metric_unit(check.metric)
+
+
+def check_subject(check: Check) -> str:
+    """What a check reads, to begin a sentence."""
+    return f"The signal of alert {check.metric}" if check.alert else metric_of(check.metric, check.service)
+
+
 def check_text(check: Check) -> str:
     """A check as text: what must be reached by when or, for a guard, what must stay as it is."""
-    unit = metric_unit(check.metric)
+    unit = check_unit(check)
     if check.guard:
         return (
             f"{check.service} {metric_text(check.metric)} stays {check.direction} {quantity(check.threshold, unit)} "
             f"for at least {duration(check.deadline_seconds)}"
         )
     hold = f" and stays there for {duration(check.hold_seconds)}" if check.hold_seconds else ""
+    subject = f"the signal of alert {check.metric}" if check.alert else f"{check.service} {metric_text(check.metric)}"
     return (
-        f"{check.service} {metric_text(check.metric)} is {check.direction} {quantity(check.threshold, unit)} "
+        f"{subject} is {check.direction} {quantity(check.threshold, unit)} "
         f"within {duration(check.deadline_seconds)}{hold}"
     )

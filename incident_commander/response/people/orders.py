@@ -79,8 +79,8 @@ class Orders:
 
     async def _plan(self, incident: Incident, action: Action, rationale: str, environment: Environment) -> Plan:
         async with self.database.read() as unit:
-            began = wave_began(incident, await unit.alerts.of_incident(incident.id))
-        seen, _ = await observe(environment, began, await environment.clock.now())
+            alerts = await unit.alerts.of_incident(incident.id)
+        seen, _ = await observe(environment, wave_began(incident, alerts), await environment.clock.now(), alerts)
         spec = self.catalogue[action.name]
         checks = checks_for(
             action.target, spec, await asyncio.to_thread(deviations_seen, seen), seen, incident.services

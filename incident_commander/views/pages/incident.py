@@ -28,7 +28,7 @@ from .inaction import Obstacle, without_telemetry
 from .incident_data import IncidentData
 from .incident_list import incident_row
 from .now import answers_view
-from .plots import plots
+from .plots import incident_plots
 from .topology import topology_view
 
 _LATEST, _CHANGED = 5, 3
@@ -71,7 +71,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 answers=answers_view(data),
                 firing=firing,
                 rules=rules,
-                plots=plots(record, data.snapshot),
+                plots=incident_plots(record, data.snapshot),
                 topology=topology_view(record, data.snapshot.calls),
                 hypotheses=tuple(
                     row.updated({"evidence": _varied(row.evidence), "against": row.against[:2]}) for row in lead

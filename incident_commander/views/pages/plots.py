@@ -8,11 +8,24 @@ import numpy as np
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Change, MetricTrace, Snapshot
 from ...domain.texts import wording as text
-from ..charts import ChartView, Series, Tone, draw, time_ticks
+from ..charts import ChartView, Curve, Series, Tone, draw, time_ticks
 
 _BEFORE_SECONDS = 1200
 _FEWEST = 5
 """The fewest samples before the problem from which a usual range is drawn."""
+
+
+def incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
+    """The signal of the alert with its threshold, then the other stored metrics."""
+    alert = snapshot.alert
+    if alert is None:
+        return plots(record, snapshot)
+    trace = alert.trace
+    others = tuple(each for each in snapshot.traces if (each.service, each.metric) != (trace.service, trace.metric))
+    first = _plot("plot-alert", trace, record, snapshot.changes, alert.threshold)
+    watched = trace.service if trace.metric == alert.name else first.title
+    title = f"Alert {alert.name}: {watched}" if watched else f"Alert {alert.name}"
+    return first.updated({"title": title}), *plots(record, snapshot.updated({"traces": others}))
 
 
 def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
@@ -21,7 +34,9 @@ def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
 
 
-def _plot(name: str, trace: MetricTrace, record: IncidentRecord, changes: tuple[Change, ...]) -> ChartView:
+def _plot(
+    name: str, trace: MetricTrace, record: IncidentRecord, changes: tuple[Change, ...], threshold: float | None = None
+) -> ChartView:
     def after(moment: datetime) -> float:
         return (moment - trace.start).total_seconds()
 
@@ -41,11 +56,15 @@ def _plot(name: str, trace: MetricTrace, record: IncidentRecord, changes: tuple[
     missing = ceil(after(record.began_at) / trace.interval_seconds) + 1 - len(trace.values)
     trace = trace.updated({"values": trace.values + (None,) * min(missing, len(trace.values))})
     low, high, last = (text.quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
+    limits: tuple[Series, ...] = ()
+    if threshold is not None:
+        label = f"threshold {text.quantity(threshold, trace.unit)}"
+        limits = (Series(name=label, tone="limit", values=(threshold,) * len(trace.values)),)
     chart = draw(
         name,
         f"{trace.service} {text.metric_text(trace.metric)}",
-        f"Lowest {low}, highest {high}, last {last}",
-        (Series(name="Value", tone="ours", values=trace.values),),
+        f"Lowest {low}, highest {high}, last {last}" + "".join(f", {each.name}" for each in limits),
+        (Series(name="Value", tone="ours", values=trace.values), *limits),
         interval_seconds=trace.interval_seconds,
         unit=trace.unit,
         marks=marks,
@@ -57,6 +76,8 @@ def _plot(name: str, trace: MetricTrace, record: IncidentRecord, changes: tuple[
     return chart.updated(
         {
             "axis": "UTC",
+            # A plot's legend lists its bands, so the threshold is added as a band without an area.
+            "bands": (*chart.bands, *(Curve(name=each.name, tone="limit", path="", area="") for each in limits)),
             "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
             "time_ticks": tuple(tick.updated({"text": at}) for tick, at in zip(chart.time_ticks, clocks, strict=True)),
             "rows": tuple(row.updated({"time": at}) for row, at in zip(chart.rows, clocks, strict=True)),

@@ -1,16 +1,21 @@
 """An alert's own signal is read from a real Prometheus: by its rule, or within limits by the link in the alert."""
 
 from collections.abc import AsyncIterator, Iterator
+from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import AsyncMock, Mock
 from urllib.parse import quote
 
 import pytest
 
 from incident_commander.actions.policy import DenyAll
+from incident_commander.backtest.past import PastClock
 from incident_commander.domain.alert import Alert
+from incident_commander.domain.plan import Check, Registered
 from incident_commander.domain.ports import Environment
 from incident_commander.domain.telemetry import AlertSignal, Observations, from_epoch
 from incident_commander.response.observe import observe
+from incident_commander.response.verification import watch_checks
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.sources import Sources, with_prometheus
 from tests.loopback.monitoring import Rule
@@ -215,3 +220,31 @@ async def test_a_storm_of_rules_gets_a_bounded_number_of_queries(server, live) -
 
     assert (len(found.alerts), sum(each.series is not None for each in found.alerts)) == (50, 18)
     assert reasons(found).count("have used all 19 queries") == 1
+
+
+@pytest.mark.parametrize(("name", "is_met"), [("Memory", True), ("Removed", False)])
+async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_its_link(
+    server, live, name, is_met
+) -> None:
+    past, fixed = server[0], from_epoch(server[0].start + FIXED)
+    sent = alert(past, name, "resident_bytes > 500", pod="old").updated({"status": "resolved"})
+    check = Check(
+        service="db",
+        metric=name,
+        direction="below",
+        threshold=500,
+        deadline_seconds=420,
+        alert=AlertSignal.of(sent).key,
+    )
+    context = AsyncMock(
+        environment=replace(live, clock=PastClock(fixed + timedelta(minutes=8))),
+        findings=Mock(registered=(Registered(check=check, before=900),), check_outcomes=()),
+        incident=Mock(began_at=sent.starts_at),
+        alerts=AsyncMock(return_value=(sent,)),
+        stage="verify",
+        gaps=(),
+    )
+
+    (outcome,) = await watch_checks(context, Mock(completed_at=fixed))
+
+    assert (outcome.met, outcome.seen) == (is_met, is_met)

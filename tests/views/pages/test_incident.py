@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.domain.settings import RECORDINGS
-from incident_commander.domain.telemetry import Change, Window
+from incident_commander.domain.telemetry import AlertTrace, Change, Window
 from incident_commander.replay.recording import load_recording
 from incident_commander.views.pages.incident import tab_view
 from incident_commander.views.pages.incident_data import IncidentData
@@ -28,6 +28,14 @@ def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
     assert [mark.text for mark in view.plots[0].marks] == ["alert", "action"]
     assert view.plots[0].bands[0].name.startswith("usual ")
     assert (view.topology.path[-1].name, view.topology.path[-1].role) == (cause.service, "cause")
+
+
+def test_the_alerts_signal_is_plotted_first_with_its_threshold(leak):
+    trace = leak.snapshot.traces[0].updated({"metric": "Leak", "service": "orders", "unit": "percent"})
+    snapshot = leak.snapshot.updated({"alert": AlertTrace(name="Leak", key="1", trace=trace, threshold=95)})
+    first, *others = tab_view(replace(leak, snapshot=snapshot), "now", story.RULE).plots
+    assert (first.title, first.bands[-1].name) == ("Alert Leak: orders", "threshold 95%")
+    assert ([curve.tone for curve in first.curves], len(others)) == (["ours", "limit"], len(snapshot.traces))
 
 
 def test_services_that_call_each_other_are_drawn_once(leak):

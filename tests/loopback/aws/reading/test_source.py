@@ -9,6 +9,7 @@ import pytest
 from incident_commander.actions.policy import DenyAll
 from incident_commander.aws import Account
 from incident_commander.domain.telemetry import Incomplete, Topology, Window
+from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.response.observe import observe
 from incident_commander.telemetry.aws import AwsAt, aws_sources
 from incident_commander.telemetry.sources import Sources, with_aws
@@ -47,6 +48,20 @@ async def test_a_region_that_is_set_is_read_once_and_two_regions_are_told_apart(
     assert seen.topology.services
     assert {gap.signal for gap in seen.gaps} == {"impact"}
     assert [each.state for each in sources.seen()] == ["ok", "ok"]
+
+
+async def test_an_alarm_has_its_metric_as_its_signal_with_the_threshold_in_that_unit(
+    cloud: Cloud, sources: Sources
+) -> None:
+    cloud.metrics = [metric("AWS/SQS", "NumberOfMessagesSent", QueueName="orders")]
+    rule = {"Statistic": "Sum", "Period": 300, "Threshold": 600.0, "ComparisonOperator": "LessThanThreshold"}
+    cloud.alarms = [{"AlarmName": "few orders", **rule, **cloud.metrics[0]}]
+    sent = {"AlarmName": "few orders", "NewStateValue": "ALARM"}
+    alerts = read_alarm_messages(sent, Origin(ACCOUNT, REGION, NOON, "sns", NOON)).alerts
+    seen, _ = await observe(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), alerts)
+    await sources.close()
+    (signal,) = seen.alerts
+    assert (signal.series, signal.threshold, signal.direction) == (seen.metrics[0], 2.0, "below")
 
 
 async def test_a_denial_shows_on_the_source_until_it_is_mended(cloud: Cloud, sources: Sources) -> None:

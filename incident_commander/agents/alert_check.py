@@ -1,0 +1,75 @@
+"""The first check of a fix: the value that the alert's own rule watches returns to the good side of its threshold."""
+
+import numpy as np
+
+from ..actions.catalogue import ActionSpec
+from ..analysis.call_graph import call_graph
+from ..domain.base import ServiceName
+from ..domain.plan import Check
+from ..domain.telemetry import AlertSignal, MetricSeries, Observations
+
+LONGEST_REACH_SECONDS = 900.0
+"""A rule that looks further back shows a fix too late: an action that does not work would stay in place that long."""
+_STALE_SECONDS = 120.0
+"""A signal without a sample for this long has disappeared before the action, and can show nothing about it."""
+
+
+def alert_check(
+    services: tuple[ServiceName, ...], spec: ActionSpec, observations: Observations, recovery: float, hold: float
+) -> Check | None:
+    """The check of the alert that an action should end; None if no trusted rule could show that.
+
+    Alerts of other services are left out, because they may have a cause of their own and fail a good fix.
+
+    Args:
+        services: The action's target, then the services that it relieves.
+        recovery: Seconds that a metric may take to recover; hold: how long it must then stay good.
+    """
+    usable = [each for each in observations.alerts if each.is_trusted and each.expression]
+    if not usable:
+        return None
+    graph = call_graph(observations)
+    callers = {caller for service in services for caller in graph.dependents(service)}
+    is_alone = len({(each.name, each.service) for each in observations.alerts}) == 1
+    own = [] if spec.works_around else [each for each in usable if each.service in services]
+    others = [
+        each
+        for each in usable
+        if each.service not in services and (each.service in callers or (is_alone and not spec.works_around))
+    ]
+    for signal in (*own, *others):
+        series = signal.series
+        if series is not None and (threshold := _threshold(signal, series, observations)) is not None:
+            return Check(
+                service=series.service,
+                metric=series.metric,
+                direction="below" if signal.direction == "above" else "above",
+                threshold=threshold,
+                # A rate still covers the time before the action for as long as it looks back.
+                deadline_seconds=spec.takes_seconds + recovery + series.reach,
+                hold_seconds=hold,
+                alert=signal.key,
+                unit=series.unit,
+            )
+    return None
+
+
+def _threshold(signal: AlertSignal, series: MetricSeries, observations: Observations) -> float | None:
+    """The value that the signal must reach; None if reaching it would prove nothing."""
+    limit, sign = signal.threshold, 1.0 if signal.direction == "above" else -1.0
+    if limit is None or not series.values.size or series.reach > LONGEST_REACH_SECONDS:
+        return None
+    if observations.window.end.timestamp() - series.timestamps[-1] > _STALE_SECONDS:
+        return None
+    if any((each.service, each.metric) == (series.service, series.metric) for each in observations.metrics):
+        return None  # checks find their series by name, so an alert must not take the place of a metric
+    if not (sign * series.values <= sign * limit).any():
+        return None  # it was beyond its threshold long before this incident, so a fix would not bring it back
+    if sign * series.values[-1] > sign * limit:
+        return limit
+    when_fired = series.values[np.argmin(np.abs(series.timestamps - signal.fired_at.timestamp()))]
+    if not when_fired == series.values[-1] == limit:
+        return None
+    # The rule fires at the threshold itself, as `up == 0` does, so the signal must leave it.
+    good = sign * series.values[sign * series.values < sign * limit]
+    return float(limit + sign * good.max()) / 2 if good.size else None

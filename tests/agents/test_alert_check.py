@@ -1,0 +1,95 @@
+"""The signal of an alert with a trusted rule is the first check of a fix."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import numpy as np
+import pytest
+
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.agents.verification import at_action, checks_for, judge_checks
+from incident_commander.domain.plan import Check
+from incident_commander.domain.telemetry import AlertSignal, MetricSeries, Observations, Service, Topology, Window
+from incident_commander.domain.texts.wording import check_text
+
+NOW = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
+BEFORE = [0.0] * 30 + [0.4] * 10
+
+
+def series(values: list[float], metric: str = "Errors", service: str = "db", reach: float = 300) -> MetricSeries:
+    """One sample every 15 s; the fortieth is at NOW."""
+    times = NOW.timestamp() + 15.0 * (np.arange(len(values)) - 39)
+    return MetricSeries(service, metric, "ratio", times, np.array(values), reach=reach)
+
+
+EDGE = series([0.01] * 140, "error_ratio", "edge", 0)
+ALERT = AlertSignal(
+    "Errors",
+    "db",
+    NOW,
+    expression="x > 0.05",
+    series=series(BEFORE),
+    threshold=0.05,
+    direction="above",
+    is_trusted=True,
+)
+
+
+def checks(*alerts: AlertSignal, action: str = "restart") -> tuple[Check, ...]:
+    topology = Topology(services=(Service(name="edge", kind="edge"),), calls=(("edge", "db"),))
+    window = Window(start=NOW - timedelta(hours=1), end=NOW)
+    seen = Observations(window, NOW, metrics=(EDGE,), topology=topology, alerts=alerts)
+    return checks_for("db", load_catalogue()[action], (), seen)
+
+
+def judged(alert: AlertSignal, after: list[float], seconds: float, blind: str = "") -> bool | None:
+    read = [series([*alert.series.values, *after]), EDGE]
+    outcome = judge_checks(at_action(checks(alert), read, NOW), read, NOW, NOW + timedelta(seconds=seconds), blind)[0]
+    return outcome and outcome.met
+
+
+def test_the_alerts_signal_comes_first_and_is_shown_in_its_own_unit() -> None:
+    first, guard = checks(ALERT)
+
+    assert check_text(first).startswith("the signal of alert Errors is below 5% within")
+    assert guard.guard
+    assert not {"alert", "unit"} & guard.model_dump().keys()
+
+
+@pytest.mark.parametrize(
+    "alert",
+    [
+        pytest.param(replace(ALERT, is_trusted=False), id="from a link"),
+        pytest.param(replace(ALERT, series=series([0.4] * 40)), id="always beyond its threshold"),
+        pytest.param(replace(ALERT, series=series([*BEFORE[:-1], 0.0])), id="recovered already"),
+        pytest.param(replace(ALERT, series=series(BEFORE, reach=3600)), id="too slow"),
+        pytest.param(replace(ALERT, series=series(BEFORE, "error_ratio", "edge")), id="named as a metric"),
+    ],
+)
+def test_a_signal_that_cannot_prove_a_fix_is_no_check(alert: AlertSignal) -> None:
+    assert checks(alert) == ()
+
+
+def test_an_unrelated_alert_is_no_check_and_a_failover_is_checked_at_the_callers() -> None:
+    unrelated, caller = replace(ALERT, name="Other", service="mail"), replace(ALERT, name="Edge", service="edge")
+
+    assert checks(unrelated, caller)[0].alert == caller.key
+    assert checks(caller, ALERT)[0].alert == ALERT.key
+    assert checks(ALERT, caller, action="failover")[0].alert == caller.key
+
+
+def test_a_rate_may_lag_by_its_range_and_then_must_have_recovered() -> None:
+    assert judged(ALERT, [0.4] * 44 + [0.0] * 6, 750) is True
+    assert judged(ALERT, [0.4] * 80, 1200) is False
+
+
+def test_a_signal_that_disappears_passes_unless_the_source_cannot_be_read() -> None:
+    assert judged(ALERT, [0.4], 60) is None
+    assert judged(ALERT, [0.4], 180) is True
+    assert judged(ALERT, [0.4], 1200, blind="Prometheus is down") is False
+
+
+def test_a_rule_that_fires_at_its_threshold_must_leave_it() -> None:
+    down = replace(ALERT, series=series([1.0] * 30 + [0.0] * 10), threshold=0.0, direction="below")
+
+    assert (judged(down, [0.0] * 80, 1200), judged(down, [1.0] * 6, 90)) == (False, True)
