@@ -145,7 +145,7 @@ class Reading(Value):
         instances = INSTANCE_LABELS if by_instance else ()
 
         def combined(function: str, expression: str, *also: str) -> str:
-            # Naming costs the server time for each series, so they are combined first. Old servers refuse quoted labels.
+            # Naming costs the server time for each series, so combine first. Old servers refuse quoted labels.
             kept = dict.fromkeys((*(name for each in by for name in each.written), *instances, *also))
             if function != "avg" and all(map(str.isidentifier, kept)):
                 expression = f"{function} by ({','.join(kept)}) ({expression})"
