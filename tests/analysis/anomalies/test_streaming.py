@@ -100,9 +100,9 @@ def test_the_unit_does_not_matter(series: tuple[FloatArray, FloatArray], exponen
 
 
 def test_a_row_is_as_far_from_normal_as_the_newest_sample_of_an_incident() -> None:
-    values = SHAPES["noise"](np.random.default_rng(2), 250)
+    values = np.random.default_rng(2).normal(50.0, 1.0, 250)
     values[-1] += 9.0
-    timestamps = 15.0 * np.arange(values.size)
+    timestamps = np.arange(0.0, 15.0 * values.size, 15.0, dtype=np.float64)
     # The incident's reference is its first 100 rows; in the stream, the last row follows them at once.
     incident = courses(timestamps[None], values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
     score = score_series(timestamps[:101], np.append(values[:100], values[-1]))[-1]
