@@ -10,6 +10,7 @@ from ..domain.ballot import VOTERS, Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import PAGER, AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
+from ..domain.labels import CauseLabel
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.override import Override
@@ -117,6 +118,13 @@ def cause_words(hypothesis: Hypothesis) -> str:
 def fault_words(fault: FaultKind, service: str) -> str:
     """The same as `cause_words`, for a cause that is not a hypothesis."""
     return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ")
+
+
+def label_words(label: CauseLabel) -> str:
+    """Describe the cause that a person stated."""
+    if label.service is None:
+        return "nothing was wrong"
+    return " or ".join(fault_words(kind, label.service) for kind in label.kinds) or f"a fault in {label.service}"
 
 
 def cause_title(fault: FaultKind, service: str) -> str:
@@ -365,6 +373,14 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} corrected the cause of {correction.incident_id}: {said}", reason, "mark")
         case "memory.forgotten":
             return EventText(f"{by} removed {_string(payload, 'incident_id')} from memory", reason, "mark")
+        case "cause.labelled":
+            label = CauseLabel.model_validate(payload)
+            verb = "confirmed" if label.confirms else "corrected"
+            return EventText(f"{by} {verb} the cause: {label_words(label)}", reason, "mark")
+        case "label.withdrawn":
+            return EventText(f"{by} withdrew the confirmation or correction of the cause", reason, "mark")
+        case "weights.reset":
+            return EventText(f"{by} reset the learned weights", reason, "mark")
         case "agents.reset":
             return EventText(f"{by} reset the agents", tone="mark")
         case "backtest.confirmed":

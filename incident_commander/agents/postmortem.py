@@ -18,7 +18,7 @@ from ..domain.texts.fault_texts import cause_phrase, fault_text
 from ..domain.texts.stored_reasons import current_wording
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, around_start, counted_names, firings
-from .event_text import cause_words, closing_of, event_text
+from .event_text import cause_words, closing_of, event_text, label_words
 from .key_events import key_events
 from .updates import impact_now, one_line
 
@@ -72,7 +72,7 @@ def root_cause(record: IncidentRecord) -> str:
     """The cause or the failing service with its strongest evidence, or why none was found; then what else changed."""
     diagnosis = record.diagnosis
     if diagnosis is None:
-        return "No diagnosis was made."
+        return f"{_label(record)} No diagnosis was made.".lstrip()
     if cause := diagnosis.cause:
         change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
         sure = f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}."
@@ -84,7 +84,7 @@ def root_cause(record: IncidentRecord) -> str:
         parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies))]
     if changed := diagnosis.also_changed[:_MOST_CHANGED]:
         parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
-    return "\n\n".join(part for part in parts if part)
+    return "\n\n".join(part for part in (_label(record), *parts) if part)
 
 
 def what_fixed_it(record: IncidentRecord) -> str:
@@ -128,7 +128,9 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
         said.append(f"The first alert was {plain(own[0].name, 60)}{about}.")
     if earlier:
         said.append(f"{plain(earlier[0].name, 60)} had begun earlier, at {_time(earlier[0].since, times)}.")
-    if (diagnosis := record.diagnosis) and diagnosis.cause:
+    if label := _label(record):
+        said.append(label)
+    elif (diagnosis := record.diagnosis) and diagnosis.cause:
         said.append(f"The {'likely ' * (diagnosis.verdict == 'likely')}root cause was {_a_cause(diagnosis.cause)}.")
     elif place := _place(record):
         said.append(place)
@@ -195,6 +197,14 @@ def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
     if not has_metrics and any(gap.reason.startswith("no source of metrics") for gap in diagnosis.gaps):
         return "No metrics were available during the last investigation, so the agents could not find the root cause."
     return f"The agents did not find the root cause.{_unread(diagnosis, 'They')}"
+
+
+def _label(record: IncidentRecord) -> str:
+    """A sentence on the cause that a person confirmed or stated; otherwise empty."""
+    if (label := record.label) is None:
+        return ""
+    verb = "confirmed" if label.confirms else "corrected"
+    return f"{plain(label.by, 64)} {verb} the cause: {plain(label_words(label), 200)}."
 
 
 def _place(record: IncidentRecord) -> str:

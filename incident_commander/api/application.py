@@ -20,6 +20,7 @@ from .guards.headers import SecurityHeaders
 from .guards.sessions import sessions_router
 from .health import health_router
 from .incidents import incidents_router
+from .learning import learning_router
 from .manual import manual_router
 from .mcp.route import mcp_router
 from .memory import memory_router
@@ -87,6 +88,7 @@ def build_api(services: ApiServices) -> FastAPI:
         slack_router(services),
         controls_router(services),
         memory_router(services),
+        learning_router(services),
         sessions_router(permission.identity),
         accounts_router(permission.identity),
         usage_router(services),

@@ -11,6 +11,7 @@ from ..domain.base import IncidentId, RunId
 from ..domain.event import Event
 from ..domain.findings import Diagnosis
 from ..domain.incident import Incident, IncidentStatus
+from ..domain.labels import CauseLabel
 from ..domain.record import IncidentRecord, grouping_reasons
 from ..store import EndpointReport
 from ..store.search.finding import LONGEST_SEARCH
@@ -57,6 +58,8 @@ class IncidentDetail(BaseModel):
         alerts_total: How many alerts it has.
         alerts_firing: How many of them are firing.
         diagnosis: The newest one, with the service at fault (`location`) and what else changed (`also_changed`).
+        diagnosis_digest: Identifies that diagnosis when you confirm it.
+        label: The cause that a person has confirmed or stated.
     """
 
     incident: Incident
@@ -67,6 +70,8 @@ class IncidentDetail(BaseModel):
     timeline_url: str
     taken_by: str = ""
     diagnosis: Diagnosis | None = None
+    diagnosis_digest: str = ""
+    label: CauseLabel | None = None
 
 
 class Timeline(BaseModel):
@@ -130,7 +135,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             counts = (await unit.alerts.counts([key]))[key]
             certificates = await unit.certificates.of_incident(key)
             events = await unit.ledger.of_incident(key)
-        reasons = grouping_reasons(events)
+        reasons, record = grouping_reasons(events), IncidentRecord(found, tuple(events))
         return IncidentDetail(
             incident=found,
             alerts_total=counts.total,
@@ -144,7 +149,9 @@ def incidents_router(services: ApiServices) -> APIRouter:
             certificates=tuple(CertificateFile(certificate=one, plan=plan) for one, plan in certificates),
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
-            diagnosis=IncidentRecord(found, tuple(events)).diagnosis,
+            diagnosis=record.diagnosis,
+            diagnosis_digest=record.diagnosis.content_digest() if record.diagnosis else "",
+            label=record.label,
         )
 
     @router.get("/api/incidents/{incident_id}/timeline", responses=missing, summary="What happened, from the ledger")

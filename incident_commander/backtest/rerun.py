@@ -32,6 +32,7 @@ from ..ingest import Intake, merge
 from ..notify import AppriseNotifier
 from ..response.faults import Faults
 from ..response.follow_up import FollowUp
+from ..response.learning.examples import keep_round
 from ..response.lifecycle import Lifecycle
 from ..response.memory import LocalMemory, Remembering
 from ..response.quarantine import Quarantine
@@ -175,6 +176,7 @@ class _Stages(Stages):
         async with self.database.write() as unit:
             seen = await _seen_now(unit, context.incident.id)
             await unit.values.put(f"seen/{context.incident.id}/{context.round}", seen.model_dump(mode="json"))
+            await keep_round(unit, context.incident.id, context.round)
         return following
 
 

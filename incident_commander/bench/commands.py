@@ -173,11 +173,26 @@ def learning(
     ] = 40,
     first_seed: FirstSeed = 1,
     without: Without = None,
+    data: Annotated[
+        list[Path] | None, typer.Option(help="Measure local weights on these labelled sets instead; may be repeated.")
+    ] = None,
     as_json: Json = False,
 ) -> None:
-    """Compare the same incidents with and without memory: are diagnoses more often right, and faster?"""
-    from .learning import ArmResult, learning_table, meet_incidents, score
+    """Compare the same incidents with and without memory: are diagnoses more often right, and faster?
 
+    With --data, compare real incidents with and without locally learned weights, over one split for each seed.
+    """
+    from .causes.sets import find_sets
+    from .learning import ArmResult, learning_table, meet_incidents, score
+    from .local_learning import PRACTICE_SEEDS, gather_examples, local_learning_table, measure
+
+    if data:
+        if without:
+            raise typer.BadParameter("labelled sets are used with all their signals", param_hint="--without")
+        with _bad_data_told():
+            result = measure(gather_examples(find_sets(data, PRACTICE_SEEDS)), range(first_seed, first_seed + seeds))
+        typer.echo(result.model_dump_json(indent=2) if as_json else local_learning_table(result))
+        return
     kept = _signals(without or [])
     met: list[ArmResult] = []
     for each in meet_incidents(range(first_seed, first_seed + seeds), kept):

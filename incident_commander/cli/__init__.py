@@ -21,6 +21,7 @@ COMMANDS = (
     "backtest",
     "shadow",
     "memory",
+    "learning",
     "knowledge",
     "setup",
     "deploy",
@@ -127,6 +128,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import memory
 
             app.add_typer(memory.app, name=command, help="What was learned from ended incidents.")
+        case "learning":
+            from . import learning
+
+            app.add_typer(learning.app, name=command, help="Confirm or correct causes, and see the learned weights.")
         case "knowledge":
             from . import knowledge
 

@@ -23,10 +23,14 @@ from ..views.memory import memory_views
 app = typer.Typer(no_args_is_help=True)
 
 T = TypeVar("T")
+LONGEST_NAME = 128
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 Incident = Annotated[str, typer.Argument(help="The incident's id, as `memory list` shows it.")]
 Reason = Annotated[str, typer.Option("--reason", help="Why; recorded in the ledger.")]
 By = Annotated[str, typer.Option("--by", help="Who says so. [default: the current user]")]
+Service = Annotated[str, typer.Option(help="The service that was at fault.")]
+Fault = Annotated[str, typer.Option(help="The kind of fault, such as memory_leak.")]
+Nothing = Annotated[bool, typer.Option("--nothing", help="Nothing was wrong.")]
 
 
 @app.callback()
@@ -47,18 +51,14 @@ def list_(json: bool = typer.Option(False, "--json", help="Print one JSON object
 @app.command()
 def correct(
     incident: Incident,
-    service: Annotated[str, typer.Option(help="The service that was at fault.")] = "",
-    fault: Annotated[str, typer.Option(help="The kind of fault, such as memory_leak.")] = "",
-    nothing: Annotated[bool, typer.Option("--nothing", help="Nothing was wrong.")] = False,
+    service: Service = "",
+    fault: Fault = "",
+    nothing: Nothing = False,
     reason: Reason = "",
     by: By = "",
 ) -> None:
     """Correct the cause of an incident. This overrides the diagnosis."""
-    if nothing == bool(service or fault) or bool(service) != bool(fault):
-        _refuse("give --service and --fault, or --nothing if nothing was wrong")
-    if fault and fault not in FAULTS:
-        _refuse(f"there is no kind of fault {fault!r}; choose one of {', '.join(FAULTS)}")
-    cause = Cause(service=ServiceName(service), fault=FAULTS[fault]) if fault else None
+    cause = stated_cause(service, fault, nothing)
     why, who = _said(reason, by)
     _with_memory(lambda memory: memory.correct(IncidentId(incident), cause, who, why))
     typer.echo(f"{incident}: {'nothing was wrong' if cause is None else f'{fault} of {service}'}, says {who}: {why}")
@@ -70,6 +70,17 @@ def forget(incident: Incident, reason: Reason = "", by: By = "") -> None:
     why, who = _said(reason, by)
     _with_memory(lambda memory: memory.forget(IncidentId(incident), who, why))
     typer.echo(f"{incident} is forgotten, by {who}: {why}")
+
+
+def stated_cause(service: str, fault: str, nothing: bool) -> Cause | None:
+    """The cause that the options describe; None if nothing was wrong. Exits with 2 if they describe none."""
+    if nothing == bool(service or fault) or bool(service) != bool(fault):
+        _refuse("give --service and --fault, or --nothing if nothing was wrong")
+    if len(service) > LONGEST_NAME or not service.isprintable():
+        _refuse(f"the service {service[:40]!r} is too long or cannot be printed; name it as alerts do")
+    if fault and fault not in FAULTS:
+        _refuse(f"there is no kind of fault {fault!r}; choose one of {', '.join(FAULTS)}")
+    return Cause(service=ServiceName(service), fault=FAULTS[fault]) if fault else None
 
 
 def _said(reason: str, by: str) -> tuple[str, str]:

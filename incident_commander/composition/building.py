@@ -62,6 +62,7 @@ from ..response.approvals import Approvals
 from ..response.demo import Demos
 from ..response.faults import Faults
 from ..response.follow_up import FollowUp
+from ..response.learning.service import Learning
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory, Remembering
@@ -179,6 +180,7 @@ def build(
     advisor = None if ai_services is None else AiAdvisor(ai_services, settings.ai_practice, settings.memory != "off")
     end_of_life = outlook_of(settings)
     remembered = LocalMemory(database, memory or settings.memory)
+    learning = Learning(database)
 
     async def merge_incidents(into: IncidentId, merged: IncidentId, reason: str) -> None:
         await merge(database, await intake.live_context(), into, merged, "response", reason)
@@ -206,6 +208,7 @@ def build(
         same_cause=SameCause(database, merge_incidents),
         assess=assessor.assess,
         configuration=_configuration(settings, with_ai=advisor is not None),
+        learning=learning,
     )
     workflows = workflow_url(settings.resolved_workflow_database_url())
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
@@ -238,6 +241,7 @@ def build(
         backtesting=Backtesting(database, ladder, settings.data_dir),
         quarantine=quarantine,
         memory=remembered,
+        learning=learning,
         usage=usage_of(settings, database),
         notifications=notifications,
         overrides=overrides,

@@ -86,6 +86,9 @@ EventKind = Literal[
     "outcome.remembered",
     "memory.corrected",
     "memory.forgotten",
+    "cause.labelled",
+    "label.withdrawn",
+    "weights.reset",
     "incidents.archived",
 ]
 ALERT_EVENTS: tuple[EventKind, ...] = (

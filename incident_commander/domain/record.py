@@ -30,12 +30,14 @@ Payloads, by event kind:
 - `memory.recalled`: Recalled; `outcome.remembered`: Remembered;
   `update.published`: Update; `predictions.scored`: Scores;
   `impact.compared`: Comparison; `impact.assessed`: Assessment; `postmortem.written`: `{markdown}`
+- `cause.labelled`: CauseLabel; `label.withdrawn`: `{incident, by, reason}`. For an incident that is archived or from a
+  backtest, these are events of the installation.
 - `action_item.requested`, `action_item.created`: `{id, text, url, tracker}`; `action_item.refused`: also `reason`
 
 Events of the installation: `kill_switch.thrown`: KillSwitch; `trust.changed`: TrustChange;
 `backtest.confirmed`: Confirmation; `agents.reset`: `{by}`;
 `memory.corrected`: Correction; `costs.set`: Costs;
-`memory.forgotten`: Forgetting.
+`memory.forgotten`: Forgetting; `weights.reset`: `{by, reason}`.
 """
 
 from collections.abc import Iterable, Sequence
@@ -52,6 +54,7 @@ from .event import Event, EventKind
 from .findings import Anomaly, Diagnosis, Evidence, Prediction, PredictionOutcome
 from .impact import Assessment
 from .incident import Incident, Stage
+from .labels import CauseLabel
 from .manual import Hint, Order
 from .memory import NOTHING_RECALLED, Recalled
 from .model_hypotheses import NO_ADVICE, Advice, advice_of
@@ -253,6 +256,12 @@ class IncidentRecord:
         """The hints in force: the newest about each subject, unless it was withdrawn."""
         newest = {str(event.payload["subject"]): event for event in self.of_kind("hint.given", "hint.withdrawn")}
         return tuple(Hint.model_validate(event.payload) for event in newest.values() if event.kind == "hint.given")
+
+    @property
+    def label(self) -> CauseLabel | None:
+        """The cause according to a person; None if nobody stated it, or the label was withdrawn."""
+        last = self.latest("cause.labelled", "label.withdrawn")
+        return CauseLabel.model_validate(last.payload) if last and last.kind == "cause.labelled" else None
 
     @property
     def postmortem(self) -> str:

@@ -14,6 +14,7 @@ from ..analysis.learning.track_record import Calibration, Pattern, Reliability, 
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, RunId, Value
 from ..domain.event import INSTALLATION, EventKind, NewEvent
+from ..domain.labels import CauseLabel
 from ..domain.memory import (
     NOTHING_RECALLED,
     Cause,
@@ -34,13 +35,16 @@ from ..domain.ports import MemoryPort
 from ..domain.reasoning import Outcome
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..store import Database, Unit
+from ..store import Database, Unit, UnknownIncident
+from .learning.examples import rows_of
+from .learning.labels import record_labels, withdraw_label
 
 MOST = 1000
 """How many of the newest incidents memory holds."""
 NEWEST = 100
 """How many incidents `Learned.latest` lists."""
-_KINDS: tuple[EventKind, ...] = ("outcome.remembered", "memory.corrected", "memory.forgotten")
+_SAID: tuple[EventKind, ...] = ("memory.corrected", "memory.forgotten", "cause.labelled", "label.withdrawn")
+_KINDS: tuple[EventKind, ...] = ("outcome.remembered", *_SAID)
 
 
 class NotRemembered(LookupError):
@@ -100,7 +104,7 @@ class LocalMemory:
             # Only once: by a second call, a person may have corrected or forgotten it.
             if await unit.ledger.get(event.key) is None:
                 await unit.ledger.append_once(event)
-                await _index_outcome(unit, outcome, None)
+                await index_again(unit, outcome.id)
 
     async def similar(self, symptoms: Sequence[str], limit: int, run: RunId | None) -> tuple[Similar, ...]:
         """See MemoryPort."""
@@ -118,6 +122,8 @@ class LocalMemory:
     async def correct(self, incident_id: IncidentId, cause: Cause | None, by: str, reason: str) -> Memory:
         """Correct the cause of an incident. The correction takes precedence over the diagnosis.
 
+        For a real incident, it is also a label that the weights learn from.
+
         Args:
             cause: None: nothing was wrong.
 
@@ -129,13 +135,15 @@ class LocalMemory:
         correction = Correction(incident_id=incident_id, cause=cause, by=by, reason=reason, at=datetime.now(UTC))
         async with self._database.write() as unit:
             remembered = await _require(unit, incident_id)
+            if remembered.run is None:
+                await _label(unit, correction)
             await _append(unit, "memory.corrected", by, correction)
             await _index_outcome(unit, remembered, correction)
         held, _ = await self._load()
         return next(each for each in held if each.remembered.id == incident_id)
 
     async def forget(self, incident_id: IncidentId, by: str, reason: str) -> None:
-        """Stop using an incident for recall.
+        """Stop using an incident for recall, and withdraw its label.
 
         Raises:
             NotRemembered: Memory does not hold the incident.
@@ -145,6 +153,7 @@ class LocalMemory:
         forgetting = Forgetting(incident_id=incident_id, by=by, reason=reason, at=datetime.now(UTC))
         async with self._database.write() as unit:
             await _require(unit, incident_id)
+            await withdraw_label(unit, incident_id, by, reason)
             await _append(unit, "memory.forgotten", by, forgetting)
             await unit.outcomes.forget(incident_id)
 
@@ -260,11 +269,54 @@ def _learned(world: World, mode: MemoryMode, held: Sequence[Memory], forgotten: 
 
 
 async def said_of(unit: Unit) -> tuple[Mapping[IncidentId, Correction], frozenset[IncidentId]]:
-    """People's input after incidents ended: the newest correction of each, and the ids of forgotten incidents."""
-    said = await unit.ledger.of_kinds(("memory.corrected", "memory.forgotten"))
-    corrections = (Correction.model_validate(each.payload) for each in said if each.kind == "memory.corrected")
-    gone = (Forgetting.model_validate(each.payload) for each in said if each.kind == "memory.forgotten")
-    return {each.incident_id: each for each in corrections}, frozenset(each.incident_id for each in gone)
+    """People's input on incidents: the correction in force for each, and the ids of forgotten incidents."""
+    corrections: dict[IncidentId, Correction] = {}
+    gone: set[IncidentId] = set()
+    for event in await unit.ledger.of_kinds(_SAID):
+        if event.kind == "memory.forgotten":
+            gone.add(Forgetting.model_validate(event.payload).incident_id)
+        elif event.kind == "memory.corrected":
+            correction = Correction.model_validate(event.payload)
+            corrections[correction.incident_id] = correction
+        elif event.kind == "label.withdrawn" or event.payload["confirms"]:
+            corrections.pop(IncidentId(str(event.payload["incident"])), None)
+        else:
+            correction = _correction_of(CauseLabel.model_validate(event.payload))
+            corrections[correction.incident_id] = correction
+    return corrections, frozenset(gone)
+
+
+async def index_again(unit: Unit, incident_id: IncidentId) -> None:
+    """Index a remembered incident for text search, with the correction that is now in force."""
+    if event := await unit.ledger.get(f"{incident_id}/outcome.remembered"):
+        corrected, gone = await said_of(unit)
+        if incident_id not in gone:
+            await _index_outcome(unit, Remembered.model_validate(event.payload), corrected.get(incident_id))
+
+
+def _correction_of(label: CauseLabel) -> Correction:
+    cause = Cause(service=label.service, fault=next(iter(label.kinds), "unknown")) if label.service else None
+    reason = label.reason or "no reason was given"
+    return Correction(incident_id=IncidentId(label.incident), cause=cause, by=label.by, reason=reason, at=label.at)
+
+
+async def _label(unit: Unit, said: Correction) -> None:
+    try:
+        incident = await unit.incidents.get(said.incident_id)
+    except UnknownIncident:  # it is archived, so its rows are gone, and an earlier label would contradict this
+        await withdraw_label(unit, said.incident_id, said.by, said.reason)
+        return
+    record = IncidentRecord(incident, await unit.ledger.of_incidents([incident.id], ("diagnosis.made",)))
+    label = CauseLabel(
+        incident=incident.id,
+        title=incident.title,
+        service=said.cause.service if said.cause else None,
+        kinds=(said.cause.fault,) if said.cause and said.cause.fault != "unknown" else (),
+        by=said.by,
+        reason=said.reason,
+        at=said.at,
+    )
+    await record_labels(unit, [(label, await rows_of(unit, incident.id, record.diagnosis))])
 
 
 async def _read_memories(unit: Unit) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:

@@ -34,6 +34,8 @@ from .authorisation import policy_refusal, refusal
 from .ending import RESPONSE_FAILED, how_it_ended
 from .faults import Faults
 from .last_check import conditions_of, note_check, note_investigation
+from .learning.examples import keep_rows
+from .learning.service import Learning
 from .memory import Remembering, remembered_of
 from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
@@ -66,6 +68,7 @@ class Stages:
         same_cause: Merges incidents that have the same cause; None: incidents are not merged.
         assess: Records what a real incident cost; None: incidents are not priced.
         configuration: A digest of the policy and of what can be acted on. A change causes new investigations.
+        learning: Gives the weights that real incidents are diagnosed with; None: the shipped ones.
     """
 
     database: Database
@@ -87,6 +90,7 @@ class Stages:
     same_cause: SameCause | None = None
     assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
     configuration: str = ""
+    learning: Learning | None = None
 
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, since when they are abnormal, and whether they still are.
@@ -427,10 +431,15 @@ class Stages:
         observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
         notices = environment.policy.notices(now)
         case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
+        if self.learning is not None and incident.practice_run is None:
+            case = replace(case, weights=tuple((w.rule, w.local) for w in (await self.learning.learned()).weights))
         return with_hints(case, record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
         done = await ask(context, "diagnosis", case, self.analysts.examine(diagnosis.examine, case))
+        if done is not None and context.incident.practice_run is None:
+            async with self.database.write() as unit:
+                await keep_rows(unit, context.incident.id, done.diagnosis, done.rows)
         return done.diagnosis if done else None
 
     async def _recalled(self, context: StageContext, case: Case) -> Recalled:

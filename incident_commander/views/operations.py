@@ -26,6 +26,7 @@ from ..response.ai_advisor import AiAdvisor
 from ..response.approvals import Approvals
 from ..response.demo import Demos
 from ..response.faults import Faults
+from ..response.learning.service import Learning
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
@@ -71,6 +72,7 @@ class Operations:
     backtesting: Backtesting
     quarantine: Quarantine
     memory: LocalMemory
+    learning: Learning
     usage: UsageReports
     notifications: Notifications
     overrides: Overrides

@@ -27,6 +27,7 @@ from .decision import (
 from .findings import ChangedRow, GapRow, HypothesisRow, PredictionRow
 from .incident import StageRow
 from .insights import InsightsView
+from .learning import LabelView, LearningView
 from .memory import MemoryView
 from .operator import (
     ApprovalRow,
@@ -172,6 +173,7 @@ class OpsView(Value):
     faults: tuple[FaultRow, ...] = ()
     quarantined: tuple[QuarantineRow, ...] = ()
     memory: tuple[MemoryView, ...] = ()
+    learning: LearningView = LearningView()
     ai: AiView = AiView()
     backtest: BacktestView = BacktestView()
     report: ReportView = ReportView()
@@ -181,6 +183,7 @@ class OpsView(Value):
     about: AboutView = AboutView()
     approvals: tuple[ApprovalRow, ...] = ()
     answers: AnswersView = AnswersView()
+    label: LabelView = LabelView()
     plots: tuple[ChartView, ...] = ()
     topology: TopologyView = TopologyView()
     unseen: str = ""

@@ -5,6 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 from incident_commander.domain.base import IncidentId, RunId
 from incident_commander.domain.health import HealthRow
+from incident_commander.domain.labels import LocalWeights
 from incident_commander.domain.memory import Cause, Memory
 from incident_commander.domain.operator import KillSwitch
 from incident_commander.domain.ports import UnknownPracticeRun
@@ -28,6 +29,7 @@ READS = {
     "demos.hurry",
     "faults.changes",
     "faults.live",
+    "learning.learned",
     "memory.learned",
     "quarantine.held",
     "trust.kill_switch",
@@ -68,6 +70,7 @@ class MockedOperations(Operations):
         self.faults.live.return_value = {"diagnosis": "lie"}
         self.quarantine.held.return_value = (quarantined(),)
         self.memory.learned.return_value = learned()
+        self.learning.learned.return_value = LocalWeights()
         self.memory.correct.side_effect = _correct
         self.orders.give.side_effect = UnknownIncident("there is no such incident")
         self.action_items.tracker = ""

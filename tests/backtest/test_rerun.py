@@ -1,6 +1,7 @@
 """A past is replayed by the product's own stages, without its future and without acting."""
 
 import asyncio
+import shutil
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -11,15 +12,18 @@ import pytest
 from incident_commander.actions.policy import DenyAll
 from incident_commander.backtest.folder import Backtests, Folder, Request, UnknownBacktest
 from incident_commander.backtest.past import Stopped
-from incident_commander.backtest.service import report_in
+from incident_commander.backtest.service import fill_in, report_in
+from incident_commander.backtest.teaching import teach
 from incident_commander.consensus.rule import rule
 from incident_commander.domain.event import Event
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Gap
+from incident_commander.response.learning.service import Learning
 from incident_commander.views.pages.address import TABS
 from incident_commander.views.pages.incident import tab_view, top_view
 from incident_commander.views.pages.incident_data import IncidentData
 
+from ..store.databases import opened
 from .pasts import Shop, at, backtested, firing, new_folder
 
 OUTAGE = (firing(2, 22),)
@@ -139,3 +143,23 @@ def test_one_backtest_runs_at_a_time(tmp_path: Path) -> None:
         with pytest.raises(Stopped, match="another backtest"), backtests.alone():
             pass
     assert not backtests.is_running()
+
+
+async def test_the_causes_in_a_sheet_teach_the_weights_only_on_request_and_only_once(replayed, tmp_path: Path) -> None:
+    folder = Folder(Path(shutil.copytree(replayed[0].path, tmp_path / replayed[0].path.name)))
+    (episode,) = folder.backtest().episodes
+    async with opened(tmp_path) as database:
+        learning = Learning(database)
+        fill_in(folder, f"incident,paged_at,cause_service\n{episode.name},,none\n".encode())
+        assert (await learning.learned()).labels == ()
+        for _ in range(2):
+            await teach(database, folder, "Ada")
+        learned = await learning.learned()
+        assert [(each.service, each.unusable) for each in learned.labels] == [(None, "")]
+        assert learned.weights[0].taught_by == (f"backtest-{folder.path.name}-{episode.name}",)
+        fill_in(folder, f"incident,paged_at,cause_service,fix\n{episode.name},,,rollback\n".encode())
+        await teach(database, folder, "Ada")
+        assert (await learning.learned()).weights == ()
+        folder.save(folder.backtest().updated({"request": Request(practice=1)}))
+        with pytest.raises(Stopped, match="only from real incidents"):
+            await teach(database, folder, "Ada")

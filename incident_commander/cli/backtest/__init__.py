@@ -16,12 +16,14 @@ from ...backtest.past import Stopped
 from ...backtest.practice_past import MOST_INCIDENTS
 from ...backtest.service import Backtesting, fill_in, report_in
 from ...backtest.sheet import file_bytes, sheet_of
+from ...backtest.teaching import require_real, teach
 from ...backtest.wording import period, report_lines
 from ...domain.settings import read_settings
 from ...domain.spreadsheet import BadSheet
 from ...domain.texts.wording import counted
 from ...response.trust import installed_ladder
 from ...store import Database
+from ...views.case_text import printable
 from ..installed import on_database, person, why
 from .running import run
 
@@ -93,12 +95,20 @@ def fill_in_sheet(
     file: Annotated[Path, typer.Argument(help="The filled-in sheet; it replaces an earlier one.")],
     id: Id = "",
     as_json: AsJson = False,
+    learn: Annotated[
+        bool, typer.Option("--learn", help="Also let this installation's weights learn from the causes in the sheet.")
+    ] = False,
+    by: Annotated[str, typer.Option(help="Who, for --learn. [default: the current user]", show_default=False)] = "",
 ) -> None:
     """Read what really happened from a sheet, and print the report with it."""
     with _refusals():
         folder = _finished(id)
+        if learn:
+            require_real(folder.backtest())
         fill_in(folder, file_bytes(file))
         _print(folder, as_json)
+        if learn:
+            _learn(folder, person(by), as_json)
 
 
 @app.command()
@@ -122,6 +132,14 @@ def confirm(
         change = levels.get(each.action)
         moved = f"{change.before} -> {change.after}" if change and change.before != change.after else "same level"
         typer.echo(f"{each.action} ({confirmed.world}): {each.words}; {moved}")
+
+
+def _learn(folder: Folder, by: str, as_json: bool) -> None:
+    labels = on_database("the weights cannot learn", lambda database: teach(database, folder, by))
+    lines = [printable(f"{each.title}: {each.unusable}") for each in labels if each.unusable]
+    taught = counted(len(labels) - len(lines), "labelled incident")
+    lines.append(f"The weights learned from {taught}. `learning list` shows what has changed.")
+    typer.echo("\n".join(("", *lines)), err=as_json)
 
 
 def _finished(id: str) -> Folder:

@@ -19,7 +19,7 @@ _TABLES = EventRow.metadata.tables
 _EVENTS, _INCIDENTS, _RUNS = _TABLES["ledger_events"], _TABLES["incidents"], _TABLES["practice_runs"]
 _LASTING: tuple[EventKind, ...] = (
     "outcome.remembered", "memory.corrected", "memory.forgotten", "trust.changed", "agent.quarantined",
-    "agent.released", "fault.injected", "kill_switch.thrown",
+    "agent.released", "fault.injected", "kill_switch.thrown", "cause.labelled", "label.withdrawn",
 )  # fmt: skip
 """Later decisions depend on these events, so they stay in the database."""
 _DEPENDENT = ("alerts", "incident_ties", "certificates", "notified")

@@ -20,7 +20,9 @@ from ...response.people import edits, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
 from ...response.people.silences import end_silence, set_silence
+from ...views.learning import label_notice
 from ...views.operations import Operations
+from .memory_state import cause_of
 
 Form = dict[str, str]
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
@@ -89,6 +91,8 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
         case "order" | "plan":
             order = await operations.orders.give(key, by, _order(form))
             return Done(f"The action will run next: {text.plan_text(order.plan)}.")
+        case "confirm-cause" | "correct-cause" | "withdraw-label" | "reset-weights":
+            return await _teach(operations, key, by, form)
         case "merge" | "move":
             return await _regroup(operations, key, by, form)
     raise ValueError(f"there is no command {form['do'][:40]!r}")
@@ -97,6 +101,21 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
 def argument_field(action: str, argument: str) -> str:
     """The name of the form's field for an argument of an action."""
     return f"argument:{action}:{argument}"
+
+
+async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
+    learning, reason = operations.learning, reason_of(form["reason"], required=form["do"] == "reset-weights")
+    match form["do"]:
+        case "confirm-cause":
+            return Done(label_notice(await learning.confirm(key, by, reason, form["diagnosis"])))
+        case "correct-cause":
+            return Done(label_notice(await learning.correct(key, cause_of(form), by, reason)))
+        case "withdraw-label":
+            await learning.withdraw(key, by, reason)
+            return Done("Withdrew the label. The weights no longer learn from this incident.")
+        case _:
+            await learning.reset(by, reason)
+            return Done("The shipped weights are in use again.")
 
 
 async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:

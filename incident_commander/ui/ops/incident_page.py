@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.browser import LongName, TabTitle
 from ..components.dialogs import opener
 from ..components.panels import columns, question, tabs
-from . import decision, incident, people, review
+from . import decision, incident, learning, people, review
 from .ai import ai_of_incident
 from .approvals import approvals
 from .firing import alerts
@@ -28,7 +28,7 @@ def one_incident() -> rx.Component:
         tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident"),
         rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab),
         rx.cond(people.IS_STORED, people.note()),
-        rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs())),
+        rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs(), learning.correction())),
         class_name="incident-page",
     )
     unknown = message(

@@ -1,21 +1,16 @@
 """The panel of what was learned from ended incidents, with the forms to correct or remove it."""
 
-from typing import get_args
-
 import reflex as rx
 
-from ...domain.findings import FaultKind
-from ...domain.texts.wording import sentence
 from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
 from ...views.pages.address import INCIDENTS
 from ..components.badges import chip
 from ..components.operator import choice, control_form, for_operators, hidden, may, outcome, reason, submit
 from ..components.panels import placeholder, table
 from .ai import memory_of_aws
-from .memory_state import NOTHING, MemoryState
+from .learning import learned_weights
+from .memory_state import CAUSES, MemoryState
 from .state import LiveState
-
-CAUSES = ((NOTHING, "nothing was wrong"), *((kind, sentence(kind)) for kind in get_args(FaultKind)))
 
 
 def memory() -> rx.Component:
@@ -29,6 +24,7 @@ def memory() -> rx.Component:
         rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), placeholder(4)),
         for_operators(to="correct or remove incidents", right="administer"),
         outcome("memory"),
+        learned_weights(),
         memory_of_aws(),
         id="memory",
         class_name="column",

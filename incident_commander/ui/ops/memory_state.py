@@ -8,6 +8,7 @@ from ...access import reason_of
 from ...domain.base import IncidentId, ServiceName
 from ...domain.findings import FaultKind
 from ...domain.memory import Cause
+from ...domain.texts.wording import sentence
 from ...views.memory import cause_text
 from ...views.operations import Operations
 from ..operator import OperatorState, act
@@ -15,6 +16,7 @@ from ..operator import OperatorState, act
 NOTHING = "nothing"
 """The option in the list of faults that means nothing was wrong."""
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
+CAUSES = ((NOTHING, "Nothing was wrong"), *((kind, sentence(kind)) for kind in FAULTS))
 LONGEST_NAME = 128
 
 

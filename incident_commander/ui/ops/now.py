@@ -15,6 +15,7 @@ from ..components.timeline import event
 from ..live import by_row
 from .firing import firing, links
 from .incident import also_changed
+from .learning import cause_controls
 from .people import add_note
 from .people_state import InquiryState
 from .state import LiveState
@@ -65,7 +66,7 @@ def _answers() -> rx.Component:
         ),
         rx.el.dl(
             rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
-            fact("Root cause", rx.el.strong(answers.what)),
+            fact("Root cause", rx.fragment(rx.el.strong(answers.what), cause_controls())),
             fact("Started", answers.began),
             fact("Affects", answers.affected),
             fact("Response", answers.doing),

@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...access.rights import Right
 from ...domain.alert import SEVERITIES
 from ...domain.texts.wording import sentence
 from ...response.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
@@ -58,7 +59,7 @@ def add_note() -> rx.Component:
 
 def note() -> rx.Component:
     """The dialog to add a note to the timeline."""
-    return _dialog("note", "Add note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
+    return command_dialog("note", "Add note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
 
 
 def menu() -> rx.Component:
@@ -109,20 +110,20 @@ def dialogs() -> rx.Component:
     )
     new = option("other", "", "A new incident", rx.el.small("The alert is split off and investigated separately."))
     return rx.fragment(
-        _dialog(
+        command_dialog(
             "hand-over",
             "Hand over",
             field("To", "to", max_length=64),
             _help("Leave the name empty to remove the acknowledgement."),
         ),
-        _dialog(
+        command_dialog(
             "edit",
             "Change title or severity",
             field("Title", "title", required=True, max_length=300),
             choice("Severity", "severity", ((name, sentence(name)) for name in SEVERITIES)),
             button="Save",
         ),
-        _dialog(
+        command_dialog(
             "edit",
             "Make public",
             hidden("public", "true"),
@@ -131,11 +132,13 @@ def dialogs() -> rx.Component:
             ),
             name="make-public",
         ),
-        _dialog("resolve", "Resolve incident", *resolve_fields()),
-        _dialog("close", "Close incident", *close_fields()),
-        _dialog("reopen", "Reopen", reason()),
-        _dialog("snooze", "Snooze", _lasts(), _help("Nobody is notified during this time, unless it gets worse.")),
-        _dialog(
+        command_dialog("resolve", "Resolve incident", *resolve_fields()),
+        command_dialog("close", "Close incident", *close_fields()),
+        command_dialog("reopen", "Reopen", reason()),
+        command_dialog(
+            "snooze", "Snooze", _lasts(), _help("Nobody is notified during this time, unless it gets worse.")
+        ),
+        command_dialog(
             "hint",
             "Give the agents a hint",
             choice("Hint", "kind", hints),
@@ -143,7 +146,7 @@ def dialogs() -> rx.Component:
             _help("A hint changes the order of the possible causes. It cannot confirm a cause."),
             button="Send hint",
         ),
-        _dialog(
+        command_dialog(
             "merge",
             "Merge with another incident",
             choices("Incident to merge into this one"),
@@ -152,7 +155,7 @@ def dialogs() -> rx.Component:
             above=search_field(),
             button="Merge",
         ),
-        _dialog(
+        command_dialog(
             "move",
             "Move alert",
             _filled("fingerprint"),
@@ -162,12 +165,12 @@ def dialogs() -> rx.Component:
                 rx.el.div(field("Alert", "shown", read_only=True), class_name="control-form"), search_field()
             ),
         ),
-        _dialog(
+        command_dialog(
             "plan", "Run this plan", _filled("plan"), field("Plan", "shown", read_only=True), reason(), _order_help()
         ),
         rx.cond(
             LiveState.about.actions,
-            _dialog(
+            command_dialog(
                 "order",
                 "Run an action",
                 action_fields(),
@@ -194,7 +197,7 @@ def dialogs() -> rx.Component:
 
 def silence() -> rx.Component:
     """The dialog to silence alerts, now or in a maintenance window."""
-    return _dialog(
+    return command_dialog(
         "silence",
         "Silence",
         field("Alert", "alert", wide=False, placeholder="all"),
@@ -222,18 +225,24 @@ def _postmortem(do: str, audience: str, title: str, caption: str) -> rx.Componen
         # Opening another text replaces what was typed; somebody else's edit does not.
         key=f"{LiveState.head.id}-{shown.audience}-{rx.cond(shown.number == shown.revision, -1, shown.number)}",
     )
-    return _dialog(do, title, _filled("revision"), editor)
+    return command_dialog(do, title, _filled("revision"), editor)
 
 
-def _dialog(
-    do: str, title: str, *fields: rx.Component, button: str = "", name: str = "", above: rx.Component | None = None
+def command_dialog(
+    do: str,
+    title: str,
+    *fields: rx.Component,
+    button: str = "",
+    name: str = "",
+    above: rx.Component | None = None,
+    right: Right = "respond",
 ) -> rx.Component:
     """The dialog of a command. By default, its name is the command's and its button repeats its title."""
     form = control_form(
         hidden("do", do),
         hidden("incident", LiveState.head.id),
         *fields,
-        for_operators(submit(button or title, TOAST + do), to="do this"),
+        for_operators(submit(button or title, TOAST + do), to="do this", right=right),
         on_submit=PeopleState.command,
         reset=False,
     )

@@ -21,6 +21,7 @@ from ..findings import (
     prediction_rows,
 )
 from ..incident import stage_rows
+from ..learning import label_view
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_rows
 from .address import BACKTEST, RECORDING
@@ -69,6 +70,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             firing, rules = rule_rows(data.alerts, data.counts)
             return OpsView(
                 answers=answers_view(data),
+                label=label_view(record),
                 firing=firing,
                 rules=rules,
                 plots=incident_plots(record, data.snapshot),

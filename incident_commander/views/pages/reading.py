@@ -21,6 +21,7 @@ from ..backtest import backtest_views, shadow_view
 from ..board import AGENT_RUNS, agent_row
 from ..dashboard.reading import Dashboard
 from ..insights import insights_view
+from ..learning import learning_view
 from ..memory import memory_views
 from ..operations import Operations
 from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
@@ -178,7 +179,9 @@ class Pages:
                 agents = tuple(agent_row(card.name, runs) for card in shown.cards)
                 return OpsView(cards=shown.cards, only_practice=shown.only_practice, agents=agents)
             case "memory":
-                return OpsView(memory=memory_views(await operations.memory.learned())) | await self._automation("ai")
+                memory, weights = await operations.memory.learned(), await operations.learning.learned()
+                view = OpsView(memory=memory_views(memory), learning=learning_view(weights))
+                return view | await self._automation("ai")
             case "ai":
                 usage = await operations.usage.report()
                 return OpsView(

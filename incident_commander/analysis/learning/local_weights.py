@@ -1,0 +1,54 @@
+"""Adjusts a few weights to one installation, from the incidents whose causes its people have labelled."""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from ..root_cause.ranking import Row
+from ..weights import Weights
+from .fitting import Example, fit_weights
+
+MOST_RULES, MOST_FACTOR = 10, 2.0
+"""How many weights may change, and by which factor each may grow or shrink."""
+MOST_ROWS = 120
+"""How many rows of a diagnosis are stored. The rest have almost no probability."""
+_PULL = 1.0
+"""The loss for moving a weight by its own size, in nats. It is shared by all examples, so more move it further."""
+_NOTICEABLE = 0.01
+"""A smaller change of a weight, or a smaller push on it by one example, is ignored."""
+
+
+def learn_weights(examples: Sequence[Example], start: Weights) -> dict[str, float]:
+    """Return the weights that the examples change. Rules that `start` does not have are ignored."""
+    pushes = [_pushes(each, start) for each in examples]
+    force = {rule: abs(sum(each[rule] for each in pushes) * weight) for rule, weight in start.items()}
+    rules = [rule for rule in sorted(force, key=lambda rule: -force[rule])[:MOST_RULES] if force[rule]]
+    if not rules:
+        return {}
+    ends = {rule: (start[rule] / MOST_FACTOR, start[rule] * MOST_FACTOR) for rule in rules}
+    fitted = fit_weights(examples, start, _PULL / len(examples), rules, {r: (min(e), max(e)) for r, e in ends.items()})
+    return {rule: fitted[rule] for rule in rules if abs(fitted[rule] - start[rule]) >= _NOTICEABLE}
+
+
+def taught_rules(example: Example, start: Weights, learned: Weights) -> list[str]:
+    """The learned weights that this example pushes in the direction in which they have moved."""
+    pushes = _pushes(example, start)
+    return [rule for rule in learned if pushes[rule] * np.sign(learned[rule] - start[rule]) >= _NOTICEABLE]
+
+
+def likeliest_rows(rows: Sequence[Row], weights: Weights) -> list[Row]:
+    """The rows that are worth storing: those for "no cause", and the likeliest others."""
+    return sorted(rows, key=lambda row: (row.service is not None, -_score(row, weights)))[:MOST_ROWS]
+
+
+def _score(row: Row, weights: Weights) -> float:
+    return row.fixed + sum(weights.get(rule, 0.0) * strength for rule, strength in row.strengths.items())
+
+
+def _pushes(example: Example, weights: Weights) -> dict[str, float]:
+    """By rule, the slope of the log probability of the right answer."""
+    scores = np.array([_score(row, weights) for row in example.rows])
+    masked = [np.where(right, scores, -np.inf) for right in example.right_rows()]
+    now, there, exact = (np.exp(each - np.logaddexp.reduce(each)) for each in (scores, *masked))
+    strengths = np.array([[row.strengths.get(rule, 0.0) for rule in weights] for row in example.rows])
+    return dict(zip(weights, (((there + exact) / 2 - now) @ strengths).tolist(), strict=True))

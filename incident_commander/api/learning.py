@@ -1,0 +1,89 @@
+"""Routes to confirm or correct the cause of an incident, and to read or reset the weights that learn from that."""
+
+from fastapi import APIRouter, Request
+from pydantic import BaseModel, ConfigDict, Field
+
+from ..domain.base import IncidentId
+from ..domain.labels import CauseLabel, LocalWeights
+from .body import body_of, read_as
+from .controls import Reason
+from .incidents import IncidentKey
+from .manual import ReasonGiven
+from .memory import CorrectionAsked
+from .operators import GUARDED, Acting
+from .problems import Problem
+from .services import ApiServices
+
+
+class ConfirmationAsked(BaseModel):
+    """Why the diagnosed cause is right."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    reason: Reason
+    diagnosis: str = Field(
+        default="",
+        max_length=64,
+        description="The `diagnosis_digest` of the incident as you read it. If given, a newer one is not confirmed.",
+    )
+
+
+def learning_router(services: ApiServices) -> APIRouter:
+    """The routes under `/api/learning`."""
+    router = APIRouter(tags=["learning"])
+    learning = services.operations.learning
+    refusals: dict[int | str, dict[str, object]] = {
+        **GUARDED,
+        404: {"model": Problem, "description": "There is no such incident."},
+        409: {"model": Problem, "description": "It is a practice incident, or has nothing to confirm or withdraw."},
+    }
+
+    @router.get(
+        "/api/learning",
+        responses={503: {"model": Problem}},
+        summary="The weights that differ from the shipped ones, and the labels that taught them",
+    )
+    async def learned() -> LocalWeights:
+        return await learning.learned()
+
+    @router.post(
+        "/api/learning/{incident_id}/confirm",
+        responses=refusals,
+        summary="Confirm the diagnosed cause of an incident",
+        openapi_extra=body_of(ConfirmationAsked),
+    )
+    async def confirm(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
+        asked = await read_as(ConfirmationAsked, request)
+        return await learning.confirm(IncidentId(incident_id), operator.name, asked.reason, asked.diagnosis)
+
+    @router.post(
+        "/api/learning/{incident_id}/correct",
+        responses=refusals,
+        summary="State the cause of an incident",
+        openapi_extra=body_of(CorrectionAsked),
+    )
+    async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
+        asked = await read_as(CorrectionAsked, request)
+        return await learning.correct(IncidentId(incident_id), asked.cause, operator.name, asked.reason)
+
+    @router.post(
+        "/api/learning/{incident_id}/withdraw",
+        responses=refusals,
+        summary="Withdraw the label of an incident",
+        openapi_extra=body_of(ReasonGiven),
+    )
+    async def withdraw(incident_id: IncidentKey, request: Request, operator: Acting) -> LocalWeights:
+        await learning.withdraw(incident_id, operator.name, (await read_as(ReasonGiven, request)).reason)
+        return await learning.learned()
+
+    @router.post(
+        "/api/learning/reset",
+        responses=GUARDED,
+        summary="Return to the shipped weights",
+        openapi_extra=body_of(ReasonGiven),
+    )
+    async def reset(request: Request, operator: Acting) -> LocalWeights:
+        await learning.reset(operator.name, (await read_as(ReasonGiven, request)).reason)
+        return await learning.learned()
+
+    return router

@@ -1,0 +1,62 @@
+"""Lets the installation's weights learn from the causes that people have filled in for a backtest."""
+
+import asyncio
+
+from ..domain.base import ServiceName, utc_now
+from ..domain.labels import CauseLabel
+from ..response.learning.examples import rows_of_round
+from ..response.learning.labels import MOST_LABELS, checked_label, record_labels, teaching_labels, withdraw_label
+from ..store import Database
+from .episodes import Episode
+from .folder import Backtest, Folder
+from .outcomes import NOBODY, Outcome, matched
+from .past import Stopped
+
+
+async def teach(database: Database, folder: Folder, by: str) -> list[CauseLabel]:
+    """Label the newest episodes whose cause is filled in, and return those labels.
+
+    They replace the labels from an earlier sheet of this backtest, and those of the same outages in other backtests.
+
+    Raises:
+        Stopped: it is a backtest of the practice company.
+    """
+    backtest = await asyncio.to_thread(folder.backtest)
+    require_real(backtest)
+    stated, _ = matched(backtest.episodes, folder.outcomes().outcomes)
+    episodes = [each for each in backtest.episodes if each.name in stated and stated[each.name].cause_service]
+    async with folder.database() as past, past.read() as unit:
+        given = [
+            (_label(backtest, each, stated[each.name], by), await rows_of_round(unit, each.incident, each.round))
+            for each in episodes[-MOST_LABELS:]
+        ]
+    usable = {label.occasion: label.incident for label, rows in given if not checked_label(label, rows).unusable}
+    async with database.write() as unit:
+        for old in await teaching_labels(unit):
+            is_replaced = old.occasion in usable or old.incident.startswith(_prefix(backtest))
+            if is_replaced and old.incident not in usable.values():
+                await withdraw_label(unit, old.incident, by, f"replaced by a sheet of the backtest {backtest.id}")
+        return await record_labels(unit, given)
+
+
+def require_real(backtest: Backtest) -> None:
+    """Raise Stopped for a backtest of the practice company."""
+    if backtest.world != "live":
+        raise Stopped(f"the backtest {backtest.id} is of the practice company; weights learn only from real incidents")
+
+
+def _label(backtest: Backtest, episode: Episode, outcome: Outcome, by: str) -> CauseLabel:
+    return CauseLabel(
+        incident=_prefix(backtest) + episode.name,
+        title=episode.title,
+        service=None if outcome.cause_service == NOBODY else ServiceName(outcome.cause_service),
+        kinds=tuple(kind for kind in outcome.cause_kinds if kind != "unknown"),
+        by=by,
+        reason=f"the backtest {backtest.id}",
+        at=utc_now(),
+        occasion=f"{episode.paged_at:%Y-%m-%d %H:%M} {episode.title}",
+    )
+
+
+def _prefix(backtest: Backtest) -> str:
+    return f"backtest-{backtest.id}-"

@@ -1,0 +1,162 @@
+"""Measures whether learning a few weights from some incidents of a real system helps with its other incidents."""
+
+import random
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ..analysis.learning.fitting import Example, fit_weights
+from ..analysis.learning.local_weights import learn_weights, likeliest_rows
+from ..analysis.root_cause.ranking import gather
+from ..analysis.weights import Weights, prior_weights
+from ..domain.base import Value
+from ..domain.telemetry import FloatArray
+from .causes.sets import PRACTICE, LabelledSet
+from .figures import table
+from .reading import BadData
+
+LABELS = (5, 10, 20)
+"""The numbers of labelled incidents to learn from."""
+FEWEST_SCORED = 3
+"""A number of labels is tried only if at least this many incidents of the set are left to score."""
+PRACTICE_SEEDS = range(1, 11)
+"""The practice incidents that the starting weights are fitted on, as in `bench causes`."""
+SPREAD = (10, 90)
+"""The percentiles of the change over the splits that are reported."""
+_NOTE = f"""\
+Each set starts from weights that were fitted without it. A split learns from some of its incidents and scores the rest.
+A cell shows the mean before and after, and in brackets the {SPREAD[0]}th and {SPREAD[1]}th percentile of the change.
+Kind needs the right service too. A lower log loss is better. The splits overlap, so they are not independent trials."""
+
+
+class Change(Value):
+    """The mean of a score over the splits, without and with learning, and the percentiles of its change."""
+
+    before: float
+    after: float
+    low: float
+    high: float
+
+
+class Trial(Value):
+    """The result for one set and one number of labels; a score is None if no incident is labelled for it.
+
+    Attributes:
+        scored: How many incidents each split scores.
+        service: The share of faults whose first cause has the right service; `kind`: the right kind too.
+        log_loss: The mean negative log probability of the right cause, in nats.
+    """
+
+    set: str
+    labels: int
+    scored: int
+    service: Change | None
+    kind: Change | None
+    log_loss: Change | None
+
+
+class LocalLearning(Value):
+    """The JSON output of `bench learning --data`. `too_small`: the real sets with too few incidents."""
+
+    splits: int
+    first_seed: int
+    trials: tuple[Trial, ...]
+    too_small: tuple[str, ...]
+
+
+def gather_examples(sets: Iterable[LabelledSet]) -> dict[str, list[Example]]:
+    """Gather the evidence of every incident, by set. Raises BadData if one cannot be read."""
+    return {
+        each.name: [
+            Example(
+                gather(case.observations, case.alerting, case.impact).rows,
+                case.service,
+                case.kinds,
+                also_right=case.also_right,
+            )
+            for case in each.cases()
+        ]
+        for each in sets
+    }
+
+
+def measure(examples: Mapping[str, Sequence[Example]], seeds: range) -> LocalLearning:
+    """Score each real set over one split for each seed. The practice company only contributes to the starting weights.
+
+    Raises:
+        BadData: no real set has enough incidents.
+    """
+    real = {name: own for name, own in examples.items() if name != PRACTICE}
+    large = [name for name, own in real.items() if len(own) >= LABELS[0] + FEWEST_SCORED]
+    if not large:
+        raise BadData(f"No set has at least {LABELS[0] + FEWEST_SCORED} incidents. Give a larger one with --data.")
+    trials = []
+    for name in large:
+        start = _fitted_without(name, examples)
+        counts = [count for count in LABELS if count + FEWEST_SCORED <= len(real[name])]
+        trials += [_trial(name, real[name], start, count, seeds) for count in counts]
+    too_small = tuple(name for name in real if name not in large)
+    return LocalLearning(splits=len(seeds), first_seed=seeds.start, trials=tuple(trials), too_small=too_small)
+
+
+def local_learning_table(result: LocalLearning) -> str:
+    """The result as text."""
+    rows = [
+        (each.set, str(each.labels), str(each.scored), *map(_cell, (each.service, each.kind, each.log_loss)))
+        for each in result.trials
+    ]
+    lines = [table(("set", "labels", "scored", "right service", "right kind", "log loss"), rows), "", _NOTE]
+    lines.append(f"There are {result.splits} splits for each row, with seeds from {result.first_seed}.")
+    lines += [f"The set {name} has too few incidents." for name in result.too_small]
+    return "\n".join(lines)
+
+
+def _fitted_without(name: str, examples: Mapping[str, Sequence[Example]]) -> Weights:
+    """Every other set counts the same, whatever its size."""
+    others = [replace(each, weight=1 / len(own)) for other, own in examples.items() if other != name for each in own]
+    return fit_weights(others, prior_weights())
+
+
+def _trial(name: str, examples: Sequence[Example], start: Weights, count: int, seeds: range) -> Trial:
+    unaided = np.array([_scores(each, start) for each in examples])
+    before, after = [], []
+    for seed in seeds:
+        order = random.Random(seed).sample(range(len(examples)), len(examples))
+        labelled = [label for place in order[:count] if (label := _as_stored(examples[place], start))]
+        weights = {**start, **learn_weights(labelled, start)}
+        before.append(unaided[order[count:]])
+        after.append([_scores(examples[place], weights) for place in order[count:]])
+    service, kind, log_loss = (_change(np.array(before)[..., at], np.array(after)[..., at]) for at in range(3))
+    return Trial(set=name, labels=count, scored=len(examples) - count, service=service, kind=kind, log_loss=log_loss)
+
+
+def _as_stored(example: Example, start: Weights) -> Example | None:
+    """What an installation has of a labelled incident; None if its label would teach nothing."""
+    rows = likeliest_rows(example.rows, start)
+    return Example(rows, example.service, example.kinds) if example.service in {row.service for row in rows} else None
+
+
+def _scores(example: Example, weights: Weights) -> tuple[float, float, float]:
+    """Right service, right kind and log loss; NaN where the incident has no such label."""
+    scores = np.array([row.score(weights) for row in example.rows])
+    causes = [place for place, row in enumerate(example.rows) if row.service is not None]
+    first = example.rows[max(causes, key=lambda place: scores[place])] if causes else None
+    there = first is not None and first.service in (example.service, *example.also_right)
+    exact = there and first is not None and first.fault in example.kinds
+    loss = float(np.logaddexp.reduce(scores) - np.logaddexp.reduce(scores[example.right_rows()[1]]))
+    return there if example.service else np.nan, exact if example.kinds else np.nan, loss
+
+
+def _change(before: FloatArray, after: FloatArray) -> Change | None:
+    """The arguments have a row for each split and a column for each scored incident."""
+    counted = ~np.isnan(before).all(axis=1)
+    if not counted.any():
+        return None
+    first, second = np.nanmean(before[counted], axis=1), np.nanmean(after[counted], axis=1)
+    low, high = np.percentile(second - first, SPREAD)
+    return Change(before=float(first.mean()), after=float(second.mean()), low=float(low), high=float(high))
+
+
+def _cell(change: Change | None) -> str:
+    return f"{change.before:.2f} -> {change.after:.2f} ({change.low:+.2f}, {change.high:+.2f})" if change else "-"

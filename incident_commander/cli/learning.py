@@ -1,0 +1,89 @@
+"""`incident-commander learning`: confirms or corrects causes, and shows or resets the weights that learn from them.
+
+It needs write access to the database instead of the operator token.
+"""
+
+from collections.abc import Awaitable, Callable
+from typing import Annotated, TypeVar
+
+import typer
+
+from ..domain.base import IncidentId
+from ..response.learning.service import Learning
+from ..response.people.events import NotPossible
+from ..store import UnknownIncident
+from ..views.case_text import printable
+from ..views.learning import label_notice, learning_view
+from .installed import on_database, person, why
+from .memory import By, Fault, Nothing, Reason, Service, stated_cause
+
+app = typer.Typer(no_args_is_help=True)
+
+T = TypeVar("T")
+Incident = Annotated[str, typer.Argument(help="The incident's id.")]
+
+
+@app.command("list")
+def list_(as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False) -> None:
+    """Show each changed weight with its shipped value, its local value and the incidents that taught it."""
+    learned = _with_learning(lambda learning: learning.learned())
+    if as_json:
+        typer.echo(learned.model_dump_json())
+        return
+    view = learning_view(learned)
+    typer.echo(view.summary)
+    for row, weight in zip(view.weights, learned.weights, strict=True):
+        typer.echo(f"\n{row.rule}: {row.description}\n  {row.change}")
+        if weight.taught_by:
+            typer.echo(f"  Learned from {', '.join(weight.taught_by)}")
+    if view.labels:
+        typer.echo("\nLabels, the newest first:")
+    for label in view.labels:
+        typer.echo(f"  {printable(f'{label.incident} ({label.title}): {label.said}')}")
+
+
+@app.command()
+def confirm(incident: Incident, reason: Reason = "", by: By = "") -> None:
+    """Confirm the diagnosed cause of an incident."""
+    who, because = person(by), why(reason)
+    label = _with_learning(lambda learning: learning.confirm(IncidentId(incident), who, because))
+    typer.echo(printable(label_notice(label)))
+
+
+@app.command()
+def correct(
+    incident: Incident,
+    service: Service = "",
+    fault: Fault = "",
+    nothing: Nothing = False,
+    reason: Reason = "",
+    by: By = "",
+) -> None:
+    """State the cause of an incident. Give `--fault unknown` if you know only the service."""
+    cause, who, because = stated_cause(service, fault, nothing), person(by), why(reason)
+    label = _with_learning(lambda learning: learning.correct(IncidentId(incident), cause, who, because))
+    typer.echo(printable(label_notice(label)))
+
+
+@app.command()
+def withdraw(incident: Incident, reason: Reason = "", by: By = "") -> None:
+    """Withdraw the label of an incident, so that the weights no longer learn from it."""
+    who, because = person(by), why(reason)
+    label = _with_learning(lambda learning: learning.withdraw(incident, who, because))
+    typer.echo(f"Withdrew the label of {label.incident}.")
+
+
+@app.command()
+def reset(reason: Reason = "", by: By = "") -> None:
+    """Return to the shipped weights. Only later labels change them again."""
+    who, because = person(by), why(reason)
+    _with_learning(lambda learning: learning.reset(who, because))
+    typer.echo("The shipped weights are in use again.")
+
+
+def _with_learning(work: Callable[[Learning], Awaitable[T]]) -> T:
+    try:
+        return on_database("the learned weights cannot be reached", lambda database: work(Learning(database)))
+    except (NotPossible, UnknownIncident) as error:
+        typer.echo(printable(str(error)), err=True)
+        raise typer.Exit(2) from error

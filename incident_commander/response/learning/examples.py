@@ -1,0 +1,83 @@
+"""Stores the rows that a diagnosis ranked, so that the weights can learn from it once a person states the cause."""
+
+from collections.abc import Sequence
+
+from ...analysis.learning.fitting import Example
+from ...analysis.learning.local_weights import likeliest_rows
+from ...analysis.root_cause.ranking import Row
+from ...analysis.weights import shipped_weights
+from ...domain.base import Digest, IncidentId, ServiceName, Value
+from ...domain.findings import Diagnosis, FaultKind
+from ...domain.labels import CauseLabel
+from ...store import Unit
+
+
+class StoredRow(Value):
+    """One possible cause with the strength of each rule for it. See `Row`."""
+
+    service: ServiceName | None
+    fault: FaultKind
+    strengths: dict[str, float]
+    fixed: float
+
+
+class StoredRows(Value):
+    """The likeliest rows of the diagnosis with this digest."""
+
+    diagnosis: Digest
+    rows: tuple[StoredRow, ...]
+
+
+async def keep_rows(unit: Unit, incident_id: IncidentId, found: Diagnosis, rows: Sequence[Row]) -> None:
+    """Store the rows of an incident's diagnosis in the place of the last one's. They are archived with the incident."""
+    kept = tuple(
+        StoredRow(service=row.service, fault=row.fault, strengths=dict(row.strengths), fixed=row.fixed)
+        for row in likeliest_rows(rows, shipped_weights())
+    )
+    await _put(unit, f"rows/{incident_id}", StoredRows(diagnosis=found.content_digest(), rows=kept))
+
+
+async def rows_of(unit: Unit, incident_id: IncidentId, found: Diagnosis | None) -> StoredRows | None:
+    """The rows of this diagnosis; None if it has none, because it failed or an earlier release made it."""
+    stored = await _get(unit, f"rows/{incident_id}")
+    return stored if stored and found and stored.diagnosis == found.content_digest() else None
+
+
+async def keep_round(unit: Unit, incident_id: IncidentId, round: int) -> None:
+    """Copy the newest rows of an incident. A backtest's report may be about any of its investigations."""
+    if stored := await _get(unit, f"rows/{incident_id}"):
+        await _put(unit, f"rows/{incident_id}/{round}", stored)
+
+
+async def rows_of_round(unit: Unit, incident_id: IncidentId, round: int) -> StoredRows | None:
+    """The rows that `keep_round` copied; None if it did not."""
+    return await _get(unit, f"rows/{incident_id}/{round}")
+
+
+async def keep_example(unit: Unit, incident: str, rows: StoredRows | None) -> None:
+    """Store the rows that a label is about, or delete them for None. They outlast the archiving of the incident."""
+    if rows is None:
+        await unit.values.delete(_example(incident))
+    else:
+        await _put(unit, _example(incident), rows)
+
+
+async def example_of(unit: Unit, label: CauseLabel) -> Example | None:
+    """A label with its rows; None if they are not stored."""
+    if (stored := await _get(unit, _example(label.incident))) is None:
+        return None
+    rows = [Row(service=row.service, fault=row.fault, strengths=row.strengths, fixed=row.fixed) for row in stored.rows]
+    return Example(rows, label.service, label.kinds)
+
+
+def _example(incident: str) -> str:
+    return f"example:{incident}"  # archiving removes the names that have an incident's id after a slash
+
+
+async def _get(unit: Unit, name: str) -> StoredRows | None:
+    stored = await unit.values.get(name)
+    return StoredRows.model_validate(stored) if stored else None
+
+
+async def _put(unit: Unit, name: str, rows: StoredRows) -> None:
+    await unit.values.put(name, rows.model_dump(mode="json"))

@@ -1,0 +1,76 @@
+"""Records people's labels in the ledger, and reads which of them are in force."""
+
+import contextlib
+from collections.abc import Iterable, Sequence
+
+from ...domain.base import IncidentId, JsonObject
+from ...domain.event import INSTALLATION, Event, EventKind
+from ...domain.labels import CauseLabel
+from ...store import Unit, UnknownIncident
+from ..people.events import append
+from .examples import StoredRows, keep_example
+
+MOST_LABELS = 200
+"""How many of the newest labels the weights learn from. It bounds the time of a fit and the stored examples."""
+LABEL_EVENTS: tuple[EventKind, ...] = ("cause.labelled", "label.withdrawn", "weights.reset")
+
+
+def labels_in(events: Iterable[Event]) -> dict[str, CauseLabel]:
+    """By incident, the newest label unless it was withdrawn; oldest first."""
+    labels: dict[str, CauseLabel] = {}
+    for event in events:
+        if event.kind in ("cause.labelled", "label.withdrawn"):
+            labels.pop(str(event.payload["incident"]), None)
+        if event.kind == "cause.labelled":
+            labels[str(event.payload["incident"])] = CauseLabel.model_validate(event.payload)
+    return labels
+
+
+async def teaching_labels(unit: Unit) -> list[CauseLabel]:
+    """The usable labels since the last reset, newest first."""
+    events = await unit.ledger.of_kinds(LABEL_EVENTS)
+    reset = max((each.sequence for each in events if each.kind == "weights.reset"), default=0)
+    labels = labels_in(each for each in events if each.sequence > reset)
+    return [each for each in reversed(labels.values()) if not each.unusable]
+
+
+async def record_labels(unit: Unit, given: Sequence[tuple[CauseLabel, StoredRows | None]]) -> list[CauseLabel]:
+    """Record labels, each with the rows of the diagnosis that it is about. Returns them as recorded."""
+    recorded = []
+    for label, rows in given:
+        recorded.append(checked := checked_label(label, rows))
+        await keep_example(unit, checked.incident, None if checked.unusable else rows)
+        await _append(unit, checked.incident, "cause.labelled", checked.by, checked.model_dump(mode="json"))
+    for old in (await teaching_labels(unit))[MOST_LABELS : MOST_LABELS + len(given)]:
+        await keep_example(unit, old.incident, None)
+    return recorded
+
+
+async def withdraw_label(unit: Unit, incident: str, by: str, reason: str) -> CauseLabel | None:
+    """Withdraw the label of an incident and return it; None if it has none."""
+    if label := labels_in(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident):
+        await keep_example(unit, incident, None)
+        await _append(unit, incident, "label.withdrawn", by, {"incident": incident, "by": by, "reason": reason})
+    return label
+
+
+def checked_label(label: CauseLabel, stored: StoredRows | None) -> CauseLabel:
+    """The label with the service as the diagnosis spells it, or with the reason why it teaches nothing."""
+    if stored is None or not stored.rows:
+        why = "The weights learn nothing from this incident, because the scores of its diagnosis were not stored."
+        return label.updated({"unusable": why})
+    if label.service is None:
+        return label
+    services = sorted({row.service for row in stored.rows if row.service}, key=lambda name: name != label.service)
+    if same := next((name for name in services if name.casefold() == label.service.casefold()), None):
+        return label.updated({"service": same})
+    why = f"The weights learn nothing from this incident, because its diagnosis had no evidence about {label.service}."
+    return label.updated({"unusable": why})
+
+
+async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: JsonObject) -> None:
+    """Add an event to the incident's timeline; to the installation's if it is archived or from a backtest."""
+    owner = INSTALLATION
+    with contextlib.suppress(UnknownIncident):
+        owner = (await unit.incidents.get(IncidentId(incident))).id
+    await append(unit, owner, kind, by, payload)

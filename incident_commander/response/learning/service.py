@@ -1,0 +1,136 @@
+"""What people do to teach the diagnosis, and the weights that follow from it.
+
+The weights are not stored. Each server fits them from the labels in the ledger, and again when those change. So all
+servers agree, a crash cannot leave them half written, and after an upgrade they start from the new shipped weights.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+from ...analysis.learning.fitting import Example
+from ...analysis.learning.local_weights import learn_weights, taught_rules
+from ...analysis.weights import rule_description, shipped_weights
+from ...domain.base import IncidentId, ServiceName, utc_now
+from ...domain.event import INSTALLATION
+from ...domain.findings import FaultKind
+from ...domain.labels import CauseLabel, LearnedWeight, LocalWeights
+from ...domain.memory import Cause
+from ...domain.record import IncidentRecord
+from ...store import Database, Unit
+from ..memory import index_again
+from ..people.events import NotPossible, append
+from .examples import example_of, keep_example, rows_of
+from .labels import LABEL_EVENTS, MOST_LABELS, record_labels, teaching_labels, withdraw_label
+
+
+class Learning:
+    """The labels and the local weights of an installation. Practice incidents neither teach nor use them."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._fitting = asyncio.Lock()
+        self._fitted = (0, LocalWeights())
+
+    async def learned(self) -> LocalWeights:
+        """The weights that differ from the shipped ones, with the labels that taught them."""
+        async with self._fitting:
+            async with self._database.read() as unit:
+                version = await unit.ledger.last_of_kinds(LABEL_EVENTS)
+                if version == self._fitted[0]:
+                    return self._fitted[1]
+                labels = (await teaching_labels(unit))[:MOST_LABELS]
+                taught = [(each, example) for each in labels if (example := await example_of(unit, each))]
+            self._fitted = version, await asyncio.to_thread(_fit, taught)
+            return self._fitted[1]
+
+    async def confirm(self, incident_id: IncidentId, by: str, reason: str = "", seen: str = "") -> CauseLabel:
+        """Confirm the diagnosed cause, or the service at fault if only that is known.
+
+        Args:
+            seen: The digest of the diagnosis that the person saw; empty: the newest, whatever it is.
+
+        Raises:
+            UnknownIncident: There is no such incident.
+            NotPossible: It is a practice incident, its diagnosis identifies nothing, or that has changed.
+        """
+        async with self._database.write() as unit:
+            record = await _real_record(unit, incident_id)
+            found = record.diagnosis
+            if found is None or (known := found.cause or found.place) is None:
+                raise NotPossible("The agents found no cause that could be confirmed. Use Correct to state the cause.")
+            if seen and seen != found.content_digest():
+                raise NotPossible("The agents have made a new diagnosis. Check it, and then confirm it.")
+            kinds = (found.cause.fault,) if found.cause else ()
+            return await _label(unit, record, known.service, kinds, by, reason, confirms=True)
+
+    async def correct(self, incident_id: IncidentId, cause: Cause | None, by: str, reason: str = "") -> CauseLabel:
+        """State the cause of an incident; None if nothing was wrong. Raises UnknownIncident or NotPossible."""
+        async with self._database.write() as unit:
+            record = await _real_record(unit, incident_id)
+            kinds = (cause.fault,) if cause and cause.fault != "unknown" else ()
+            return await _label(unit, record, cause.service if cause else None, kinds, by, reason, confirms=False)
+
+    async def withdraw(self, incident: str, by: str, reason: str = "") -> CauseLabel:
+        """Withdraw the label of an incident, and return it. Raises NotPossible if it has none."""
+        async with self._database.write() as unit:
+            if (label := await withdraw_label(unit, incident, by, reason)) is None:
+                raise NotPossible(f"The incident {incident[:80]!r} has no label to withdraw.")
+            await index_again(unit, IncidentId(incident))
+        return label
+
+    async def reset(self, by: str, reason: str) -> None:
+        """Return to the shipped weights. The labels stay on their incidents, but teach nothing any more."""
+        async with self._database.write() as unit:
+            for label in await teaching_labels(unit):
+                await keep_example(unit, label.incident, None)
+            await append(unit, INSTALLATION, "weights.reset", by, {"by": by, "reason": reason})
+
+
+async def _real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+    incident = await unit.incidents.get(incident_id)
+    if incident.practice_run is not None:
+        raise NotPossible("This is a practice incident. The weights learn only from real incidents.")
+    return IncidentRecord(incident, await unit.ledger.of_incidents([incident_id], ("diagnosis.made",)))
+
+
+async def _label(
+    unit: Unit,
+    record: IncidentRecord,
+    service: ServiceName | None,
+    kinds: tuple[FaultKind, ...],
+    by: str,
+    reason: str,
+    *,
+    confirms: bool,
+) -> CauseLabel:
+    incident = record.incident
+    label = CauseLabel(
+        incident=incident.id,
+        title=incident.title,
+        service=service,
+        kinds=kinds,
+        confirms=confirms,
+        by=by,
+        reason=reason,
+        at=utc_now(),
+    )
+    (recorded,) = await record_labels(unit, [(label, await rows_of(unit, incident.id, record.diagnosis))])
+    await index_again(unit, incident.id)
+    return recorded
+
+
+def _fit(taught: Sequence[tuple[CauseLabel, Example]]) -> LocalWeights:
+    shipped = shipped_weights()
+    local = learn_weights([example for _, example in taught], shipped)
+    rules = {label.incident: taught_rules(example, shipped, local) for label, example in taught}
+    weights = (
+        LearnedWeight(
+            rule=rule,
+            description=rule_description(rule),
+            shipped=shipped[rule],
+            local=weight,
+            taught_by=tuple(incident for incident, own in rules.items() if rule in own),
+        )
+        for rule, weight in local.items()
+    )
+    return LocalWeights(weights=tuple(weights), labels=tuple(label for label, _ in taught))

@@ -1,0 +1,97 @@
+"""The controls to confirm or correct the cause of an incident, and the panel of the weights that learn from them."""
+
+import reflex as rx
+
+from ...views.learning import LabelRow, WeightRow
+from ..components.dialogs import opener
+from ..components.operator import SIGNED_IN, choice, field, may, reason
+from ..components.panels import expandable, panel, rows
+from .memory_state import CAUSES, LONGEST_NAME
+from .people import IS_REAL, command, command_dialog
+from .state import LiveState
+
+_MAY_LABEL = ~SIGNED_IN | may("approve")
+
+
+def cause_controls() -> rx.Component:
+    """What a person said about the cause of a real incident, or the buttons to say it."""
+    label = LiveState.label
+    confirm = command("Confirm", "confirm-cause", diagnosis=label.diagnosis)
+    correct = rx.cond(label.diagnosis != "", "Correct", "State the cause")
+    buttons = rx.el.div(
+        rx.cond(label.said != "", command("Withdraw", "withdraw-label"), rx.cond(label.diagnosis != "", confirm)),
+        opener(correct, "correct-cause", "quiet-button", service=label.service, fault=label.fault),
+        role="group",
+        aria_label="Root cause",
+        class_name="buttons",
+    )
+    shown = rx.el.div(rx.cond(label.said != "", rx.el.p(label.said)), rx.cond(_MAY_LABEL, buttons), id="cause-label")
+    return rx.cond(IS_REAL, shown)
+
+
+def correction() -> rx.Component:
+    """The dialog to state the cause."""
+    return command_dialog(
+        "correct-cause",
+        "Correct the cause",
+        field("Service at fault", "service", max_length=LONGEST_NAME),
+        choice("Kind of fault", "fault", CAUSES),
+        reason("Reason (optional)", required=False),
+        rx.el.p("Later diagnoses learn from your answer. You can withdraw it at any time.", class_name="muted"),
+        button="Save",
+        right="approve",
+    )
+
+
+def learned_weights() -> rx.Component:
+    """The weights that differ from the shipped ones, and the labels that taught them."""
+    view = LiveState.learning
+    reset = command_dialog(
+        "reset-weights",
+        "Reset the weights",
+        reason(),
+        rx.el.p(
+            "Diagnoses use the shipped weights again, and only new labels change them. This cannot be undone.",
+            class_name="muted",
+        ),
+        right="administer",
+    )
+    return panel(
+        "Learned weights",
+        rx.el.p(view.summary),
+        rx.el.p(
+            "A weight says how much one kind of evidence counts. Each stays between half and twice its shipped value. "
+            "Learned weights alone never confirm a cause.",
+            class_name="memory-meaning",
+        ),
+        rows(view.weights, _weight),
+        rx.cond(view.labels, expandable("Labelled incidents", rows(view.labels, _label))),
+        reset,
+        name="learned-weights",
+        aside=rx.cond(
+            rx.Var.create(view.labels).bool() & may("administer"), opener("Reset", "reset-weights", "quiet-button")
+        ),
+    )
+
+
+def _weight(row: WeightRow) -> rx.Component:
+    links = rx.foreach(row.taught_by, lambda each: rx.el.a(each.title, href=each.href))
+    return rx.el.li(
+        rx.el.p(rx.el.strong(row.description)),
+        rx.el.p(row.change),
+        rx.el.p(
+            rx.el.code(row.rule),
+            rx.cond(row.taught_by, rx.el.span("Learned from")),
+            links,
+            row.more,
+            class_name="row-meta",
+        ),
+    )
+
+
+def _label(row: LabelRow) -> rx.Component:
+    withdraw = command("Withdraw", "withdraw-label", incident=row.incident)
+    return rx.el.li(
+        rx.el.div(rx.el.a(row.title, href=row.href), rx.cond(may("approve"), withdraw), class_name="row-line"),
+        rx.el.p(row.said, class_name="muted"),
+    )

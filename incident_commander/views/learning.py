@@ -1,0 +1,109 @@
+"""Shows the weights that an installation has learned, and what a person said about the cause of an incident."""
+
+from ..agents.event_text import label_words
+from ..analysis.learning.local_weights import MOST_RULES
+from ..domain.base import Value
+from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from .pages.address import incident_href
+
+SHOWN_TEACHERS = 3
+"""How many incidents are linked for each weight; `GET /api/learning` has all of them."""
+
+
+class LabelRow(Value):
+    """One label; `said` is a sentence with the person and the cause."""
+
+    incident: str
+    title: str
+    href: str
+    said: str
+
+
+class WeightRow(Value):
+    """One changed weight. `more` counts the incidents that taught it and are not listed."""
+
+    rule: str
+    description: str
+    change: str
+    taught_by: tuple[LabelRow, ...]
+    more: str
+
+
+class LearningView(Value):
+    """The learned weights and their labels."""
+
+    summary: str = ""
+    weights: tuple[WeightRow, ...] = ()
+    labels: tuple[LabelRow, ...] = ()
+
+
+class LabelView(Value):
+    """What the controls to confirm or correct the cause of an incident need.
+
+    Attributes:
+        diagnosis: The digest of the diagnosis; empty if it identifies nothing that could be confirmed.
+        service, fault: What the form to correct it starts with.
+        said: The label in force, with the reason if it teaches nothing; empty if there is none.
+    """
+
+    diagnosis: str = ""
+    service: str = ""
+    fault: str = "unknown"
+    said: str = ""
+
+
+def learning_view(learned: LocalWeights) -> LearningView:
+    """The learned weights, ready to show."""
+    labels = {
+        each.incident: LabelRow(
+            incident=each.incident, title=each.title, href=incident_href(each.incident), said=_said(each)
+        )
+        for each in learned.labels
+    }
+    weights = tuple(_weight(each, labels) for each in learned.weights)
+    return LearningView(summary=_summary(learned), weights=weights, labels=tuple(labels.values()))
+
+
+def label_view(record: IncidentRecord) -> LabelView:
+    """The label of an incident, and the diagnosis that a person can confirm."""
+    found, label = record.diagnosis, record.label
+    said = f"{_said(label)} {label.unusable}".rstrip() if label else ""
+    if found is None or (known := found.cause or found.place) is None:
+        return LabelView(said=said)
+    fault = found.cause.fault if found.cause else "unknown"
+    return LabelView(diagnosis=found.content_digest(), service=known.service, fault=fault, said=said)
+
+
+def label_notice(label: CauseLabel) -> str:
+    """What to tell the person who has just confirmed or corrected a cause."""
+    done = f"{'Confirmed' if label.confirms else 'Corrected'} the cause: {label_words(label)}."
+    return f"{done} {label.unusable or 'Later diagnoses learn from it.'}"
+
+
+def _said(label: CauseLabel) -> str:
+    verb = "confirmed" if label.confirms else "stated" if label.occasion else "corrected"
+    return f"{label.by} {verb} the cause: {label_words(label)}."
+
+
+def _summary(learned: LocalWeights) -> str:
+    if not learned.labels:
+        return "The shipped weights are in use. To adjust them, confirm or correct the cause on an incident's page."
+    labelled = text.counted(len(learned.labels), "labelled incident")
+    if not learned.weights:
+        return f"The shipped weights are in use. Learning from {labelled} did not change them."
+    changed = text.counted(len(learned.weights), "weight")
+    return f"Learning from {labelled} has changed {changed}. At most {MOST_RULES} can change."
+
+
+def _weight(weight: LearnedWeight, labels: dict[str, LabelRow]) -> WeightRow:
+    factor, more = abs(weight.local / weight.shipped - 1), len(weight.taught_by) - SHOWN_TEACHERS
+    direction = "more" if abs(weight.local) > abs(weight.shipped) else "less"
+    return WeightRow(
+        rule=weight.rule,
+        description=weight.description,
+        change=f"Shipped {weight.shipped:.2f}, local {weight.local:.2f}: it counts {text.share(factor)} {direction}.",
+        taught_by=tuple(labels[each] for each in weight.taught_by[:SHOWN_TEACHERS]),
+        more=f"and {more} more" if more > 0 else "",
+    )

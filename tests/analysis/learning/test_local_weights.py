@@ -1,0 +1,57 @@
+"""Labelled incidents move a few weights, in the right direction and within their bounds."""
+
+import pytest
+from incident_commander.analysis.learning.fitting import Example
+
+from incident_commander.analysis.learning.local_weights import (
+    MOST_ROWS,
+    MOST_RULES,
+    learn_weights,
+    likeliest_rows,
+    taught_rules,
+)
+from incident_commander.analysis.root_cause.ranking import Row
+
+START = {"busy": 2.0, "errors": 1.0, "calm": -1.0, "unseen": 1.0}
+ROWS = (
+    Row("web", "overload", {"busy": 1.0, "retired": 1.0}, 0.0),
+    Row("orders", "bad_deploy", {"errors": 1.0, "calm": 0.2}, 0.0),
+    Row(None, "unknown", {}, 0.0),
+)
+CORRECTED = Example(ROWS, "orders", ("bad_deploy",))
+
+
+def test_a_correction_weakens_what_misled_and_strengthens_what_was_right() -> None:
+    learned = learn_weights([CORRECTED], START)
+    assert learned["busy"] < 2.0
+    assert learned["errors"] > 1.0
+    assert learned.keys().isdisjoint({"unseen", "retired"})
+
+
+def test_more_labels_move_a_weight_further_but_never_beyond_half_or_twice() -> None:
+    one, many = learn_weights([CORRECTED], START), learn_weights([CORRECTED] * 200, START)
+    assert many["errors"] > one["errors"]
+    assert many == pytest.approx({"busy": 1.0, "errors": 2.0, "calm": -0.5})
+
+
+def test_only_a_few_weights_change() -> None:
+    start = {f"rule_{number}": 0.1 + number / 100 for number in range(30)}
+    rows = (Row("orders", "overload", dict.fromkeys(start, 1.0), -9.0), Row(None, "unknown", {}, 0.0))
+    assert len(learn_weights([Example(rows, "orders")], start)) == MOST_RULES
+
+
+def test_without_examples_nothing_changes() -> None:
+    assert learn_weights([], START) == {}
+
+
+def test_a_label_is_credited_only_with_the_changes_that_it_asked_for() -> None:
+    confirmed = Example(ROWS, "web", ("overload",))
+    learned = learn_weights([CORRECTED] * 5 + [confirmed], START)
+    assert "busy" in taught_rules(CORRECTED, START, learned)
+    assert taught_rules(confirmed, START, learned) == []
+
+
+def test_of_a_large_diagnosis_the_likeliest_rows_and_no_cause_are_stored() -> None:
+    rows = [Row(None, "unknown", {}, -5.0), *(Row(f"s{n}", "overload", {"busy": n / 1000}, 0.0) for n in range(1000))]
+    kept = likeliest_rows(rows, START)
+    assert (len(kept), kept[0].service, kept[1].service) == (MOST_ROWS, None, "s999")

@@ -1,0 +1,38 @@
+"""`bench learning --data` shows a gain where a system differs from the others, and none where it does not."""
+
+import pytest
+from incident_commander.analysis.learning.fitting import Example
+from incident_commander.analysis.weights import prior_weights
+
+from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.bench.local_learning import local_learning_table, measure
+from incident_commander.bench.reading import BadData
+
+PRIOR = prior_weights()
+ONE, OTHER = [rule for rule, weight in PRIOR.items() if weight >= 1][:2]
+ROWS = (
+    Row("web", "overload", {ONE: 2.2 / PRIOR[ONE]}),
+    Row("orders", "bad_deploy", {OTHER: 2 / PRIOR[OTHER]}),
+    Row(None, "unknown", {}),
+)
+
+
+def test_a_system_that_the_starting_weights_mislead_gains_from_its_own_labels() -> None:
+    result = measure({"shop": [Example(ROWS, "orders", ("bad_deploy",))] * 13}, range(1, 3))
+    assert [(each.labels, each.scored) for each in result.trials] == [(5, 8), (10, 3)]
+    first = result.trials[0]
+    assert (first.service.before, first.service.after, first.kind.after) == (0, 1, 1)
+    assert first.log_loss.high < 0
+    assert "0.00 -> 1.00 (+1.00, +1.00)" in local_learning_table(result)
+
+
+def test_a_label_about_a_service_without_evidence_teaches_nothing() -> None:
+    result = measure({"shop": [Example(ROWS, "unseen")] * 8, "tiny": [Example(ROWS, "web")]}, range(1, 3))
+    (trial,) = result.trials
+    assert (trial.log_loss.low, trial.log_loss.high, trial.kind) == (0, 0, None)
+    assert result.too_small == ("tiny",)
+
+
+def test_without_a_real_set_of_some_size_it_says_what_is_needed() -> None:
+    with pytest.raises(BadData, match="at least 8 incidents"):
+        measure({"practice": [Example(ROWS, "web")] * 30}, range(2))
