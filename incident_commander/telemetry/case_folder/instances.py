@@ -21,7 +21,8 @@ def by_service(series: Sequence[MetricSeries]) -> tuple[tuple[MetricSeries, ...]
     groups: dict[tuple[str, str], list[MetricSeries]] = defaultdict(list)
     for each in series:
         groups[each.service, each.metric].append(each)
-    whole, instances = [], []
+    whole: list[MetricSeries] = []
+    instances: list[MetricSeries] = []
     for group in groups.values():
         named = [each for each in group if each.instance]
         whole.append(next((each for each in group if not each.instance), None) or _combined(named))
