@@ -109,7 +109,7 @@ def examine(case: Case) -> CommunicationFindings:
         traces=paths.failing,
         hostile=_hostile(observations, leads),
         exposed={lead.service: lead.strength for lead in leads.leads if lead.fault == "credential_compromise"},
-        backlogs=support_for(leads, ("queue_backlog",)),
+        backlogs=support_for(leads, "queue_backlog"),
         behind=_behind(observations.topology, facing),
         seen=seen,
         alerting=case.incident.services,
@@ -207,7 +207,7 @@ def _reach(target: ServiceName, findings: CommunicationFindings) -> tuple[float,
 
 def _leaking(leads: Leads) -> dict[ServiceName, float]:
     """By service, the probability that a leak stops it, for resources whose limit is not known."""
-    return {name: _DELAYED * each for name, each in support_for(leads, ("memory_leak", "resource_leak")).items()}
+    return {name: _DELAYED * each for name, each in support_for(leads, "memory_leak", "resource_leak").items()}
 
 
 def _running_out(harmful: tuple[Deviation, ...]) -> dict[ServiceName, float]:

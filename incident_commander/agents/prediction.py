@@ -180,7 +180,7 @@ def examine(case: Case) -> PredictionFindings:
         stalls=stalls,
         misused=misused,
         stopped=stopped,
-        stuck={s: each for s, each in support_for(leads, OF_THE_PROCESS).items() if traffic_factor(s, found) < GROWN},
+        stuck={s: each for s, each in support_for(leads, *OF_THE_PROCESS).items() if traffic_factor(s, found) < GROWN},
         series_read=len(observations.metrics),
         evidence=tuple(
             Evidence(

@@ -1,6 +1,5 @@
 """Reads each service's own data: used-up resources, log lines, changes, and whether a callee explains its trouble."""
 
-from collections.abc import Collection
 from dataclasses import dataclass
 
 from ..actions.catalogue import Precondition
@@ -201,7 +200,7 @@ def leads_to_act_on(observations: Observations) -> Leads:
     return Leads((*leads.leads, *confirmed), leads.passing)
 
 
-def support_for(leads: Leads, faults: Collection[FaultKind]) -> dict[ServiceName, float]:
+def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
     """By service, the combined strength of the leads to these kinds of fault, in [0, 1]."""
     support: dict[ServiceName, float] = {}
     for lead in leads.leads:
@@ -280,9 +279,11 @@ def _may_have_caused(review: Review, fault: FaultKind) -> bool:
 
 def _main_fault(strengths: dict[FaultKind, float], own: tuple[Deviation, ...]) -> FaultKind:
     """The kind of fault that a change must be able to cause; `unknown` if any change could."""
-    fault = max(strengths, key=strengths.__getitem__, default="unknown")
+    if not strengths:
+        return "unknown"
+    fault = max(strengths, key=strengths.__getitem__)
     # Any change can stop a process. Failing requests use CPU too, but without using it up.
-    failing = any(d.meaning.kind == "errors" for d in own) and strengths.get(fault, 0.0) < _BUSY
+    failing = any(d.meaning.kind == "errors" for d in own) and strengths[fault] < _BUSY
     return "unknown" if fault in ("service_down", "bad_config") or (fault == "overload" and failing) else fault
 
 
