@@ -10,12 +10,10 @@ from ..actions.policy import DenyAll
 from ..connections import sources_of
 from ..domain.base import IncidentId, ServiceName
 from ..domain.findings import FaultKind
-from ..domain.memory import Correction
 from ..domain.settings import read_settings
 from ..onboarding.saved import load_saved
 from ..process import log_to_stderr
-from ..replay.incident_case import Moment, NotExportable, incident_case, shortcomings
-from ..response.memory import said_of
+from ..replay.incident_case import Moment, NotExportable, incident_case, shortcomings, stated_cause
 from ..response.stage_context import load_record
 from ..store import Database, UnknownIncident
 from ..telemetry.case_folder import CaseFolder, CaseFolderError
@@ -51,8 +49,8 @@ def export(
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     folder, when, kinds = folder or Path(key), _moment(first, at), _kinds(kind or [])
     try:
-        case, correction = on_database(_FAILED, partial(_read, key, when, folder))
-        truth = _truth(correction, ServiceName(service.strip()), kinds)
+        case, said = on_database(_FAILED, partial(_read, key, when, folder))
+        truth = _truth(said, ServiceName(service.strip()), kinds)
         write_labelled(folder, case, truth, compress=compress)
     except UnknownIncident:
         _refuse(f"There is no incident {key!r}. Copy the id from the address of the incident's page.")
@@ -73,16 +71,16 @@ def export(
 
 async def _read(
     key: IncidentId, when: Moment, folder: Path, database: Database
-) -> tuple[CaseFolder, Correction | None]:
+) -> tuple[CaseFolder, GroundTruth | None]:
     """The case, and what a person said about its cause. The folder is checked before the sources are asked."""
     record = await load_record(database, key)
     require_empty(folder)
     async with database.read() as unit:
-        corrections, _ = await said_of(unit)
+        said = await stated_cause(unit, key)
     settings, reported = read_settings(), RecordedChanges(database)
     sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
     try:
-        return await incident_case(record, sources.live(DenyAll()), when), corrections.get(key)
+        return await incident_case(record, sources.live(DenyAll()), when), said
     finally:
         await sources.close()
 
@@ -101,16 +99,15 @@ def _kinds(given: list[str]) -> tuple[FaultKind, ...]:
     return tuple(_KINDS[each] for each in given)
 
 
-def _truth(correction: Correction | None, service: ServiceName, kinds: tuple[FaultKind, ...]) -> GroundTruth | None:
+def _truth(said: GroundTruth | None, service: ServiceName, kinds: tuple[FaultKind, ...]) -> GroundTruth | None:
     """The cause according to the options; what they leave open is taken from what a person has said."""
-    said = correction.cause if correction else None
-    if said is not None and service in ("", said.service):
-        return GroundTruth(service=said.service, kinds=kinds or (() if said.fault == "unknown" else (said.fault,)))
+    if said is not None and said.service is not None and service in ("", said.service):
+        return GroundTruth(service=said.service, kinds=kinds or said.kinds)
     if service:
         return GroundTruth(service=service, kinds=kinds)
     if kinds:
         _refuse("--kind needs --service, because nobody has confirmed which service was at fault.")
-    return GroundTruth(service=None) if correction else None
+    return said
 
 
 def _unseen(case: CaseFolder, truth: GroundTruth | None) -> list[str]:

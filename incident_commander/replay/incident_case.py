@@ -5,11 +5,16 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from ..domain.alert import Alert
+from ..domain.base import IncidentId
 from ..domain.ports import Environment
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import AlertSignal, Observations, from_epoch
+from ..response.learning.labels import LABEL_EVENTS, labels_in
+from ..response.memory import said_of
 from ..response.observe import has_telemetry, observe, wave_began
+from ..store import Unit
 from ..telemetry.case_folder import CaseAlert, CaseFolder
+from ..telemetry.case_folder.labelled import GroundTruth
 from .case_secrets import without_any_secret
 
 Moment = datetime | Literal["first", "last"]
@@ -58,6 +63,18 @@ def shortcomings(case: CaseFolder) -> list[str]:
     elif (began := from_epoch(float(first))) > seen.onset_hint - _SHORTEST_BASELINE:
         found.insert(0, f"The metrics begin only at {_utc(began)}. The sources may have deleted older data since.")
     return found
+
+
+async def stated_cause(unit: Unit, incident_id: IncidentId) -> GroundTruth | None:
+    """The cause that a person has confirmed or corrected; None if nobody has."""
+    if label := labels_in(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident_id):
+        return GroundTruth(service=label.service, kinds=label.kinds)
+    corrections, _ = await said_of(unit)  # earlier releases stored corrections without a label
+    if incident_id not in corrections:
+        return None
+    if (cause := corrections[incident_id].cause) is None:
+        return GroundTruth(service=None)
+    return GroundTruth(service=cause.service, kinds=() if cause.fault == "unknown" else (cause.fault,))
 
 
 def _diagnosed_at(record: IncidentRecord, which: Literal["first", "last"]) -> datetime:

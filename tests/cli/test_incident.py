@@ -13,15 +13,18 @@ import pytest
 from incident_commander.actions.policy import DenyAll
 from incident_commander.agents.diagnosis import diagnose
 from incident_commander.domain.base import IncidentId, ServiceName, utc_now
+from incident_commander.domain.labels import CauseLabel
 from incident_commander.domain.memory import Cause
 from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.incident_case import NotExportable, incident_case
+from incident_commander.replay.incident_case import NotExportable, incident_case, stated_cause
+from incident_commander.response.learning.labels import record_labels
 from incident_commander.response.memory import LocalMemory
 from incident_commander.telemetry.case_folder import read_case
+from incident_commander.telemetry.case_folder.labelled import GroundTruth
 from incident_commander.telemetry.sources import Sources
 
 from ..response.serving import commander, ended, handed_over, post
-from ..store.databases import Home, sqlite_home
+from ..store.databases import Home, opened, sqlite_home
 from ..telemetry.prometheus.past import Past, remembering
 from .test_mistakes import run
 
@@ -124,6 +127,17 @@ def test_an_unknown_incident_is_explained(incident: Ended, tmp_path: Path) -> No
     unknown = IncidentRecord(incident.record.incident.updated({"id": IncidentId("nope")}), ())
     done = replace(incident, record=unknown).export(tmp_path)
     assert (done.returncode, "There is no incident 'nope'" in done.stderr) == (2, True)
+
+
+async def test_a_confirmed_cause_is_the_ground_truth(tmp_path: Path) -> None:
+    key, orders = IncidentId("inc-1"), ServiceName("orders")
+    label = CauseLabel(
+        incident=key, title="Slow", service=orders, kinds=("overload",), confirms=True, by="ada", at=utc_now()
+    )
+    async with opened(tmp_path) as database, database.write() as unit:
+        assert await stated_cause(unit, key) is None
+        await record_labels(unit, [(label, None)])
+        assert await stated_cause(unit, key) == GroundTruth(service=orders, kinds=("overload",))
 
 
 async def test_a_practice_incident_is_referred_to_its_scenario(incident: Ended) -> None:
