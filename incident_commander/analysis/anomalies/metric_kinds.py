@@ -68,7 +68,7 @@ _SHARE = word_set("utilization utilisation percent pct ratio percentage")
 _RATE_UNITS = frozenset(("per_second", "per_minute", "1/s", "count/second"))
 _BYTES = {"bytes": 2.0**20, "kib": 2.0**10, "mib": 1.0, "mb": 1.0, "gib": 2.0**-10, "gb": 2.0**-10}
 """The number of each unit in one mebibyte."""
-_LEAST_CORES, _LEAST_MEBIBYTES, _LEAST_CONNECTIONS, _LEAST_MS, _LEAST_LAG_MS = 0.1, 64.0, 5.0, 5.0, 100.0
+_LEAST_CORES, _LEAST_MEBIBYTES, _LEAST_CONNECTIONS, _LEAST_MS, _LEAST_LAG_MS = 0.25, 64.0, 5.0, 5.0, 100.0
 """Amounts too small to matter, however many times the usual value they are."""
 _MOST_CORES = 32.0
 """Few services use more cores, so a higher usage without a unit is a percentage."""

@@ -10,15 +10,13 @@ from ...domain.telemetry import DATABASE_FINDING, LogRecord, ServiceKind
 from ..call_graph import mentioned
 from ..clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
 from ..root_cause.affected_services import is_machine
-from ..root_cause.reading import Reading
+from ..root_cause.reading import LONGEST_WAIT_SECONDS, Reading
 from ..root_cause.registry import shared_lead_rule
 from ..weights import fault_named
 from ..words import quoted
 from .database_findings import text_of
 from .patterns import templates_of
 
-RECENT_SECONDS = 1200.0
-"""What was last stated longer before the first alert is another problem. Common alert rules wait for 15 minutes."""
 _OF_CALLEE: dict[FaultKind, ServiceKind] = {
     "lock_contention": "database",
     "slow_queries": "database",
@@ -37,7 +35,7 @@ _MOST_READ, _MOST_QUOTED = 600, 160
 @shared_lead_rule
 def stated_fault(reading: Reading) -> Iterator[Lead]:
     """A fault that log lines state recently, and more often than before."""
-    logs, recent = reading.observations.logs, reading.observations.onset_hint.timestamp() - RECENT_SECONDS
+    logs, recent = reading.observations.logs, reading.observations.onset_hint.timestamp() - LONGEST_WAIT_SECONDS
     stated: defaultdict[tuple[ServiceName, FaultKind], list[LogRecord]] = defaultdict(list)
     for record, template in zip(logs, templates_of(logs), strict=True):
         # Routine lines are many, and their template says as much as each of them.

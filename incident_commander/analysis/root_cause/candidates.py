@@ -33,6 +33,7 @@ class Candidate:
         own: The deviation that shows it best; None if only an alert or a lead names it.
         strength: How clearly the service's own resources show it, in [0, 1].
         led: The strength of the best lead to it, in [0, 1].
+        is_older: Whether it began long before the problem that the alerts report.
     """
 
     service: ServiceName
@@ -41,6 +42,7 @@ class Candidate:
     strength: float
     onset: float
     led: float = 0.0
+    is_older: bool = False
 
 
 def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
@@ -57,8 +59,10 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
                 continue
             strength, fault = (_OUTSIDE * d.score, "dependency_failure") if service in outside else (0.0, "unknown")
         known = found.get((service, fault))
-        if known is None or strength > known.strength:
-            found[service, fault] = Candidate(service, fault, d, strength, min(d.onset, (known or d).onset))
+        is_older = reading.is_older(d)
+        if known is None or (not is_older, strength) > (not known.is_older, known.strength):
+            onset = min(d.onset, known.onset) if known and not known.is_older else d.onset
+            found[service, fault] = Candidate(service, fault, d, strength, onset, is_older=is_older)
     for lead in leads.leads:
         # An attack replaces the overload that it causes.
         replaced = found.pop((lead.service, "overload"), None) if lead.fault == "attack_traffic" else None
@@ -101,8 +105,13 @@ def explained_by(
     # Waiting (latency, pools, queues, retries) travels up the calls; CPU and storage use is a service's own.
     waits = candidate.own is None or candidate.strength == 0 or candidate.own.meaning.resource in WAITING
     waits = waits or (candidate.fault == "overload" and is_retried(candidate.service, reading.found))
-    for other in (other for other in candidates if other.service in below):
-        if other.fault in LOADS and candidate.fault in LOADS and sources.get(other.service) == candidate.service:
+    for other in (other for other in candidates if other.service in below and not other.is_older):
+        if (
+            candidate.fault in LOADS
+            and not other.led
+            and other.fault in LOADS
+            and sources.get(other.service) == candidate.service
+        ):
             continue
         if other.onset > candidate.onset and candidate.service in reading.graph.dependencies(other.service):
             continue

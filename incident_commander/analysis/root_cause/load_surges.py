@@ -22,12 +22,10 @@ from ..words import multiple, sentence
 from .entry_points import behind, edges
 from .reading import Reading
 from .registry import lead_rule, shared_lead_rule
-from .resources import GROWN, SIMULTANEOUS_SECONDS, is_symptom, own_strength, traffic_factor
+from .resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, own_strength, traffic_factor
 
 _MULTIPLIED, _LESS = 1.8, 0.9
 """Retries multiply the requests to a service by the first factor, while those from it fall below the second."""
-_SURGE = 1.6
-"""The factor by which requests must grow at the entry point to count as a surge."""
 
 
 @shared_lead_rule
@@ -57,11 +55,18 @@ def more_demand(reading: Reading) -> Iterator[Lead]:
         for d in reading.harmful
         if (d.meaning.kind == "saturation" or is_symptom(d)) and d.onset >= since
     ]
-    if factors[entry] < _SURGE or min(factors.values()) < factors[entry] / 2 or not pressed:
+    if factors[entry] < SURGE or min(factors.values()) < factors[entry] / 2 or not pressed:
         return
     loaded = [service for service in pressed if service in grown] or pressed
     paged = set(loaded) & reading.alerting.keys()
     service = paged.pop() if len(paged) == 1 else entry if entry in pressed else loaded[0]
+    # The bottleneck is the last service down the calls that both gets more requests and suffers.
+    below = [
+        name
+        for name in reading.graph.dependencies(service)
+        if name in grown and reading.symptomatic.get(name, 0.0) > STRONG
+    ]
+    service = below[-1] if below and reading.observations.topology.calls else service
     what = f"Requests to {entry} grew to {multiple(factors[entry])} times the usual rate"
     clues = (
         Clue("metrics", f"{what}, and they grew similarly at {len(grown)} of {len(asked)} services.", DECISIVE),

@@ -42,7 +42,12 @@ class ObservedOrigin:
 
 
 def observed_origin(
-    metrics: Sequence[MetricSeries], graph: CallGraph, alerting: ServiceName, onset: float, until: float
+    metrics: Sequence[MetricSeries],
+    graph: CallGraph,
+    alerting: ServiceName,
+    onset: float,
+    until: float,
+    harm: Harm | None = None,
 ) -> ObservedOrigin | None:
     """Localise an alerting service's problem from latency, errors (or availability) and traffic of all services.
 
@@ -51,6 +56,7 @@ def observed_origin(
     Args:
         onset: When the problem began, seconds since the epoch. Rows well before it are the reference.
         until: The end of the window.
+        harm: What the alert is about; None: whichever is more unusual.
 
     Returns:
         None if the alerting service has neither latency nor errors, or too few rows before or after the onset.
@@ -58,7 +64,7 @@ def observed_origin(
     rows = _Rows.of([series for series in metrics if series.service == alerting], onset, until)
     if rows is None:
         return None
-    tables = [table for harm in ("latency", "errors") if (table := _table(harm, metrics, rows)) is not None]
+    tables = [table for each in ("latency", "errors") if (table := _table(each, metrics, rows)) is not None]
     calls: dict[str, frozenset[ServiceName]] = {str(caller): callees for caller, callees in graph.callees.items()}
     found = [
         (localise(calls, alerting, table, next((o for o in tables if o.harm != table.harm), None)), table)
@@ -67,7 +73,7 @@ def observed_origin(
     ]
     if not found:
         return None
-    best, table = min(found, key=lambda each: (each[0].chance, each[1].harm))
+    best, table = min(found, key=lambda each: (each[1].harm != harm, each[0].chance, each[1].harm))
     return ObservedOrigin(table.harm, best, _clues(best, table, graph, alerting))
 
 

@@ -20,10 +20,14 @@ from ..symptoms import Symptom, symptoms_in
 from ..words import quoted
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
-from .resources import FAULT_OF_RESOURCE, SIMULTANEOUS_SECONDS, is_symptom, own_strength
+from .resources import FAULT_OF_RESOURCE, SIMULTANEOUS_SECONDS, is_symptom, jumped, own_strength
 
 ALERT_WAITS_SECONDS = 180.0
 """How long before its alert a problem usually begins."""
+LONGEST_WAIT_SECONDS = 1200.0
+"""How long before its alert a problem may begin. Common alert rules wait for 15 minutes."""
+_SPREADS_SECONDS = 240.0
+"""The time within which a sudden fault affects its callers."""
 _MORE_OFTEN = 3.0
 _SATURATED = 0.8
 _VARIABLE = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+")
@@ -110,7 +114,7 @@ class Reading:
     @cached_property
     def symptomatic(self) -> dict[ServiceName, float]:
         """How abnormal the latency, errors or availability of each affected service are, in [0, 1]."""
-        return {d.series.service: d.score for d in sorted(filter(is_symptom, self.bad), key=lambda d: d.score)}
+        return {d.series.service: d.score for d in reversed(self.bad) if is_symptom(d) and not self.is_older(d)}
 
     @cached_property
     def signal_onset(self) -> float | None:
@@ -156,6 +160,17 @@ class Reading:
     def lines(self) -> tuple[Line, ...]:
         """Warnings, errors, events and failed spans that became more frequent; one line for each template."""
         return tuple(_failing_lines(self.observations, self.onset - SIMULTANEOUS_SECONDS))
+
+    def is_older(self, deviation: Deviation) -> bool:
+        """Whether it began so long before any alerting service was affected that it is another problem.
+
+        A resource that fills slowly may take long to have an effect.
+        """
+        if deviation.series.service in self.alerting or not self.alerting:
+            return False
+        felt_at = self.felt_at or min(self.alerting.values()).timestamp() - LONGEST_WAIT_SECONDS
+        early = deviation.onset < felt_at - _SPREADS_SECONDS - deviation.series.reach
+        return early and (is_symptom(deviation) or jumped(deviation))
 
     def shown(self, service: ServiceName, fault: FaultKind) -> float:
         """How clearly the resources of a service show a kind of fault, in [0, 1]."""

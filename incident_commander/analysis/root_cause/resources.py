@@ -13,8 +13,8 @@ from ..anomalies.metric_kinds import Resource
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets closer than this count as simultaneous: scrapes, smoothing and propagation take as long."""
 
-GROWN = 1.25
-"""The factor from which traffic has grown. Less is usual variation."""
+GROWN, SURGE = 1.25, 1.6
+"""The factors from which traffic has grown beyond its usual variation, and from which that is a surge."""
 WAITING: frozenset[Resource] = frozenset(("pool", "queue"))
 """Resources that fill up because the service waits for another one."""
 FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {

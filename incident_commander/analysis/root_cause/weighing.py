@@ -4,23 +4,22 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from ...domain.base import ServiceName
+from ..anomalies.metric_kinds import meaning_of
 from ..anomalies.outliers import outliers
 from ..changes.review import Review
 from ..clues import SLIGHT, Clue
 from ..logs.vanished import vanished_lines
 from .affected_services import is_machine
 from .candidates import Candidate, explained_by, further_candidates, load_sources, seen_candidates
+from .excess_errors import Harm
 from .leads import Leads, read_leads
 from .observed_origin import observed_origin
 from .reading import Reading
 from .request_changes import RequestChanges, request_changes
-from .resources import jumped
 from .signs import new_errors
 
 _CLEAR = 0.7
 """With a cause of this strength, weak signs elsewhere are its consequences or chance."""
-_SPREADS_SECONDS = 240.0
-"""The time within which a sudden fault affects its callers."""
 
 
 @dataclass
@@ -88,14 +87,6 @@ class CauseContext:
         return {c: explained_by(c, self.candidates, self.reading, self.sources) for c in self.candidates}
 
     @cached_property
-    def older(self) -> frozenset[Candidate]:
-        """The sudden changes that came so long before any effect that they are other problems. A slow rise may."""
-        reading = self.reading
-        early = (reading.felt_at or 0.0) - _SPREADS_SECONDS
-        others = (c for c in self.seen if c.service not in reading.alerting)
-        return frozenset(c for c in others if c.own is not None and c.own.onset < early and jumped(c.own))
-
-    @cached_property
     def origin(self) -> dict[ServiceName, Clue]:
         """Where the problem of the alerting service nearest to customers begins. A failing cache is fast itself."""
         reading, seen = self.reading, self.reading.observations
@@ -104,7 +95,9 @@ class CauseContext:
             return {}
         nearest = max(affected, key=lambda s: (s in reading.symptomatic, len(reading.graph.dependencies(s)), s))
         onset = reading.felt_at or reading.since
-        found = observed_origin(seen.metrics, reading.graph, nearest, onset, seen.window.end.timestamp())
+        watched = {meaning_of(name).kind for each in seen.alerts if each.service == nearest for name in each.metrics}
+        harm: Harm | None = "latency" if watched == {"latency"} and nearest not in reading.symptomatic else None
+        found = observed_origin(seen.metrics, reading.graph, nearest, onset, seen.window.end.timestamp(), harm)
         caches = {service.name for service in seen.topology.services if service.kind == "cache"}
         return {name: clue for name, clue in found.clues.items() if name not in caches} if found else {}
 

@@ -8,10 +8,10 @@ from ....domain.telemetry import LAST_WORDS
 from ...call_graph import mentioned
 from ...clues import Clue
 from ...logs.patterns import Pattern
-from ...logs.stated_faults import RECENT_SECONDS
 from ...weights import fault_named
 from ...words import quoted
 from ..candidates import Candidate
+from ..reading import LONGEST_WAIT_SECONDS
 from ..registry import rule
 from ..weighing import CauseContext
 
@@ -21,7 +21,7 @@ def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     seen = context.reading.observations
     own = (record for record in reversed(seen.logs) if record.service == candidate.service)
     for record, who in [(each, value) for each in own for name, value in each.attributes if name == LAST_WORDS][:1]:
-        if (seen.onset_hint - record.at).total_seconds() <= RECENT_SECONDS:
+        if (seen.onset_hint - record.at).total_seconds() <= LONGEST_WAIT_SECONDS:
             yield Clue("logs", f"The last output of {who} was {quoted(record.message, 320)}.", at=record.at.timestamp())
 
 

@@ -10,7 +10,7 @@ from ...clues import Clue
 from ...words import multiple, sentence
 from ..candidates import Candidate, is_retried
 from ..registry import rule
-from ..resources import GROWN, SIMULTANEOUS_SECONDS, is_symptom, jumped, traffic_factor
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor
 from ..weighing import CauseContext
 
 _VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
@@ -87,10 +87,10 @@ def retried_requests(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 @rule
 def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service = candidate.service
-    if candidate.fault == "overload" and traffic_factor(service, context.reading.found) < GROWN:
+    if candidate.fault == "overload" and traffic_factor(service, context.reading.found) < SURGE:
         for hog in (c for c in context.seen if (c.service, c.fault) == (service, "memory_leak") and c.strength):
             if hog.onset <= candidate.onset + SIMULTANEOUS_SECONDS:
-                what = f"The memory of {service} grew without more requests, and allocating memory uses CPU."
+                what = f"The memory of {service} grew without a surge of requests, and allocating memory uses CPU."
                 yield Clue("metrics", what, min(1.0, 2.0 * hog.strength))
 
 

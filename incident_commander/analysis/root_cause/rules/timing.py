@@ -16,7 +16,7 @@ _FAINT = 0.4
 
 @rule
 def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate in context.older:
+    if candidate.is_older:
         yield Clue("metrics", "This anomaly began minutes earlier, while the alerting service was still healthy.")
 
 
@@ -37,8 +37,8 @@ def began_later(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 
 def _first(candidate: Candidate, context: CauseContext) -> tuple[float, ServiceName] | None:
     """The earliest clear anomaly and its service; None if the candidate's time cannot be compared with another's."""
-    if candidate not in context.seen or candidate in context.older or len({c.service for c in context.seen}) < 2:
+    if candidate not in context.seen or candidate.is_older or len({c.service for c in context.seen}) < 2:
         return None
     clear = _FAINT * max(c.own.score if c.own else 1.0 for c in context.seen if c.service == candidate.service)
-    rivals = (c for c in context.seen if c not in context.older and (c.own is None or c.own.score >= clear))
+    rivals = (c for c in context.seen if not c.is_older and (c.own is None or c.own.score >= clear))
     return min((c.onset, c.service) for c in (candidate, *rivals))

@@ -17,10 +17,9 @@ from ..weighing import CauseContext
 def covers_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     names, share = _affected(candidate, context, reached=True)
     if names:
-        depend = "depends" if len(names) == 1 else "depend"
-        yield Clue(
-            "topology", f"The problem also affects {listed(names[:4])}, which {depend} on {candidate.service}.", share
-        )
+        callers = set(names[:4]) <= set(context.reading.graph.dependents(candidate.service))
+        how = f"{'depends' if len(names) == 1 else 'depend'} on" if callers else "can be affected by a fault in"
+        yield Clue("topology", f"The problem also affects {listed(names[:4])}, which {how} {candidate.service}.", share)
 
 
 @rule
@@ -47,7 +46,11 @@ def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iter
 def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service, graph = candidate.service, context.reading.graph
     if candidate.fault == "overload" and (source := context.sources.get(service)):
-        yield Clue("metrics", f"The requests that overload {service} come from {source}, which is also overloaded.")
+        yield Clue(
+            "metrics",
+            f"The requests that overload {service} come from {source}, which is also overloaded.",
+            1.0 - candidate.led,
+        )
     for lead in context.leads.leads:
         below = lead.fault in ("attack_traffic", "credential_compromise") and service in graph.dependencies(
             lead.service
