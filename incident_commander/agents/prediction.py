@@ -230,7 +230,8 @@ def _unstuck(target: ServiceName, fault: FaultKind | None, findings: PredictionF
     symptom = findings.symptoms.get(target, 0.0)
     passed_on = max((findings.symptoms.get(to, 0.0) for caller, to in findings.calls if caller == target), default=0.0)
     consistent = fault in OF_THE_PROCESS and findings.grown.get(target, 1.0) < GROWN and passed_on < 0.5 * symptom
-    return max(findings.stuck.get(target, 0.0), _PLAUSIBLE * symptom * findings.persists if consistent else 0.0)
+    shown = findings.stuck.get(target, 0.0) * (RUNS_AWAY if fault == "connection_pool_exhaustion" else 1.0)
+    return max(shown, _PLAUSIBLE * symptom * findings.persists if consistent else 0.0)
 
 
 def _load(
@@ -402,10 +403,8 @@ def _after(action: Action, load: Load, findings: PredictionFindings) -> float:
             return load.usual
         case "rate_limit":
             return load.now * _number(action, "admit", 0.7)
-        case "restart" if load.fault == "overload":
+        case "restart" if load.fault in ("overload", "connection_pool_exhaustion"):
             return load.now - RUNS_AWAY * max(0.0, load.now - load.usual * findings.grown.get(action.target, 1.0))
-        case "restart" if load.resource == "pool" and findings.grown.get(action.target, 1.0) >= GROWN:
-            return load.now
         case "restart" | "failover" | "free_storage":
             return load.usual
         case "rollback" if _deployed(action, findings):

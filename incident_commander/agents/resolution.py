@@ -267,8 +267,9 @@ def _why_no_restart(
         return f"The likely cause is {cause_phrase(cause.fault, cause.service)}."
     if own is None:
         return ""
-    stopped_by_change = hypothesis.fault == "service_down" and own.convicted
-    if (hypothesis.change is not None and hypothesis.fault not in _LEAKS) or stopped_by_change:
+    stopped_by_change = hypothesis.fault == "service_down" and bool(own.convicted)
+    pool_resized = hypothesis.fault in _WAITING and own.reconfigured
+    if (hypothesis.change is not None and hypothesis.fault not in _LEAKS) or stopped_by_change or pool_resized:
         return "The problem began with a change, and new instances would run with the same change."
     fed = (signs[queue].grown for queue in _queues_of(hypothesis, observations) if queue in signs)
     if hypothesis.fault in _OF_LOAD and max((own.surge, *fed)) > _GROWN:

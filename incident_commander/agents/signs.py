@@ -32,7 +32,7 @@ OF_THE_PROCESS: frozenset[FaultKind] = frozenset(
 )
 """The kinds of fault that lie in the state of a process, unless it receives more requests. Few metrics show them."""
 RUNS_AWAY = 0.7
-"""How well a restart fits busy CPUs: it ends a runaway loop, but not a load of heavier requests."""
+"""How well a restart fits busy CPUs or a full pool: it ends a runaway loop or a leak, but not heavier requests."""
 _LEAKED = 2.0
 """The factor by which memory must have grown, beyond the growth of traffic, to confirm a leak."""
 _LEAK_CONCERN = 0.8
@@ -55,6 +55,7 @@ class Signs:
         blamed_by: The services whose increasing log lines name it.
         deploys: Its deploys and the configurations that were pushed to it, newest first.
         convicted: The deploys that may have caused its trouble, by time and content.
+        reconfigured: Whether a change to its configuration may have caused its trouble, by time and content.
         explained_by: A dependency whose own trouble began no later, and how far it explains this service's trouble.
         dependents: How many services depend on it.
         carries_traffic: Whether it has a metric of its request rate.
@@ -79,6 +80,7 @@ class Signs:
     blamed_by: frozenset[ServiceName]
     deploys: tuple[Change, ...]
     convicted: tuple[Review, ...]
+    reconfigured: bool
     explained_by: tuple[ServiceName, float] | None
     dependents: int
     carries_traffic: bool
@@ -168,6 +170,7 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
             blamed_by=frozenset(p.service for p in patterns if name in named[id(p)]),
             deploys=_deploys(name, observations, began.get(name, observations.window.end.timestamp())),
             convicted=tuple(r for r in reviews if r.service == name and _may_have_caused(r, faults[name])),
+            reconfigured=any(r.service == name and r.blamed and r.change.kind == "config" for r in reviews),
             explained_by=None if leads[name] else _explained(name, strengths, symptom, began, graph),
             dependents=len(graph.dependents(name)),
             carries_traffic=name in carrying,

@@ -51,6 +51,14 @@ def test_a_fault_of_the_process_is_restarted_although_only_its_symptoms_are_meas
     assert agreed(SLOW.case(), causes((CHECKOUT, fault, 0.9))) == {"restart checkout"}
 
 
+def test_a_full_pool_is_restarted_unless_a_setting_made_it_too_small() -> None:
+    full = replace(SLOW, broken={**SLOW.broken, (CHECKOUT, "connection_pool_utilization"): 99.0})
+    found = causes((CHECKOUT, "connection_pool_exhaustion", 0.9))
+    assert agreed(full.case(), found) == {"restart checkout"}
+    resized = replace(full, changes=(PUSHED.model_copy(update={"detail": "-pool size: 50\n+pool size: 5"}),))
+    assert names(proposed(resized.case(), found).plans) == ["raise_pool"]
+
+
 def test_a_busy_thread_without_more_traffic_is_restarted() -> None:
     burning = replace(SLOW, broken={**SLOW.broken, (CHECKOUT, "cpu_utilization"): 99.0})
     assert agreed(burning.case(), causes((CHECKOUT, "overload", 0.9))) == {"restart checkout"}

@@ -73,7 +73,7 @@ async def test_lines_that_complain_are_of_the_service_that_wrote_them(cloud: Clo
         (LATE, "Mail", "WARN", "2026-11-24 WARN queue is full"),
         (LATE, "thumbs", "ERROR", "Task timed out after 3.00 seconds"),
         (LATE, "gateway", "INFO", "upstream refused"),
-        (LATE, "search", "INFO", "java.lang.OutOfMemoryError: Java heap space"),
+        (LATE, "search", "ERROR", "java.lang.OutOfMemoryError: Java heap space"),
     ]
     assert found[0].attributes == (("order", "7"),)
     assert {each.source for each in found} == {f"loopback logs {WHERE}"}
