@@ -41,12 +41,14 @@ _UNFINISHED_SECONDS = 5.0
 """A request with a step this close to the end of the data may be incomplete: exporters send a batch every 5 s."""
 _BY_CHANCE = 5.0
 """Evidence in nats that the best of many moments of change reaches by chance."""
-_EVEN_ODDS, _SOFTNESS = 6.0, 2.5
+_EVEN_ODDS, _SOFTNESS = 4.0, 2.5
 """Evidence in nats, beyond what the number of habits explains, at which the strength is 0.5, and its logistic scale.
 
 Both are generous, because requests come in bursts and are not independent.
 """
-_LEAST = 0.1
+_UNSURE = 0.35
+"""The share of the blame for a service if the steps may also be explained in another way."""
+_LEAST = 0.15
 """Weaker findings are not reported."""
 _MOST_QUOTED = 200
 
@@ -64,9 +66,9 @@ class Diversion:
     sentence: str
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(slots=True, eq=False)
 class _Step:
-    """An operation or a log statement, compared by identity. `bad`: it is a warning or an error."""
+    """An operation, or a log statement with its latest line as `text`. It is `bad` if it is a warning or an error."""
 
     service: ServiceName
     text: str
@@ -137,9 +139,9 @@ def _logged_steps(logs: tuple[LogRecord, ...]) -> Iterator[tuple[str, float, _St
             previous, line = latest.get(trace, (None, None))
             again = key == previous and line != record
             latest[trace] = key, record
-            if (key, again) not in steps:
-                steps[key, again] = _Step(record.service, record.message, True, bad)
-            yield trace, record.at.timestamp(), steps[key, again]
+            step = steps.setdefault((key, again), _Step(record.service, "", True, bad))
+            step.text = record.message
+            yield trace, record.at.timestamp(), step
 
 
 def _requests(steps: Iterable[tuple[str, float, _Step]]) -> list[_Request]:
@@ -217,14 +219,14 @@ def _blamed(habit: _BrokenHabit, instead: _Step | None) -> Iterator[tuple[Servic
         yield missing.service, 1.0
     elif enters:
         # The request ends between two services. A caller's error usually names the callee if that is at fault.
-        yield step.service, 0.5
+        yield step.service, _UNSURE
         if error is None or mentioned(error.text, {missing.service}):
-            yield missing.service, 0.5
+            yield missing.service, _UNSURE
     elif error:
         yield error.service, 1.0
     else:
         # A new routine line in place of the old one may be the same step in other words.
-        yield missing.service, 0.5 if instead and instead.logged else 1.0
+        yield missing.service, _UNSURE if instead and instead.logged else 1.0
 
 
 def _sentence(habit: _BrokenHabit, instead: _Step | None) -> str:

@@ -52,9 +52,9 @@ class CauseContext:
 
     @cached_property
     def weak_signs(self) -> dict[str, dict[ServiceName, Clue]]:
-        """Signs that say where a problem is, but not what kind; empty if a clear cause explains them."""
+        """Signs that say where a problem is, but not what kind; empty if a clear cause or a trace explains them."""
         reading, seen = self.reading, self.reading.observations
-        if self.clear:
+        if self.clear or self.requests.harm >= _CLEAR:
             return {}
         # In a log that was read only in part, lines seem to vanish.
         whole = not any(gap.signal == "logs" for gap in seen.gaps)
