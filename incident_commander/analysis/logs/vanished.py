@@ -1,6 +1,7 @@
 """Finds routine log lines that stopped: a service that fell silent, or a step that it no longer reaches."""
 
 import math
+import re
 from collections import defaultdict
 
 import numpy as np
@@ -12,6 +13,7 @@ from ..words import quoted
 from .patterns import templates_of
 from .templates import Template
 
+_TRACE_FIELD = re.compile(r"trace[._-]?id$", re.IGNORECASE)
 _FEWEST = 10
 """Lines before the problem that make a template routine."""
 _LONGER = 3.0
@@ -24,7 +26,8 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
     """Return for each service its clearest routine line that stopped while others went on.
 
     A template is compared with the other lines of its service, so that fewer requests are no evidence. A whole service
-    is compared with all lines, and counts half: it may be silent because nobody calls it.
+    is compared with all lines, and counts half: it may be silent because nobody calls it. Lines with a trace id
+    are left to `request_paths`, which compares them within each request.
 
     Args:
         since: Shortly before the problem began, seconds since the epoch.
@@ -32,7 +35,7 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
     times: defaultdict[ServiceName, defaultdict[Template, list[float]]] = defaultdict(lambda: defaultdict(list))
     examples: dict[tuple[ServiceName, str], str] = {}
     for record, template in zip(records, templates_of(records), strict=True):
-        if record.level in ("DEBUG", "INFO"):
+        if record.level in ("DEBUG", "INFO") and not trace_of(record):
             times[record.service][template].append(record.at.timestamp())
             examples.setdefault((record.service, template.text), record.message)
     routine = {
@@ -55,6 +58,11 @@ def vanished_lines(records: tuple[LogRecord, ...], since: float) -> dict[Service
         if clues:
             found[service] = max(clues, key=lambda clue: clue.strength)
     return found
+
+
+def trace_of(record: LogRecord) -> str:
+    """Return the trace id of a line; empty if it has none, or the zeros that loggers write outside of a request."""
+    return next((value for name, value in record.attributes if _TRACE_FIELD.search(name)), "").lstrip("0")
 
 
 def _stopped(service: ServiceName, example: str, before: int) -> str:

@@ -23,10 +23,10 @@ from ...domain.telemetry import LogRecord, Signal
 from ..anomalies.frequency import increase
 from ..call_graph import mentioned
 from ..logs.patterns import templates_of
+from ..logs.vanished import trace_of
 from ..words import quoted
 from .span_groups import Execution, Operation
 
-_TRACE_FIELD = re.compile(r"trace[._-]?id$", re.IGNORECASE)
 _STATEMENT = re.compile(r"(?<![^:={<])(?:[^\w.:={<]*+[\w.]++){4}[^:={<]*")
 """The first four or more words in a row of a template. What follows them is often a value, and varies."""
 _FEWEST = 3
@@ -127,12 +127,11 @@ def _traced_steps(executions: Mapping[Operation, Sequence[Execution]]) -> Iterat
 
 def _logged_steps(logs: tuple[LogRecord, ...]) -> Iterator[tuple[str, float, _Step]]:
     """Yield trace id, time and step of each line that has a trace id."""
-    is_trace, statement = cache(_TRACE_FIELD.search), cache(_STATEMENT.search)
+    statement = cache(_STATEMENT.search)
     steps: dict[object, _Step] = {}
     latest: dict[str, tuple[object, LogRecord]] = {}
     for record, template in zip(logs, templates_of(logs), strict=True):
-        # Loggers write an id of zeros outside of a request.
-        if trace := next((value for name, value in record.attributes if is_trace(name)), "").lstrip("0"):
+        if trace := trace_of(record):
             words, bad = statement(template.text), record.level not in ("DEBUG", "INFO")
             key = record.service, template.text[: words.end() if words else None], bad
             # Neighbouring statements often have one template, so a repetition is a step. A copy of a line is not.
@@ -211,9 +210,9 @@ def _steps_left(step: _Step, requests: Sequence[_Request]) -> float:
 def _blamed(habit: _BrokenHabit, instead: _Step | None) -> Iterator[tuple[ServiceName, float]]:
     """Yield the service that misses its step or logs an error instead, with its share of the blame."""
     step, missing = habit.step, habit.missing
-    usual = next(request for request in reversed(habit.before) if missing in request.places)
-    enters = all(other.service != missing.service for other in list(usual.places)[: usual.places[missing]])
-    goes_on = any(instead in request.places for request in habit.before if missing in request.places)
+    usual = [request.places for request in habit.before if missing in request.places]
+    enters = all(other.service != missing.service for other in list(usual[-1])[: usual[-1][missing]])
+    goes_on = 2 * sum(instead in places for places in usual) > len(usual)
     error = instead if instead and instead.bad else None
     if goes_on:
         yield missing.service, 1.0

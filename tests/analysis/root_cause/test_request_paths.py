@@ -6,9 +6,11 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
+from incident_commander.agents.diagnosis import diagnose
 from incident_commander.analysis.root_cause.request_changes import request_changes
 from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.domain.provenance import Provenance
+from incident_commander.domain.telemetry import LogRecord, Observations, Window
 
 START = datetime(2026, 5, 4, 12, tzinfo=UTC)
 CHANGED = START + timedelta(minutes=3)
@@ -22,16 +24,19 @@ ORDER = (
 SEARCH = ("shop INFO received a search from a customer", ORDER[1], "shop INFO returned the results of a search")
 
 
-def diverted(later: Callable[[int], Sequence[str]], onset: datetime = CHANGED, field: str = "trace_id"):
-    """The findings for 60 ordinary orders that are followed by 60 requests with the lines `later(number)`."""
-    logs = tuple(
+def requests_logged(later: Callable[[int], Sequence[str]], field: str = "trace_id") -> tuple[LogRecord, ...]:
+    """The lines of 60 ordinary orders, and then of 60 requests that log `later(number)`."""
+    return tuple(
         LogRecord(at + timedelta(milliseconds=place), ServiceName(service), level, text, ((field, f"t{number}"),))
         for number in range(120)
         for at in [START + timedelta(seconds=3 * number)]
         for place, line in enumerate(later(number) if at >= CHANGED else ORDER)
         for service, level, text in [line.split(" ", 2)]
     )
-    return request_changes((), onset.timestamp(), logs).diverted
+
+
+def diverted(later: Callable[[int], Sequence[str]], onset: datetime = CHANGED, field: str = "trace_id"):
+    return request_changes((), onset.timestamp(), requests_logged(later, field)).diverted
 
 
 @pytest.mark.parametrize("seconds_off", [-60, 0, 60])
@@ -72,3 +77,17 @@ def test_a_few_requests_that_end_early_accuse_nobody():
 
 def test_lines_without_a_trace_id_are_not_requests():
     assert not diverted(lambda _: ORDER[:3], field="thread")
+
+
+def test_the_diagnosis_names_the_service_where_requests_leave_their_path():
+    logs = requests_logged(lambda _: (*ORDER[:2], *ORDER[3:]))
+    alerted = CHANGED + timedelta(minutes=2)
+    observations = Observations(
+        window=Window(start=START, end=logs[-1].at),
+        onset_hint=alerted,
+        logs=logs,
+        provenance=Provenance(kind="recorded", source="local"),
+    )
+    first = diagnose(observations, {ServiceName("shop"): alerted}).diagnosis.hypotheses[0]
+    assert first.service == "prices"
+    assert 'skipped a log line like "reading the price of an item" in prices' in first.evidence[0].what
