@@ -139,12 +139,15 @@ def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
             continue
         target, addresses = plan.action.target, catalogue[plan.action.name].addresses
         noun = catalogue[plan.action.name].noun
-        # A bad release, a hang and a leak often show only as symptoms.
-        hidden = "bad_deploy" in addresses or (plan.action.name == "restart" and plan.addresses in OF_THE_PROCESS)
+        # A bad release, a hang and a leak often show only as symptoms, and a bad release also as a stopped service.
+        if "bad_deploy" in addresses:
+            addresses = (*addresses, "unknown", "service_down")
+        elif plan.action.name == "restart" and plan.addresses in OF_THE_PROCESS:
+            addresses = (*addresses, "unknown")
         fits = [
             trouble.strength * math.exp(-trouble.lag_seconds / _LEAD_SECONDS)
             for trouble in findings.troubles
-            if trouble.service == target and (trouble.fault in addresses or (trouble.fault == "unknown" and hidden))
+            if trouble.service == target and trouble.fault in addresses
         ]
         fit = max(fits, default=0.0)
         if target in hostile and plan.action.name != "block_sources":

@@ -32,7 +32,7 @@ from .case import Case
 from .coverage import coverage
 from .error_budget import budget_told
 from .preference import abstain, prefer
-from .signs import OF_THE_PROCESS, RUNS_AWAY, leads_to_act_on, support_for
+from .signs import OF_THE_PROCESS, RUNS_AWAY, leads_to_act_on, stopped_since, support_for
 
 NAME = "prediction"
 
@@ -155,7 +155,7 @@ def examine(case: Case) -> PredictionFindings:
             troubled.setdefault(d.series.service, []).append(d)
         if is_symptom(d):
             symptoms[d.series.service] = max(symptoms.get(d.series.service, 0.0), min(1.0, d.score))
-    began = {service: onset_of(tuple(own)) for service, own in troubled.items()}
+    began = stopped_since(leads) | {service: onset_of(tuple(own)) for service, own in troubled.items()}
     graph = call_graph(observations)
     return PredictionFindings(
         predictions=tuple(predictions[:_REPORTED]),
@@ -376,6 +376,8 @@ def _known_relief(action: Action, findings: PredictionFindings) -> tuple[float, 
             return findings.misused[target], f"Revoking the credentials of {target} would stop their misuse."
         case "restart" | "failover" if target in findings.stopped:
             return findings.stopped[target], f"This action would bring {target} back up."
+        case "rollback" if target in findings.stopped and _deployed(action, findings):
+            return findings.stopped[target], f"A rollback undoes the change after which {target} stopped."
         case "failover" if target in findings.stalls:
             return findings.stalls[target], f"The standby of {target} is not affected by the slowdown."
         case _:

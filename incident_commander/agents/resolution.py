@@ -444,7 +444,7 @@ def _chance(
     fit = max(fits.values(), default=0.0)
     suspect = action.arguments.get("reference") in prospect.suspects
     if action.name == "rollback" and suspect:
-        fit = max(fit, prospect.felt)
+        fit = max(fit, prospect.felt, prospect.fits.get("service_down", 0.0))
     if action.name == "scale_out" and (prospect.demand > _MOST_DEMAND or prospect.repeated):
         fit *= 0.7
     if not _suits(action.name, prospect.filler):

@@ -151,7 +151,7 @@ def read_signs(observations: Observations) -> dict[ServiceName, Signs]:
         strengths[name] = _with_leads(strengths[name], pointing)
     named = {id(p): frozenset(mentioned(p.example, names)) - {p.service} for p in patterns}
     faults = {name: _main_fault(strengths[name], own[name]) for name in own}
-    reviews = review_by_words(observations.changes, began, names, faults)
+    reviews = review_by_words(observations.changes, stopped_since(read) | began, names, faults)
     symptom = {
         name: max((d.score for d in deviations if is_symptom(d)), default=0.0) for name, deviations in own.items()
     }
@@ -201,6 +201,11 @@ def leads_to_act_on(observations: Observations) -> Leads:
         and leads.at(d.series.service, "memory_leak") is not None
     )  # fmt: skip
     return Leads((*leads.leads, *confirmed), leads.passing)
+
+
+def stopped_since(leads: Leads) -> dict[ServiceName, float]:
+    """When each stopped service stopped, in seconds since the epoch. Its metrics may have had no time to show it."""
+    return {lead.service: lead.onset for lead in leads.leads if lead.fault == "service_down"}
 
 
 def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:

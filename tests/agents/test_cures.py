@@ -101,6 +101,15 @@ def test_a_pushed_configuration_is_rolled_back_and_never_restarted(fault: FaultK
     assert agreed(MISCONFIGURED.case(), found) == {"rollback checkout"}
 
 
+def test_a_service_that_stopped_right_after_a_change_is_rolled_back() -> None:
+    case = replace(MISCONFIGURED, broken={(GATEWAY, "error_ratio"): 0.4}).case()
+    first = case.observations.metrics[0]
+    running = (first.timestamps < BROKE.timestamp()).astype(float)
+    instances = replace(first, service=CHECKOUT, metric="instances", unit="count", values=running)
+    case = replace(case, observations=replace(case.observations, metrics=(*case.observations.metrics, instances)))
+    assert agreed(case, causes((CHECKOUT, "service_down", 0.9))) == {"rollback checkout"}
+
+
 def test_a_setting_from_an_audit_log_is_not_undone_by_rolling_back_a_release() -> None:
     audited = replace(MISCONFIGURED, changes=(PUSHED.model_copy(update={"source": "CloudTrail"}),))
     plans = proposed(audited.case(), causes((CHECKOUT, "bad_config", 0.9), change="c18")).plans
