@@ -2,16 +2,16 @@
 
 import random
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
 
 import numpy as np
 
-from ..analysis.learning.fitting import Example, fit_weights
+from ..analysis.learning.fitting import Example
 from ..analysis.learning.local_weights import learn_weights, likeliest_rows
 from ..analysis.root_cause.ranking import gather
-from ..analysis.weights import Weights, prior_weights
+from ..analysis.weights import Weights
 from ..domain.base import Value
 from ..domain.telemetry import FloatArray
+from .causes.run import fit_on_sets
 from .causes.sets import PRACTICE, LabelledSet
 from .figures import table
 from .reading import BadData
@@ -93,7 +93,7 @@ def measure(examples: Mapping[str, Sequence[Example]], seeds: range) -> LocalLea
         raise BadData(f"No set has at least {LABELS[0] + FEWEST_SCORED} incidents. Give a larger one with --data.")
     trials = []
     for name in large:
-        start = _fitted_without(name, examples)
+        start = fit_on_sets([(other, each) for other, own in examples.items() if other != name for each in own])
         counts = [count for count in LABELS if count + FEWEST_SCORED <= len(real[name])]
         trials += [_trial(name, real[name], start, count, seeds) for count in counts]
     too_small = tuple(name for name in real if name not in large)
@@ -110,12 +110,6 @@ def local_learning_table(result: LocalLearning) -> str:
     lines.append(f"There are {result.splits} splits for each row, with seeds from {result.first_seed}.")
     lines += [f"The set {name} has too few incidents." for name in result.too_small]
     return "\n".join(lines)
-
-
-def _fitted_without(name: str, examples: Mapping[str, Sequence[Example]]) -> Weights:
-    """Every other set counts the same, whatever its size."""
-    others = [replace(each, weight=1 / len(own)) for other, own in examples.items() if other != name for each in own]
-    return fit_weights(others, prior_weights())
 
 
 def _trial(name: str, examples: Sequence[Example], start: Weights, count: int, seeds: range) -> Trial:

@@ -12,7 +12,7 @@ MOST_RULES, MOST_FACTOR = 10, 2.0
 """How many weights may change, and by which factor each may grow or shrink."""
 MOST_ROWS = 120
 """How many rows of a diagnosis are stored. The rest have almost no probability."""
-_PULL = 1.0
+_PULL = 2.0
 """The loss for moving a weight by its own size, in nats. It is shared by all examples, so more move it further."""
 _NOTICEABLE = 0.01
 """A smaller change of a weight, or a smaller push on it by one example, is ignored."""

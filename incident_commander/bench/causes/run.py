@@ -52,6 +52,13 @@ def run_causes(sets: Iterable[LabelledSet], mode: Mode = "held_out", *, with_abl
     return report_of(scores, used, ablation)
 
 
+def fit_on_sets(examples: Sequence[tuple[str, Example]]) -> Weights:
+    """Fit the weights on examples, given as (set, example). Every set counts the same, whatever its size."""
+    sizes = Counter(name for name, _ in examples)
+    weighted = [replace(each, weight=len(examples) / len(sizes) / sizes[name]) for name, each in examples]
+    return fit_weights(weighted, prior_weights())
+
+
 def _gather(case: LabelledCase, waiting: IO[bytes]) -> _Case:
     begun = time.process_time()
     gathered = gather(case.observations, case.alerting, case.impact)
@@ -80,8 +87,4 @@ def _weights_by_set(cases: Sequence[_Case], mode: Mode) -> tuple[WeightsUsed, Ma
 
 
 def _fitted_on(cases: Sequence[_Case]) -> Weights:
-    """Every set counts the same, whatever its size."""
-    sizes = Counter(case.label.set for case in cases)
-    mean_size = len(cases) / len(sizes)
-    examples = [replace(case.example, weight=mean_size / sizes[case.label.set]) for case in cases]
-    return fit_weights(examples, prior_weights())
+    return fit_on_sets([(case.label.set, case.example) for case in cases])

@@ -1,8 +1,8 @@
 """Labelled incidents move a few weights, in the right direction and within their bounds."""
 
 import pytest
-from incident_commander.analysis.learning.fitting import Example
 
+from incident_commander.analysis.learning.fitting import Example
 from incident_commander.analysis.learning.local_weights import (
     MOST_ROWS,
     MOST_RULES,

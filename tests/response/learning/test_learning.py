@@ -5,9 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from incident_commander.analysis.weights import shipped_weights
 
 from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.analysis.weights import shipped_weights
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.findings import Diagnosis, Hypothesis, Location
 from incident_commander.domain.memory import Cause
