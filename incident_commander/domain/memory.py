@@ -76,6 +76,11 @@ class Remembered(Value):
         return self.outcome.incident_id
 
     @property
+    def suspected(self) -> Cause | None:
+        """The leading hypothesis, or else an unknown fault in the service that was found to be failing."""
+        return self.leading or (Cause(service=self.failing, fault="unknown") if self.failing else None)
+
+    @property
     def world(self) -> World:
         """Whether it was a real incident or a practice one."""
         return "live" if self.run is None else "practice"

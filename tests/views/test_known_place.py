@@ -55,7 +55,7 @@ def test_the_page_names_the_service_and_what_else_changed() -> None:
 def test_after_the_end_the_service_is_still_named() -> None:
     record = record_of(LOCATED, "closed")
     assert story.all_tabs(record.events, shown=record.incident).answers.what.startswith("tariffs was failing (93%")
-    assert remembered_of(record, ()).failing == "tariffs"
+    assert remembered_of(record, ()).suspected.service == "tariffs"
     written = postmortem(record.incident, record.events)
     assert "**tariffs was failing (93% confidence); the reason is not known.**" in written
     assert "did not find the root cause" not in written

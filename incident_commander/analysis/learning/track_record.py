@@ -75,7 +75,7 @@ def patterns(memories: Sequence[Memory]) -> tuple[Pattern, ...]:
     """Return every combination of cause and action, the most frequent first."""
     grouped: dict[tuple[Cause | None, Tried | None], list[Memory]] = {}
     for each in memories:
-        cause = each.cause if each.known else each.remembered.leading
+        cause = each.cause if each.known else each.remembered.suspected
         grouped.setdefault((cause, each.remembered.tried), []).append(each)
     found = [_pattern(cause, tried, group) for (cause, tried), group in grouped.items()]
     return tuple(sorted(found, key=lambda each: (-each.count, str(each.cause), str(each.tried))))

@@ -97,8 +97,10 @@ def also_changed(aside: rx.Component | None = None) -> rx.Component:
     """The metrics of the suspected services that changed when the problem began; nothing if there are none."""
     shown = panel(
         "What else changed",
+        rx.el.p(
+            "These metrics changed when the problem began. Each may be a cause or an effect.", class_name="row-meta"
+        ),
         rows(LiveState.also_changed, _changed),
-        rx.el.p("These metrics changed when the problem began. Each may be a cause or an effect.", class_name="muted"),
         name="also-changed",
         aside=aside,
     )

@@ -10,7 +10,8 @@ from .memory_state import CAUSES, LONGEST_NAME
 from .people import IS_REAL, command, command_dialog
 from .state import LiveState
 
-_MAY_LABEL = ~SIGNED_IN | may("approve")
+_OFFERED = (~SIGNED_IN | may("approve")) & ~rx.Var.create(LiveState.head.asks)
+"""While a fix waits for approval, that is the only decision on the page."""
 
 
 def cause_controls() -> rx.Component:
@@ -25,7 +26,7 @@ def cause_controls() -> rx.Component:
         aria_label="Root cause",
         class_name="buttons",
     )
-    shown = rx.el.div(rx.cond(label.said != "", rx.el.p(label.said)), rx.cond(_MAY_LABEL, buttons), id="cause-label")
+    shown = rx.el.div(rx.cond(label.said != "", rx.el.p(label.said)), rx.cond(_OFFERED, buttons), id="cause-label")
     return rx.cond(IS_REAL, shown)
 
 

@@ -29,7 +29,7 @@ def now() -> rx.Component:
         name="latest",
         aside=add_note(),
     )
-    changed = also_changed(rx.el.a("All changes", href="?tab=evidence", class_name="quiet-button"))
+    changed = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
     return rx.el.div(
         rx.el.div(_answers(), _plots(), _topology(), firing(), class_name="column"),
         rx.el.div(_why(), changed, latest, _ask(), class_name="column"),
