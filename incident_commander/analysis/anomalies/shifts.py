@@ -56,7 +56,12 @@ class Shift:
         series = self.series
         moved = f"{'rose' if self.after > self.before else 'fell'} from {amount(self.before, series.unit)}"
         on = f" on {series.instance}" if series.instance else ""
-        return f"{metric_of(series.metric, series.service)}{on} {moved} to {amount(self.after, series.unit)}."
+        # An exporter's own name is kept as it is, so that it can be looked up.
+        exported = series.help or "{" in series.metric
+        subject = (
+            f"The metric {series.metric} of {series.service}" if exported else metric_of(series.metric, series.service)
+        )
+        return f"{subject}{on} {moved} to {amount(self.after, series.unit)}."
 
     def changed_metric(self) -> ChangedMetric:
         """Convert to the domain type."""

@@ -8,7 +8,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import DATABASE_FINDING, LogRecord, ServiceKind
 from ..call_graph import mentioned
-from ..clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
+from ..clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ..root_cause.affected_services import is_machine
 from ..root_cause.reading import LONGEST_WAIT_SECONDS, Reading
 from ..root_cause.registry import shared_lead_rule
@@ -55,8 +55,11 @@ def stated_fault(reading: Reading) -> Iterator[Lead]:
         if (fault != "service_down" or service not in explained) and not is_machine(service, reading.observations):
             is_finding = any(name == DATABASE_FINDING for name, _ in first.attributes)
             what = text_of(first) if is_finding else f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
+            # What has not been stated for a while may have cleared.
+            last = max(record.at.timestamp() for record in stated[service, fault])
+            fresh = STRONG + SUPPORTING * min(1.0, (last - recent) / LONGEST_WAIT_SECONDS) ** 2
             news = max(SLIGHT, 1.0 - reading.shown(service, fault))
-            clue = Clue("logs", what, STRONG * news if fault in _OFTEN_EFFECTS else DECISIVE, first.at.timestamp())
+            clue = Clue("logs", what, fresh * (STRONG * news if fault in _OFTEN_EFFECTS else 1.0), first.at.timestamp())
             yield Lead(_subject(first, fault, reading), fault, first.at.timestamp(), (clue,), _CONCERN)
 
 

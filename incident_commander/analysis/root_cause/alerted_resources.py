@@ -10,13 +10,14 @@ from ...domain.findings import FaultKind
 from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import clean
 from ..anomalies.metric_kinds import meaning_of, words_in
-from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead
+from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
 from ..weights import fault_named, says
 from ..words import amount, sentence
 from .alerts import ReadAlert
 from .reading import Reading
 from .registry import lead_rule, shared_lead_rule
 from .resources import FAULT_OF_RESOURCE, jumped
+from .stopped_services import starts_again
 
 _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
     ("overload", "memory_leak", "connection_pool_exhaustion", "service_down")
@@ -24,18 +25,24 @@ _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
 """An alert of these kinds is as often the effect of another fault as it is the cause."""
 _USED_UP = 0.88
 """The share of its capacity from which a resource counts as used up."""
+_RESTARTS = 2.0
+"""The log-odds, in nats, that a service comes back if it stopped just now for a release."""
 _GREW = 3.0
 """The factor by which a discovered metric must rise to suggest a kind of fault."""
 
 
 @shared_lead_rule
-def alert_on_resource(reading: Reading) -> Iterator[Lead]:
+def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
     """The alert's own subject, such as a disk, a certificate or a lock. For a queue, the fault is at its consumers."""
+    seen = reading.observations
     for each in {(a.alert.service, a.fault): a for a in reversed(reading.alerts)}.values():
         service = each.alert.service
         if service is None or each.fault == "unknown" or not _is_borne_out(each, service, reading):
             continue
         onset = each.onset or each.alert.fired_at.timestamp()
+        if each.fault == "service_down" and starts_again(service, onset, seen.window.end.timestamp(), seen.changes):
+            yield Passing(service, Clue("changes", f"{service} is restarting for a release.", _RESTARTS))
+            continue
         strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else DECISIVE
         subjects = each.fault == "queue_backlog" and reading.consumers(service)
         for subject in subjects or (service,):

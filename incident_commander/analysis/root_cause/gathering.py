@@ -11,6 +11,7 @@ from ...domain.telemetry import Observations
 from ..changes.review import Review, review_changes
 from ..changes.suspicion import Trouble, text_said
 from ..clues import Clue
+from ..symptoms import Symptom
 from ..weights import Weights, prior_weights
 from . import rules
 from .candidates import Candidate
@@ -138,13 +139,19 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
     reading, seen, priors = context.reading, context.reading.observations, prior_weights()
     likeliest = sorted(_suspects(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
     said, usual = text_said(seen, reading.onset - SIMULTANEOUS_SECONDS)
-    otherwise = max((lead.strength for lead in context.leads.leads if lead.rule not in FOR_ALL_AGENTS), default=0.0)
+    otherwise = max(
+        (lead.strength for lead in context.leads.leads if lead.rule not in FOR_ALL_AGENTS and lead.fault != "unknown"),
+        default=0.0,
+    )
+    stops = (lead for lead in context.leads.leads if lead.rule == "stopped_service")
+    symptoms = (
+        *reading.symptoms,
+        *(Symptom("crash", s.service, "metrics", s.strength, s.onset, s.clues[0].what) for s in stops),
+    )
     reviews: list[Review] = []
     for service in list(dict.fromkeys(each.service for each in likeliest))[:_LOOKED_INTO]:
         since = min(c.onset for c in context.candidates if c.service == service)
-        trouble = Trouble(
-            reading.symptoms, service, reading.graph, said, usual, otherwise, since, seen.window.end.timestamp()
-        )
+        trouble = Trouble(symptoms, service, reading.graph, said, usual, otherwise, since, seen.window.end.timestamp())
         reviews += review_changes(seen, trouble, reading.names)
     return tuple(reviews)
 
@@ -152,7 +159,11 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
 def _harm(context: CauseContext, impact: Impact | None) -> float:
     """An alert that its own signal or the metrics of its service bear out is real impact; any other alert may be."""
     reading = context.reading
-    if any(c.service in reading.alerting for c in context.seen) or any(a.onset and a.is_beyond for a in reading.alerts):
+    if (
+        context.origin
+        or any(c.service in reading.alerting for c in context.seen)
+        or any(a.onset and a.is_beyond for a in reading.alerts)
+    ):
         return 1.0
     harm = harm_now(reading.found, impact)
     refuted = all(each.is_steady or each.is_beyond is False for each in reading.alerts)

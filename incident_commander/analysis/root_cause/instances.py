@@ -1,15 +1,17 @@
-"""Finds one instance of a service that is slow or fails while its peers do not."""
+"""Finds what the average of a service hides: one instance that differs from its peers, and one failing dependency."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from statistics import median
 
 from ...domain.base import ServiceName
 from ...domain.texts.wording import counted
 from ..anomalies.shifts import CLEAR, SLACK_SECONDS, Shift, shift_of
-from ..clues import DECISIVE, Clue, Lead
-from ..words import amount
+from ..clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
+from ..words import amount, sentence
 from .reading import Reading
-from .registry import shared_lead_rule
+from .registry import lead_rule, shared_lead_rule
+from .resources import is_symptom
 
 _APART = 4.0
 """How many times as much as the median of its peers an instance must have worsened."""
@@ -23,7 +25,7 @@ def odd_instance(reading: Reading) -> Iterator[Lead]:
     peers: dict[tuple[ServiceName, str], list[Shift]] = {}
     for series in reading.observations.instances:
         shift = shift_of(series, reading.since + SLACK_SECONDS)
-        if shift is not None and shift.meaning.kind in ("latency", "errors"):
+        if shift is not None and shift.meaning.kind in ("latency", "errors") and not reading.callee_in(series):
             peers.setdefault((series.service, series.metric), []).append(shift)
     found: dict[ServiceName, Lead] = {}
     for (service, _), shifts in sorted(peers.items()):
@@ -37,3 +39,29 @@ def odd_instance(reading: Reading) -> Iterator[Lead]:
                 service, Lead(service, "slow_instance", reading.onset, (Clue("metrics", what, DECISIVE),), 0.0)
             )
     yield from found.values()
+
+
+@lead_rule
+def failing_for_callers(reading: Reading) -> Iterator[Lead]:
+    """A service whose callers measure that their requests to it are slow or fail."""
+    seen = [
+        (d.series, Clue("metrics", sentence(d), d.score, d.onset))
+        for d in reading.bad
+        if is_symptom(d) and not reading.is_older(d)
+    ]
+    worse = (
+        s
+        for s in reading.shifts
+        if s.factor >= _WORSE and s.meaning.kind == ("errors" if s.series.unit == "per_second" else "latency")
+    )
+    seen += [(shift.series, Clue("metrics", shift.sentence, at=reading.onset)) for shift in worse]
+    by_callee: dict[ServiceName, dict[ServiceName, Clue]] = {}
+    for series, clue in seen:
+        if callee := reading.callee_in(series):
+            by_callee.setdefault(callee, {}).setdefault(series.service, clue)
+    for callee, callers in sorted(by_callee.items()):
+        clues = tuple(
+            replace(c, strength=grade * c.strength)
+            for c, grade in zip(callers.values(), (STRONG, SLIGHT), strict=False)
+        )
+        yield Lead(callee, "unknown", clues[0].at or reading.onset, clues, 0.0)

@@ -16,7 +16,7 @@ from ..anomalies.metric_kinds import NO_TROUBLE
 from ..anomalies.shifts import Shift, is_background, shifts_at
 from ..call_graph import CallGraph, call_graph
 from ..logs.patterns import Pattern, rising_patterns
-from ..symptoms import Symptom, symptoms_in
+from ..symptoms import Symptom, kind_of_metric, symptoms_in
 from ..words import quoted
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
@@ -114,7 +114,14 @@ class Reading:
     @cached_property
     def symptomatic(self) -> dict[ServiceName, float]:
         """How abnormal the latency, errors or availability of each affected service are, in [0, 1]."""
-        return {d.series.service: d.score for d in reversed(self.bad) if is_symptom(d) and not self.is_older(d)}
+        seen = {d.series.service: d.score for d in reversed(self.bad) if is_symptom(d) and not self.is_older(d)}
+        return dict.fromkeys(self.reported, 1.0) | seen
+
+    @cached_property
+    def reported(self) -> dict[ServiceName, ReadAlert]:
+        """The services with an alert on a symptom whose signal moved. It shows before the detector is sure."""
+        moved = (each for each in reversed(self.alerts) if each.fault == "unknown" and each.onset and each.is_beyond)
+        return {each.alert.service: each for each in moved if each.alert.service is not None}
 
     @cached_property
     def signal_onset(self) -> float | None:
@@ -149,7 +156,15 @@ class Reading:
     @cached_property
     def symptoms(self) -> tuple[Symptom, ...]:
         """What metrics, log lines and failed spans show, by kind."""
-        return symptoms_in(self.observations, tuple(d for d in self.found if d.ongoing), self.patterns)
+        seen = symptoms_in(self.observations, tuple(d for d in self.found if d.ongoing), self.patterns)
+        unseen = ((s, a) for s, a in self.reported.items() if all(each.service != s for each in seen))
+        return (
+            *seen,
+            *(
+                Symptom(kind_of_metric(a.alert.name) or "errors", s, "alerts", 1.0, a.onset or self.onset, a.sentence)
+                for s, a in unseen
+            ),
+        )
 
     @cached_property
     def shifts(self) -> tuple[Shift, ...]:
@@ -171,6 +186,13 @@ class Reading:
         felt_at = self.felt_at or min(self.alerting.values()).timestamp() - LONGEST_WAIT_SECONDS
         early = deviation.onset < felt_at - _SPREADS_SECONDS - deviation.series.reach
         return early and (is_symptom(deviation) or jumped(deviation))
+
+    def callee_in(self, series: MetricSeries) -> ServiceName | None:
+        """The dependency that a client's metric measures, if its name or a label names exactly one."""
+        name, _, labels = series.metric.lower().partition("{")
+        words = {*re.split(r"[^a-z0-9-]+", name), *re.findall(r'="(?:https?://)?([\w-]+)[".:]', labels)}
+        named = [callee for callee in self.graph.callees.get(series.service, ()) if callee.lower() in words]
+        return named[0] if len(named) == 1 else None
 
     def shown(self, service: ServiceName, fault: FaultKind) -> float:
         """How clearly the resources of a service show a kind of fault, in [0, 1]."""

@@ -36,7 +36,7 @@ def stopped_service(reading: Reading) -> Iterator[Lead]:
         clues = [clue for series in own if (clue := _none_left(series, until)) is not None][:1]
         silent = None if clues else _silent_since(service, own, until)
         onset = clues[0].at if clues else silent
-        if onset is None or _starts_again(service, onset, until, reading.observations.changes):
+        if onset is None or starts_again(service, onset, until, reading.observations.changes):
             continue
         callers = _callers(service, onset, by_service, graph)
         if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
@@ -49,7 +49,7 @@ def stopped_service(reading: Reading) -> Iterator[Lead]:
         yield Lead(service, "service_down", onset, tuple(clues), concern)
 
 
-def _starts_again(service: ServiceName, onset: float, until: float, changes: tuple[Change, ...]) -> bool:
+def starts_again(service: ServiceName, onset: float, until: float, changes: tuple[Change, ...]) -> bool:
     """Whether it stopped just now for a release of its own: old instances end before new ones answer."""
     released = [c.at.timestamp() for c in changes if c.kind == "deploy" and c.service == service]
     return until - onset <= _RELEASED_SECONDS and any(abs(at - onset) <= _RELEASED_SECONDS for at in released)

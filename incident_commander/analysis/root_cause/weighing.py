@@ -68,11 +68,12 @@ class CauseContext:
     def candidates(self) -> tuple[Candidate, ...]:
         """The seen candidates, and the services that only an alert, a weak sign or a trace points to."""
         reading = self.reading
-        suspected = {service: reading.signal_onset or at.timestamp() for service, at in reading.alerting.items()}
+        suspected = {service: at.timestamp() for service, at in reading.alerting.items()}
         for signs in self.weak_signs.values():
             suspected |= {s: c.at or reading.onset for s, c in signs.items() if not is_machine(s, reading.observations)}
         suspected |= dict.fromkeys(self.requests.suspects(), max(reading.onset, reading.since))
         suspected |= {s: reading.felt_at or reading.since for s, clue in self.origin.items() if clue.strength > SLIGHT}
+        suspected |= {service: each.onset or reading.onset for service, each in reading.reported.items()}
         suspected |= {c.service: c.onset for c in self.seen if c.service in suspected}
         return (*self.seen, *further_candidates(suspected, self.seen))
 

@@ -22,7 +22,9 @@ _MATTERS = 0.05
 def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service, reading = candidate.service, context.reading
     shown = any(c.service == service or c.service in reading.consumers(service) for c in context.seen)
-    if service in reading.alerting and not shown:
+    if service in reading.reported and not shown:
+        yield Clue("alerts", reading.reported[service].sentence)
+    elif service in reading.alerting and not shown:
         onset = from_epoch(candidate.onset)
         since = clock_time(onset) if onset.date() == reading.observations.window.end.date() else date_time(onset)
         yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")

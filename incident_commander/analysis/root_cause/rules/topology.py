@@ -37,6 +37,9 @@ def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iter
         # A callee that is neither slow nor failing delays nobody: the caller itself holds these connections.
         share *= 1.0 if any(c.service == by and c.led for c in context.seen) else SUPPORTING
     if by is not None:
+        if not any(c.service == by and (c.strength or c.led) for c in context.seen) and by in context.origin:
+            # Mere symptoms of a dependency explain nothing if the added time or errors do not come from it.
+            share *= 1.0 + min(0.0, context.origin[by].strength)
         yield Clue(
             "topology", f"{candidate.service} depends on {by}, so a problem there could explain these symptoms.", share
         )
