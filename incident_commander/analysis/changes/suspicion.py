@@ -161,7 +161,10 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if effect.kind == "unseen" and applied.service == trouble.service and delay <= _PROMPT_SECONDS:
         # A change of unknown content can cause any failure of its own service, and the resource use that follows.
         fit = max(
-            fit, float(any(s.service == trouble.service and s.kind in ("errors", "crash") for s in trouble.symptoms))
+            fit,
+            float(
+                any(s.service == trouble.service and (s.kind == "errors" or _is_failure(s)) for s in trouble.symptoms)
+            ),
         )
     onset = _onset_of(matched, trouble, effect.kind in _VAGUE)
     if applied.at > onset + _SLACK_SECONDS:

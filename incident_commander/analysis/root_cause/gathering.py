@@ -146,7 +146,7 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
     stops = (lead for lead in context.leads.leads if lead.rule == "stopped_service")
     symptoms = (
         *reading.symptoms,
-        *(Symptom("crash", s.service, "metrics", s.strength, s.onset, s.clues[0].what) for s in stops),
+        *(Symptom("errors", s.service, "metrics", s.strength, s.onset, s.clues[0].what) for s in stops),
     )
     reviews: list[Review] = []
     for service in list(dict.fromkeys(each.service for each in likeliest))[:_LOOKED_INTO]:

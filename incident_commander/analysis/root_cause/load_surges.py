@@ -40,7 +40,8 @@ def hostile_traffic(reading: Reading) -> Iterator[Lead]:
 @lead_rule
 def more_demand(reading: Reading) -> Iterator[Lead]:
     """Traffic that grew at the entry point, and in proportion at most services behind it."""
-    counted = {s for s in reading.observations.metrics if {"requests", "request", "rps"} & set(words_in(s.metric))}
+    seen = reading.observations
+    counted = {s for s in seen.metrics if {"requests", "request", "rps"} & set(words_in(s.metric))}
     asked = {series.service for series in counted}
     rising = (d for d in reading.found if d.meaning.kind == "traffic" and d.ongoing and d.excursion.direction == "up")
     grown = {d.series.service: d for d in rising if d.series in counted}
@@ -60,13 +61,13 @@ def more_demand(reading: Reading) -> Iterator[Lead]:
     loaded = [service for service in pressed if service in grown] or pressed
     paged = set(loaded) & reading.alerting.keys()
     service = paged.pop() if len(paged) == 1 else entry if entry in pressed else loaded[0]
-    # The bottleneck is the last service down the calls that both gets more requests and suffers.
+    # Unless that service is saturated itself, the bottleneck is the last one below it that gets more and suffers.
     below = [
         name
         for name in reading.graph.dependencies(service)
         if name in grown and reading.symptomatic.get(name, 0.0) > STRONG
     ]
-    service = below[-1] if below and reading.observations.topology.calls else service
+    service = below[-1] if below and seen.topology.calls and reading.shown(service, "overload") < STRONG else service
     what = f"Requests to {entry} grew to {multiple(factors[entry])} times the usual rate"
     clues = (
         Clue("metrics", f"{what}, and they grew similarly at {len(grown)} of {len(asked)} services.", DECISIVE),

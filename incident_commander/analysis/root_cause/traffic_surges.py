@@ -31,7 +31,7 @@ _CROWD = 1.5
 """Growth factor from which more requests are a crowd."""
 _MINUTES_SECONDS = 300.0
 """A rise that takes this long is no evidence either way."""
-_STAYED_SECONDS = 900.0
+_STAYED_SECONDS = 1200.0
 """A surge that has lasted this long is no longer expected to end by itself."""
 _TELLS, _PER_FACTOR = 6.0, 1.5
 """Weight in nats for each such factor by which a rise was shorter or longer."""

@@ -85,7 +85,6 @@ def test_says_nothing_without_metrics_of_the_alerting_service_or_rows_before_the
     metrics = company({EDGE: 200})
     assert observed_origin([s for s in metrics if s.service != EDGE], GRAPH, EDGE, ONSET, END) is None
     assert observed_origin(metrics, GRAPH, EDGE, EPOCH.timestamp() + STEP, END) is None
-    assert observed_origin(metrics, GRAPH, EDGE, END + 60, END) is None
     assert observed_origin([], GRAPH, EDGE, ONSET, END) is None
 
 

@@ -136,7 +136,7 @@ def test_without_anything_that_tells_who_calls_whom_nothing_is_an_edge() -> None
     assert edges(blind, call_graph(blind)) == ()
 
 
-@pytest.mark.parametrize(("since", "stayed"), [(320, True), (385, False)])
+@pytest.mark.parametrize(("since", "stayed"), [(300, True), (385, False)])
 def test_a_crowd_that_has_stayed_for_minutes_is_not_expected_to_pass(since: int, stayed: bool) -> None:
     search, usual = ServiceName("search"), level(60.0, N, 3, spread=0.01)
     metrics = [
