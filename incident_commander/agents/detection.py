@@ -80,10 +80,13 @@ def examine(case: Case) -> DetectionFindings:
         known = strengths.get((service, fault), (0.0, math.inf))
         strengths[service, fault] = (max(known[0], strength), min(known[1], deviation.onset))
     pointed = _leads(observations)
+    # CPU use without a known limit never looks used up, so an alert about it adds to what it shows.
+    busy = {key: strength for key, (strength, _) in strengths.items() if key[1] == "overload"}
     for service, lead in pointed:
         if lead.strength >= 0.1:
             known = strengths.get((service, lead.fault), (0.0, math.inf))
             together = sum(each.strength for at, each in pointed if (at, each.fault) == (service, lead.fault))
+            together += busy.get((service, lead.fault), 0.0)
             strengths[service, lead.fault] = (max(known[0], min(1.0, together)), min(known[1], lead.onset))
     most = max((strength for strength, _ in strengths.values()), default=0.0)
     first = min((onset for strength, onset in strengths.values() if strength >= _CLEAR * most), default=0.0)
