@@ -15,7 +15,7 @@ from ...domain.findings import ChangedMetric
 from ...domain.telemetry import FloatArray, MetricSeries
 from ...domain.texts.wording import metric_of
 from ..words import amount
-from .deviations import clean
+from .deviations import Deviation, Excursion, clean, materiality
 from .metric_kinds import Meaning, meaning_of
 
 SLACK_SECONDS = 60.0
@@ -62,6 +62,18 @@ class Shift:
             f"The metric {series.metric} of {series.service}" if exported else metric_of(series.metric, series.service)
         )
         return f"{subject}{on} {moved} to {amount(self.after, series.unit)}."
+
+    def deviation(self, onset: float) -> Deviation:
+        """The shift as a deviation that began at `onset` and lasts, for when it is too new for the detector."""
+        of, meaning, rose = self.series, self.meaning, self.after > self.before
+        capacity = meaning.capacity(of.unit, max(self.before, self.after))
+        excursion = Excursion(
+            score=1.0 - CLEAR / self.score, deviations=self.score, direction="up" if rose else "down",
+            start=int(of.timestamps.searchsorted(onset)), end=of.timestamps.size, baseline=self.before,
+            spread=abs(self.after - self.before) / self.score, extreme=self.after, latest=self.after, ongoing=True,
+        )  # fmt: skip
+        effect = materiality(meaning, capacity, self.before, self.after, of.unit)
+        return Deviation(of, meaning, excursion, effect, meaning.harm == excursion.direction, capacity, onset, None)
 
     def changed_metric(self) -> ChangedMetric:
         """Convert to the domain type."""

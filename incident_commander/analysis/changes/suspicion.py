@@ -173,7 +173,7 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if not ways and effect.kind == "setting" and not linked:
         return verdict(_PRIOR - 0.5, f"It {effect.what}. That cannot cause these symptoms.")
     force = effect.force
-    if effect.kind == "unseen" and applied.change.kind == "deploy" and not linked and related < _HERE:
+    if effect.kind == "unseen" and applied.change.kind in ("deploy", "config") and not linked and related < _HERE:
         # A release without a readable diff is suspected only of problems that begin at its own service.
         return verdict(
             _PRIOR, f"It {effect.what}, but the problem starts in {trouble.service}, not in {applied.service}."

@@ -92,9 +92,17 @@ def always_full(reading: Reading) -> Iterator[Lead]:
 @shared_lead_rule
 def held_connections(reading: Reading) -> Iterator[Lead]:
     """Connections that a database sees idle inside transactions are held by its worst affected caller."""
-    rose = (s for s in reversed(reading.shifts) if s.factor >= _GREW and says("held_connections", s.series.metric))
+    rose = (
+        s
+        for s in reversed(reading.shifts)
+        if s.after >= _GREW * max(1.0, s.before) and says("held_connections", s.series.metric)
+    )
     for database, shift in {shift.series.service: shift for shift in rose}.items():
-        callers = reading.graph.callers.get(database, frozenset()) & reading.symptomatic.keys()
+        affected = reading.graph.callers.get(database, frozenset()) & reading.symptomatic.keys()
+        # A caller that waits for another dependency keeps its transactions open for that reason.
+        callers = [
+            name for name in affected if not (reading.graph.callees[name] - {database}) & reading.reported.keys()
+        ]
         if holder := max(
             sorted(callers), key=lambda name: (name in reading.alerting, reading.symptomatic[name]), default=None
         ):

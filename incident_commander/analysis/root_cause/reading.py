@@ -15,6 +15,7 @@ from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE
 from ..anomalies.shifts import Shift, is_background, shifts_at
 from ..call_graph import CallGraph, call_graph
+from ..clues import STRONG
 from ..logs.patterns import Pattern, rising_patterns
 from ..symptoms import Symptom, kind_of_metric, symptoms_in
 from ..words import quoted
@@ -87,8 +88,23 @@ class Reading:
 
     @cached_property
     def found(self) -> tuple[Deviation, ...]:
-        """Every significant deviation, the most important first."""
-        return deviations_seen(self.observations)
+        """Every significant deviation, the most important first.
+
+        Just after an alert's signal moved, the detector lacks samples, so a clear shift of a symptom counts too.
+        """
+        seen, onset = deviations_seen(self.observations), self.signal_onset
+        if onset is None or self.observations.window.end.timestamp() - onset > ALERT_WAITS_SECONDS:
+            return seen
+        known = {d.series for d in seen if d.ongoing}
+        new = (
+            s.deviation(onset)
+            for s in shifts_at((each for each in self.observations.metrics if each not in known), onset)
+        )
+        return tuple(
+            sorted(
+                (*seen, *(d for d in new if is_symptom(d) and d.harmful and d.score > STRONG)), key=lambda d: -d.score
+            )
+        )
 
     @cached_property
     def harmful(self) -> tuple[Deviation, ...]:

@@ -14,7 +14,7 @@ from .candidates import Candidate, explained_by, further_candidates, load_source
 from .excess_errors import Harm
 from .leads import Leads, read_leads
 from .observed_origin import observed_origin
-from .reading import Reading
+from .reading import ALERT_WAITS_SECONDS, Reading
 from .request_changes import RequestChanges, request_changes
 from .signs import new_errors
 
@@ -66,11 +66,19 @@ class CauseContext:
 
     @cached_property
     def candidates(self) -> tuple[Candidate, ...]:
-        """The seen candidates, and the services that only an alert, a weak sign or a trace points to."""
+        """The seen candidates, and the services that only an alert, a weak sign, a change or a trace points to."""
         reading = self.reading
         suspected = {service: at.timestamp() for service, at in reading.alerting.items()}
         for signs in self.weak_signs.values():
             suspected |= {s: c.at or reading.onset for s, c in signs.items() if not is_machine(s, reading.observations)}
+        below = {name for service in reading.alerting for name in reading.graph.dependencies(service)}
+        for change in reading.observations.changes:
+            if (
+                reading.felt_at
+                and change.service in below
+                and abs(reading.felt_at - change.at.timestamp()) <= ALERT_WAITS_SECONDS
+            ):
+                suspected[change.service] = reading.felt_at
         suspected |= dict.fromkeys(self.requests.suspects(), max(reading.onset, reading.since))
         suspected |= {s: reading.felt_at or reading.since for s, clue in self.origin.items() if clue.strength > SLIGHT}
         suspected |= {service: each.onset or reading.onset for service, each in reading.reported.items()}
