@@ -12,15 +12,7 @@ from pathlib import Path
 
 from ..agents.diagnosis import CONFIRMED, LIKELY, diagnose
 from ..analysis.forecast.limits import time_to_limit
-from ..analysis.learning.calibration import (
-    Band,
-    LogOdds,
-    Stated,
-    banded,
-    fit_log_odds,
-    mapped,
-    reliability,
-)
+from ..analysis.learning.calibration import Band, LogOdds
 from ..analysis.learning.calibration_report import CalibrationReport, SourceReport
 from .causes.sets import LabelledCase, LabelledSet, sets_in
 from .diagnoses import Diagnosed
@@ -28,6 +20,7 @@ from .figures import table
 from .forecast import ask
 from .forecast_series import LimitedSeries, given, simulated
 from .reading import BadData
+from .reliability import Stated, banded, fit_log_odds, mapped, reliability
 from .variations import FEWER_FACTS, Question
 
 _LOCATIONS = "service at fault in a case"

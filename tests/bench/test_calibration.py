@@ -3,7 +3,6 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.learning.calibration import Stated
 from incident_commander.bench.calibration import (
     Halves,
     calibration_table,
@@ -13,6 +12,7 @@ from incident_commander.bench.calibration import (
 )
 from incident_commander.bench.diagnoses import Diagnosed
 from incident_commander.bench.reading import BadData
+from incident_commander.bench.reliability import Stated
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind, Hypothesis
 

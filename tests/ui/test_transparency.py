@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.learning.calibration import Stated
 from incident_commander.bench.calibration import Halves, report_of
+from incident_commander.bench.reliability import Stated
 from incident_commander.replay.recording import RECORDING_FORMAT, write_recording
 from incident_commander.ui import services
 from incident_commander.ui.recordings import Recordings

@@ -1,31 +1,13 @@
-"""Measures how well stated probabilities match outcomes (Brier score, reliability) and fits a monotone correction."""
+"""Describes how well stated probabilities match outcomes, as `bench calibration` measures it."""
 
 import math
-from collections.abc import Sequence
-from dataclasses import dataclass
-from itertools import pairwise
 
-import numpy as np
 from pydantic import Field
 
 from ...domain.base import Value
-from ...domain.telemetry import FloatArray
 
-_CLOSEST = 1e-4
-"""Probabilities are clipped to this distance from 0 and 1, so that their log odds are finite."""
-_STEPS = 50
-_ENOUGH = 1e-9
-_BANDS = 10
 Z95 = 1.959964
 """The 97.5 % quantile of the normal distribution."""
-
-
-@dataclass(frozen=True, slots=True)
-class Stated:
-    """A stated probability, and whether the statement was true."""
-
-    probability: float
-    came_true: bool
 
 
 class Band(Value):
@@ -78,76 +60,9 @@ class LogOdds(Value):
         return 1.0 / (1.0 + math.exp(-odds)) if odds >= 0 else math.exp(odds) / (1.0 + math.exp(odds))
 
 
-def reliability(statements: Sequence[Stated]) -> Reliability | None:
-    """Compare stated probabilities with the outcomes; None without statements."""
-    if not statements:
-        return None
-    probabilities, came = _arrays(statements)
-    bands = banded(statements, [edge / _BANDS for edge in range(_BANDS + 1)])
-    return Reliability(
-        count=len(statements),
-        true=int(came.sum()),
-        brier=float(np.mean((probabilities - came) ** 2)),
-        base_brier=float(np.mean((came.mean() - came) ** 2)),
-        error=sum(abs(band.stated * band.count - band.true) for band in bands) / len(statements),
-        bands=bands,
-    )
-
-
-def banded(statements: Sequence[Stated], edges: Sequence[float]) -> tuple[Band, ...]:
-    """Count the statements between edges that rise from 0 to 1; empty bands are left out."""
-    probabilities, came = _arrays(statements)
-    place = np.digitize(probabilities, edges[1:-1])
-    return tuple(
-        Band(
-            low=low, high=high, count=int(own.sum()), stated=float(probabilities[own].mean()), true=int(came[own].sum())
-        )
-        for band, (low, high) in enumerate(pairwise(edges))
-        if (own := place == band).any()
-    )
-
-
-def fit_log_odds(statements: Sequence[Stated]) -> LogOdds:
-    """Fit the map that maximises the likelihood of the outcomes (Platt 1999; Lin, Lin and Weng 2007).
-
-    Uses Newton's method. A weak prior, worth about one statement, keeps the map close to the identity: with few or
-    perfectly separated statements it would otherwise tend to certainty.
-    """
-    if not statements:
-        return LogOdds()
-    probabilities, came = _arrays(statements)
-    held = np.clip(probabilities, _CLOSEST, 1.0 - _CLOSEST)
-    odds = np.log(held / (1.0 - held))
-    features = np.column_stack((odds, np.ones_like(odds)))
-    unchanged = np.array([1.0, 0.0])
-    weights = unchanged.copy()
-    for _ in range(_STEPS):
-        predicted = 1.0 / (1.0 + np.exp(-np.clip(features @ weights, -500.0, 500.0)))
-        gradient = features.T @ (predicted - came) + (weights - unchanged)
-        curvature = features.T @ (features * (predicted * (1.0 - predicted))[:, None]) + np.eye(2)
-        step = np.linalg.solve(curvature, gradient)
-        # Newton's full step may overshoot if all probabilities are already near 0 or 1.
-        weights = weights - step / max(1.0, float(np.abs(step).max()))
-        if float(np.abs(step).max()) < _ENOUGH:
-            break
-    return LogOdds(slope=float(np.clip(weights[0], 0.05, 10.0)), shift=float(np.clip(weights[1], -10.0, 10.0)))
-
-
-def mapped(statements: Sequence[Stated], calibrate: LogOdds) -> list[Stated]:
-    """Return the same statements with calibrated probabilities."""
-    return [Stated(calibrate(each.probability), each.came_true) for each in statements]
-
-
 def wilson_interval(hits: float, scored: int) -> tuple[float, float]:
     """Return the 95 % interval of a share, given `hits` of `scored` (Wilson 1927); `scored` is at least 1."""
     share, z2 = hits / scored, Z95**2
     centre = (share + z2 / (2 * scored)) / (1 + z2 / scored)
     half = Z95 * math.sqrt(share * (1 - share) / scored + z2 / (4 * scored**2)) / (1 + z2 / scored)
     return max(0.0, centre - half), min(1.0, centre + half)
-
-
-def _arrays(statements: Sequence[Stated]) -> tuple[FloatArray, FloatArray]:
-    return (
-        np.array([each.probability for each in statements], dtype=np.float64),
-        np.array([float(each.came_true) for each in statements]),
-    )
