@@ -37,6 +37,19 @@ class Forecast:
         return self.probability > 0.5
 
 
+def forecast_of(seconds: FloatArray, chances: FloatArray, slope: float, level: float, slack: float = 0.0) -> Forecast:
+    """Summarise when each path crosses (infinite: never) and its weight; `slack` seconds widen the interval."""
+    earliest, median, latest = (weighted_quantile(seconds, chances, s) for s in (OUTER_SHARE, 0.5, 1.0 - OUTER_SHARE))
+    return Forecast(
+        probability=float(chances[np.isfinite(seconds)].sum() / chances.sum()),
+        seconds=median if np.isfinite(median) else None,
+        earliest=max(0.0, earliest - slack) if np.isfinite(earliest) else None,
+        latest=latest + slack if np.isfinite(latest) else None,
+        slope=slope,
+        level=level,
+    )
+
+
 def first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
     """Return when each path first reaches a limit above it, in steps of the path; infinite if it does not.
 
@@ -46,8 +59,6 @@ def first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
     Returns:
         float64[n_paths].
     """
-    if not paths.size:
-        return np.full(paths.shape[0], np.inf)
     reached = paths >= limit
     at = np.argmax(reached, axis=1)
     rows = np.arange(paths.shape[0])

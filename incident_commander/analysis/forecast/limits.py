@@ -7,6 +7,7 @@ prediction intervals: Williams and Goodman 1971; as conformal prediction: Stanke
 often reversed before is not continued. A short series is extended as a line.
 """
 
+from dataclasses import replace
 from typing import Literal
 
 import numpy as np
@@ -16,7 +17,7 @@ from ...domain.telemetry import FloatArray
 from ..anomalies.deviations import clean
 from ..anomalies.screening import running_median
 from .continuation import IndexArray, continuations
-from .crossing import OUTER_SHARE, Forecast, first_passages, weighted_quantile
+from .crossing import Forecast, first_passages, forecast_of
 from .trend_line import line_to_limit
 
 __all__ = ["FEWEST_VALUES", "N_AHEAD", "Forecast", "futures", "on_grid", "time_to_limit"]
@@ -36,9 +37,7 @@ _SHARPNESS = 12.0
 """Exponent of past errors in the weights: a method with twice the relative error has 1/4096 of the weight."""
 _ERROR_GROWTH = 0.7
 """Exponent of time with which an error grows beyond the known data: 0.5 for a random walk, 1 for a wrong slope."""
-_WIDENING = 1.0
-"""Factor on the paths' errors, which are too small since they also chose the methods; fitted on simulated series."""
-_WHOLE = 1e-9
+_ROUNDING_STEPS = 1e-9
 
 
 def time_to_limit(
@@ -64,14 +63,7 @@ def time_to_limit(
     raw, step_seconds = on_grid(times, sign * points)
     long = raw.size >= FEWEST_VALUES
     forecast = _by_paths(raw, step_seconds, sign * limit, horizon_seconds, line) if long else line
-    return Forecast(
-        probability=forecast.probability,
-        seconds=forecast.seconds,
-        earliest=forecast.earliest,
-        latest=forecast.latest,
-        slope=sign * line.slope,
-        level=sign * line.level,
-    )
+    return replace(forecast, slope=sign * line.slope, level=sign * line.level)
 
 
 def _by_paths(raw: FloatArray, step_seconds: float, limit: float, horizon_seconds: float, line: Forecast) -> Forecast:
@@ -82,19 +74,8 @@ def _by_paths(raw: FloatArray, step_seconds: float, limit: float, horizon_second
     if not chances.size:
         return line
     seconds = first_passages(paths, float(running_median(raw, 3)[-1]), limit) * (horizon_seconds / N_AHEAD)
-    probability = float(chances[np.isfinite(seconds)].sum() / chances.sum())
-    earliest, median, latest = (
-        weighted_quantile(seconds, chances, share) for share in (OUTER_SHARE, 0.5, 1.0 - OUTER_SHARE)
-    )
-    return Forecast(
-        probability=probability,
-        seconds=median if np.isfinite(median) else None,
-        # A crossing is only observed at a sample.
-        earliest=max(0.0, earliest - step_seconds) if np.isfinite(earliest) else None,
-        latest=latest + step_seconds if np.isfinite(latest) else None,
-        slope=line.slope,
-        level=line.level,
-    )
+    # A crossing is only observed at a sample.
+    return forecast_of(seconds, chances, line.slope, line.level, slack=step_seconds)
 
 
 def futures(values: FloatArray, step_seconds: float, horizon_seconds: float) -> tuple[FloatArray, FloatArray]:
@@ -114,7 +95,7 @@ def futures(values: FloatArray, step_seconds: float, horizon_seconds: float) -> 
     told = told[np.isfinite(told[:, -1]).all(axis=1)]
     at = origins[:, None] + ahead
     errors = np.interp(at, np.arange(values.size), smooth) - told[:, :-1]
-    known = at <= values.size - 1 + _WHOLE
+    known = at <= values.size - 1 + _ROUNDING_STEPS
     return _paths(told[:, -1], errors, known, _weights(errors, known, values))
 
 
@@ -173,5 +154,5 @@ def _paths(now: FloatArray, errors: FloatArray, known: BoolArray, weights: Float
     enough = usable.sum(axis=1) >= 2
     usable &= enough[:, None]
     chances = (weights / np.maximum(usable.sum(axis=1), 1))[:, None] * usable
-    paths = now[:, None] + _WIDENING * prolonged
+    paths = now[:, None] + prolonged
     return paths[usable], chances[usable]

@@ -64,16 +64,6 @@ def test_time_that_was_not_seen_counts_as_free_of_errors() -> None:
     assert found.pairs[0].long == pytest.approx(10)
 
 
-def test_requests_weigh_the_moments() -> None:
-    requests = np.tile([900.0, 100.0], 30)
-    found = burn_rate(clock(60), np.tile([9.0, 50.0], 30), NINES, requests=requests)
-    assert found is not None
-    assert found.pairs[0].long == pytest.approx(59.0)
-    asleep = burn_rate(clock(60), np.zeros(60), NINES, requests=np.zeros(60))
-    assert asleep is not None
-    assert asleep.spent == 0
-
-
 def test_a_spent_budget_is_exhausted_now() -> None:
     found = told(np.full(60, 1.0))
     assert found.spent == pytest.approx(1000 / 720)
@@ -121,16 +111,14 @@ def test_an_objective_that_cannot_be_is_refused_with_its_value(share: float, per
         st.tuples(
             st.floats(-1e9, 2e9) | st.just(np.nan) | st.integers(0, 40).map(lambda at: EPOCH.timestamp() + 60 * at),
             st.floats(allow_nan=True, allow_infinity=True),
-            st.floats(allow_nan=True, allow_infinity=True),
         ),
         max_size=60,
     ),
-    counted=st.booleans(),
 )
 @settings(max_examples=150, deadline=None)
-def test_any_series_gives_a_sound_answer_or_none(points: list[tuple[float, float, float]], counted: bool) -> None:
-    times, errors, requests = np.array(points, dtype=np.float64).reshape(-1, 3).T
-    found = burn_rate(times, errors, NINES, requests=requests if counted else None)
+def test_any_series_gives_a_sound_answer_or_none(points: list[tuple[float, float]]) -> None:
+    times, errors = np.array(points, dtype=np.float64).reshape(-1, 2).T
+    found = burn_rate(times, errors, NINES)
     if found is None:
         return
     assert found.spent >= 0
