@@ -1,11 +1,14 @@
 """Builds the call graph of the services from the topology, traces and logs, and answers who depends on whom."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from typing import TypeVar
 
 from ..domain.base import ServiceName
 from ..domain.telemetry import Observations, Span
+
+Name = TypeVar("Name", bound=str)
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,11 +20,11 @@ class CallGraph:
 
     def dependents(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """All services that depend on `service`, directly or not, nearest first."""
-        return _walk(service, self.callers)
+        return reached_from(service, self.callers)
 
     def dependencies(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """All services that `service` depends on, directly or not, nearest first."""
-        return _walk(service, self.callees)
+        return reached_from(service, self.callees)
 
 
 def call_graph(observations: Observations) -> CallGraph:
@@ -62,9 +65,10 @@ def mentioned(text: str, names: Iterable[ServiceName]) -> tuple[ServiceName, ...
     return tuple(sorted(name for name in names if name in stripped or name in hosts))
 
 
-def _walk(start: ServiceName, neighbours: dict[ServiceName, frozenset[ServiceName]]) -> tuple[ServiceName, ...]:
+def reached_from(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tuple[Name, ...]:
+    """Return every other service that `start` leads to, directly or not, nearest first."""
     seen = {start}
-    order: list[ServiceName] = []
+    order: list[Name] = []
     layer = [start]
     while layer:
         layer = sorted({other for service in layer for other in neighbours.get(service, frozenset())} - seen)

@@ -12,22 +12,23 @@ is diluted on its way up, and the more significant its excess is. A service in b
 show what passes through it does not refute this.
 """
 
-from collections.abc import Mapping
-from collections.abc import Set as AbstractSet
+from collections import defaultdict
+from collections.abc import Container, Mapping
 
 import numpy as np
 
+from ..call_graph import reached_from
 from .excess_errors import Excess
 from .service_views import resources_of
 
-_PATIENCE = 0.98
+_MOVES_ON = 0.98
 """Probability of moving on if callees explain everything; below 1, so that walks in cycles end."""
 _NEWCOMER = 0.4
 """Blame of a callee that was never called before: usually its caller has begun to call the wrong service."""
-_SURE = 4.0
+_SURE_ERRORS = 4.0
 """Standard errors from which an excess counts as no accident, whatever its size relative to the caller's."""
 
-Calls = Mapping[str, AbstractSet[str]]
+Calls = Mapping[str, frozenset[str]]
 
 
 def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) -> dict[str, float]:
@@ -36,7 +37,7 @@ def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) 
     Views of a resource count as the resource. Nodes without metrics are walked through to their callees.
     """
     column = {node: i for i, node in enumerate(nodes)}
-    reached = reached_from(calls, target)
+    reached = (target, *reached_from(target, calls))
     amount = _amounts(calls, reached, column, excess)
     index = {node: i for i, node in enumerate(reached)}
     move = np.zeros((len(reached), len(reached)))
@@ -49,19 +50,21 @@ def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) 
         accident = sum(part * _accident(excess, column[c], times) for c, part in below.items()) / sum(below.values())
         left = (within - sum(below.values())) * accident
         for callee, part in below.items():
-            patience = _PATIENCE * (_NEWCOMER if excess.new[column[callee]] else 1.0)
+            patience = _MOVES_ON * (_NEWCOMER if excess.new[column[callee]] else 1.0)
             move[index[node], index[callee]] = patience * part / (left + sum(below.values()))
     visits = np.zeros(len(reached))
     visits[index[target]] = 1.0
     entered = np.flatnonzero(visits + move.sum(axis=0))  # few of a large graph
     visits[entered] = np.linalg.solve(np.eye(entered.size) - move[np.ix_(entered, entered)].T, visits[entered])
     ends = visits * (1.0 - move.sum(axis=1))
-    return _folded({node: float(ends[i]) for node, i in index.items()}, {*calls, *nodes})
+    resources = resources_of({*calls, *nodes})
+    blame: dict[str, float] = defaultdict(float)
+    for node, part in zip(reached, ends.tolist(), strict=True):
+        blame[resources.get(node, node)] += part
+    return dict(blame)
 
 
-def callees_seen(
-    calls: Calls, node: str, metered: AbstractSet[str] | Mapping[str, float] | Mapping[str, int]
-) -> frozenset[str]:
+def callees_seen(calls: Calls, node: str, metered: Container[str]) -> frozenset[str]:
     """Return the callees with metrics, including those reached through callees without metrics."""
     found: set[str] = set()
     passed = {node}
@@ -78,21 +81,10 @@ def callees_seen(
     return frozenset(found)
 
 
-def reached_from(calls: Calls, start: str) -> tuple[str, ...]:
-    """Return `start` and everything it calls, directly or not, nearest first."""
-    order, layer = [start], [start]
-    seen = {start}
-    while layer:
-        layer = sorted({callee for node in layer for callee in calls.get(node, frozenset())} - seen)
-        seen.update(layer)
-        order.extend(layer)
-    return tuple(order)
-
-
 def _amounts(calls: Calls, reached: tuple[str, ...], column: Mapping[str, int], excess: Excess) -> dict[str, float]:
     """Each node's excess, raised to that of its most significant callee as far as the node's own noise may hide it."""
     amount = {node: float(excess.total[i]) for node, i in column.items()}
-    sure = {node: amount[node] if excess.deviation[i] >= _SURE else 0.0 for node, i in column.items()}
+    sure = {node: amount[node] if excess.deviation[i] >= _SURE_ERRORS else 0.0 for node, i in column.items()}
     for node in [*reversed(reached)] * 2:
         if node in column:
             below = max((sure[c] for c in callees_seen(calls, node, column)), default=0.0)
@@ -105,13 +97,4 @@ def _amounts(calls: Calls, reached: tuple[str, ...], column: Mapping[str, int], 
 def _accident(excess: Excess, callee: int, times: float) -> float:
     """How likely a callee's excess is an accident and its caller is at fault, in (0, 1]."""
     deviation = max(float(excess.deviation[callee]), 1e-9)
-    return min(1.0, max(times / excess.times(callee), (_SURE / deviation) ** 2))
-
-
-def _folded(blame: Mapping[str, float], nodes: AbstractSet[str]) -> dict[str, float]:
-    resources = resources_of(nodes)
-    folded: dict[str, float] = {}
-    for node, part in blame.items():
-        resource = resources.get(node, node)
-        folded[resource] = folded.get(resource, 0.0) + part
-    return folded
+    return min(1.0, max(times / excess.times(callee), (_SURE_ERRORS / deviation) ** 2))

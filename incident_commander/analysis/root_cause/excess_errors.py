@@ -88,39 +88,12 @@ def course_of(window: FloatArray, well: float) -> FloatArray:
     return np.asarray(np.where(np.isfinite(window), bounded, 0.0))
 
 
-@dataclass(frozen=True, slots=True)
-class Baseline:
-    """One node in normal times.
-
-    Attributes:
-        centre: Its median value; NaN if it has no row.
-        spread: One robust standard deviation of a row.
-        calls: The median calls per row, 1 if not known.
-        rate: Its error rate over the whole reference, with half an error added; meaningless for latency.
-    """
-
-    centre: float
-    spread: float
-    calls: float
-    rate: float
-
-
-def baselines_of(metrics: CallMetrics) -> tuple[Baseline, ...]:
-    """Return the baseline of each node."""
-    return tuple(
-        _baseline(metrics.reference[:, i], metrics.reference_calls[:, i]) for i in range(len(metrics.nodes))
-    )  # fmt: skip
-
-
-def excess_of(
-    metrics: CallMetrics, baselines: tuple[Baseline, ...], course: FloatArray, drift: float
-) -> Excess:  # fmt: skip
+def excess_of(metrics: CallMetrics, course: FloatArray, drift: float) -> Excess:
     """Fit each node's rows by a level and a multiple of the course, the level shrunk to the usual one (ridge).
 
     Rows are weighted by their precision: the node's spread and its number of calls.
 
     Args:
-        baselines: The result of `baselines_of` for the metrics.
         course: The result of `course_of` for the alerting service.
         drift: How far a level may have drifted since the reference, in units of a row's spread.
     """
@@ -128,18 +101,20 @@ def excess_of(
     total, deviation, most = np.zeros(n_nodes), np.zeros(n_nodes), np.zeros(n_nodes)
     usual, level = np.full(n_nodes, np.nan), np.full(n_nodes, np.nan)
     new = np.zeros(n_nodes, dtype=np.bool_)
-    for i, baseline in enumerate(baselines):
+    for i in range(n_nodes):
         rows = np.isfinite(metrics.window[:, i])
         if not course[rows].any():
             continue
         now, part = metrics.window[rows, i], course[rows]
-        asked = metrics.window_calls[rows, i]
-        calls = np.where(np.isfinite(asked) & (asked > _NO_CALLS), asked, baseline.calls)
-        heard = bool(np.isfinite(baseline.centre))
+        past = np.isfinite(metrics.reference[:, i])
+        before, asked = metrics.reference[past, i], metrics.reference_calls[:, i]
+        usual_calls = max(1.0, median(asked[np.isfinite(asked)])) if np.isfinite(asked).any() else 1.0
+        calls_before = _known_calls(asked[past], usual_calls)
+        calls = _known_calls(metrics.window_calls[rows, i], median(calls_before) if before.size else usual_calls)
         was_there = float(np.sum(1.0 - part)) > 0.5
-        centre = baseline.centre if heard else (float(now[part <= part.min()].mean()) if was_there else 0.0)
-        new[i] = not heard and not was_there
-        spread = _row_spread(metrics.harm, baseline, centre, now, calls)
+        centre = median(before) if before.size else (float(now[part <= part.min()].mean()) if was_there else 0.0)
+        new[i] = not before.size and not was_there
+        spread = _row_spread(metrics.harm, before, calls_before, centre, now, calls)
         precision = 1.0 / spread**2
         faith = (drift * median(spread)) ** -2
         a, b = float(precision.sum()) + faith, float(precision @ part)
@@ -159,27 +134,22 @@ def excess_of(
     return Excess(metrics.harm, total, deviation, most, usual, level, new)
 
 
-def _baseline(past: FloatArray, asked: FloatArray) -> Baseline:
-    known = asked[np.isfinite(asked)]
-    usual_calls = max(1.0, median(known)) if known.size else 1.0
-    rows = np.isfinite(past)
-    if not rows.any():
-        return Baseline(np.nan, 0.0, usual_calls, 0.5)
-    heard, asked_of = past[rows], asked[rows]
-    calls = np.where(np.isfinite(asked_of) & (asked_of > _NO_CALLS), asked_of, usual_calls)
-    centre = median(heard)
-    distance = np.abs(heard - centre)
-    spread = max(1.4826 * median(distance), float(np.quantile(distance, 0.9)) / 1.645)
-    rate = min(0.5, (float(heard @ calls) + 0.5) / (float(calls.sum()) + 1.0))
-    return Baseline(centre, spread, median(calls), rate)
+def _known_calls(calls: FloatArray, usual: float) -> FloatArray:
+    return np.where(np.isfinite(calls) & (calls > _NO_CALLS), calls, usual)
 
 
-def _row_spread(harm: Harm, baseline: Baseline, centre: float, now: FloatArray, calls: FloatArray) -> FloatArray:
-    """One standard deviation of each row of the window, from the baseline and the row's number of calls."""
-    heard = bool(np.isfinite(baseline.centre))
-    spread = baseline.spread if heard else float(np.std(now))
-    usual_calls = baseline.calls if heard else median(calls)
+def _row_spread(
+    harm: Harm, before: FloatArray, calls_before: FloatArray, centre: float, now: FloatArray, calls: FloatArray
+) -> FloatArray:
+    """One robust standard deviation of each row of the window, from the reference and the row's number of calls."""
+    spread, usual_calls = float(np.std(now)), median(calls)
+    if before.size:
+        distance = np.abs(before - centre)
+        spread = max(1.4826 * median(distance), float(np.quantile(distance, 0.9)) / 1.645)
+        usual_calls = median(calls_before)
     by_row = spread * np.sqrt(usual_calls / calls)
     if harm == "latency":
         return np.asarray(np.maximum(by_row, max(_LEAST_LATENCY * abs(centre), 1e-6)))
-    return np.asarray(np.maximum(by_row, np.sqrt(baseline.rate * (1.0 - baseline.rate) / calls)))
+    # Half an error is added, so that a reference without errors has a spread too.
+    rate = min(0.5, (float(before @ calls_before) + 0.5) / (float(calls_before.sum()) + 1.0))
+    return np.asarray(np.maximum(by_row, np.sqrt(rate * (1.0 - rate) / calls)))

@@ -14,8 +14,9 @@ import numpy as np
 from ...domain.telemetry import FloatArray
 from ...domain.texts.wording import number
 from ..anomalies.departure import QUIET, Departure, departure_of
-from .blame import Calls, blame_of, callees_seen, reached_from
-from .excess_errors import Baseline, CallMetrics, Excess, Harm, baselines_of, course_of, excess_of
+from ..call_graph import reached_from
+from .blame import Calls, blame_of, callees_seen
+from .excess_errors import CallMetrics, Excess, Harm, course_of, excess_of
 
 SIGNIFICANT = 0.01
 """Accepted probability of naming a cause in normal times."""
@@ -23,8 +24,6 @@ _LOOKS = 2
 """Number of tests: the target alone, and the target with the services it calls."""
 _HOPELESS = 0.2
 """Tail probability of the target above which its callees are not tested."""
-_SIDE = 0.1
-"""Weight of the other metric (errors for latency, and vice versa) in the blame."""
 _STAYED, _MOVED = 1.0, 10.0
 """How far levels may have drifted since the reference, in units of a row's spread, if they stayed or if they moved."""
 _LEAST_ROWS = 8
@@ -32,7 +31,7 @@ _LEAST_ROWS = 8
 _SHARPNESS, _UNSEEN = 1.75, 0.01
 """The probability of a cause is proportional to its blame to this power; the second value is the probability that no
 named service is the cause. Both were fitted on simulated companies with faults anywhere; the tests use other seeds."""
-_LEAST = 1e-3
+_LEAST_BLAME = 1e-3
 """Services with less blame are not listed."""
 
 
@@ -41,20 +40,12 @@ class Suspect:
     """A service that may have caused the problem.
 
     Attributes:
-        score: Its share of the blame, in [0, 1].
         probability: That it is the cause, in [0, 1], given that there is one.
-        excess: What it added over the window: seconds, or failed calls.
-        own: The part of the excess that its callees do not explain.
-        deviation: Its excess in standard errors.
         evidence: The observations, a sentence each.
     """
 
     node: str
-    score: float
     probability: float
-    excess: float
-    own: float
-    deviation: float
     evidence: tuple[str, ...]
 
 
@@ -64,23 +55,19 @@ class Localisation:
 
     Attributes:
         chance: The probability of a window like this in normal times.
-        reason: Why nobody is named, or "".
     """
 
-    target: str
     chance: float
     suspects: tuple[Suspect, ...]
-    reason: str = ""
 
 
-def localise(calls: Calls, target: str, alerted: CallMetrics, other: CallMetrics | None = None) -> Localisation:
+def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
     """Rank the services that may have caused the latency or errors of `target`.
 
     Args:
         calls: The services that each service calls. May have cycles, unconnected parts and services without metrics.
         target: The alerting service, a column of `alerted`.
         alerted: The metric that is alerted on.
-        other: The other metric, over the same rows, possibly with other nodes; it decides where the first does not.
 
     Raises:
         ValueError: `target` has no metrics.
@@ -90,73 +77,24 @@ def localise(calls: Calls, target: str, alerted: CallMetrics, other: CallMetrics
     column = alerted.nodes.index(target)
     past, now = alerted.reference[:, column], alerted.window[:, column]
     departure = departure_of(past, now)
-    views = _views(departure, past, now, alerted)
+    excess = _excess(departure, past[np.isfinite(past)], now, alerted)
     chance = min(1.0, _LOOKS * departure.probability)
     if chance > SIGNIFICANT:
-        chance = min(chance, _LOOKS * _with_callees(departure, calls, target, alerted, views[0].excess))
+        chance = min(chance, _LOOKS * _with_callees(departure, calls, target, alerted, excess))
     if chance > SIGNIFICANT:
-        return Localisation(
-            target, chance, (), (f"{target} behaves as usual: values like these are not rare (p = {chance:.2g}).")
-        )
-
-    blame: dict[str, float] = {}
-    besides = () if other is None else baselines_of(other)
-    for view in views:
-        for node, part in _blame(calls, target, alerted, other, besides, view).items():
-            blame[node] = blame.get(node, 0.0) + view.weight * part
-    named = sorted((node for node in blame if blame[node] >= _LEAST), key=lambda node: (-blame[node], node))
-    sharpened = {node: blame[node] ** _SHARPNESS for node in named}
-    whole = sum(sharpened.values()) / (1.0 - _UNSEEN)
-    return Localisation(
-        target,
-        chance,
-        tuple(
-            _suspect(node, blame[node], sharpened[node] / whole, calls, target, alerted, views[0].excess)
-            for node in named
-        ),
-    )
+        return Localisation(chance, ())
+    blame = blame_of(calls, target, alerted.nodes, excess)
+    named = sorted((node for node in blame if blame[node] >= _LEAST_BLAME), key=lambda node: (-blame[node], node))
+    whole = sum(blame[node] ** _SHARPNESS for node in named) / (1.0 - _UNSEEN)
+    suspects = (Suspect(n, blame[n] ** _SHARPNESS / whole, _evidence(n, calls, target, alerted, excess)) for n in named)
+    return Localisation(chance, tuple(suspects))
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class _View:
-    """What each node added, assuming that levels stayed as in the reference, or that they moved."""
-
-    weight: float
-    course: FloatArray
-    drift: float
-    excess: Excess
-
-
-def _views(departure: Departure, past: FloatArray, now: FloatArray, metrics: CallMetrics) -> list[_View]:
-    """Both views, the likelier first; weighted by how improbable each makes the target's window."""
-    said = -np.log(np.maximum([departure.level, departure.rise], np.finfo(np.float64).tiny))
-    total = float(said.sum())
-    views: list[_View] = []
-    known, usual = now[np.isfinite(now)], past[np.isfinite(past)]
-    baselines = baselines_of(metrics)
-    wells = (
-        float(np.median(usual)) if usual.size else 0.0,
-        float(np.quantile(known, QUIET)) if known.size else 0.0,
-    )
-    for weight, well, drift in zip(said / total if total > 0 else (1.0, 0.0), wells, (_STAYED, _MOVED), strict=True):
-        course = course_of(now, well)
-        views.append(_View(float(weight), course, drift, excess_of(metrics, baselines, course, drift)))
-    return sorted(views, key=lambda view: -view.weight)
-
-
-def _blame(
-    calls: Calls,
-    target: str,
-    alerted: CallMetrics,
-    other: CallMetrics | None,
-    besides: tuple[Baseline, ...],
-    view: _View,
-) -> dict[str, float]:  # fmt: skip
-    blame = blame_of(calls, target, alerted.nodes, view.excess)
-    if other is None:
-        return blame
-    aside = blame_of(calls, target, other.nodes, excess_of(other, besides, view.course, view.drift))
-    return {node: (1 - _SIDE) * part + _SIDE * aside.get(node, 0.0) for node, part in blame.items()}
+def _excess(departure: Departure, usual: FloatArray, now: FloatArray, metrics: CallMetrics) -> Excess:
+    """What each node added: above its quiet rows or, if the target's level is more unusual, above its reference."""
+    if departure.rise <= departure.level and departure.rise < 1.0:
+        return excess_of(metrics, course_of(now, float(np.quantile(now[np.isfinite(now)], QUIET))), _MOVED)
+    return excess_of(metrics, course_of(now, float(np.median(usual)) if usual.size else 0.0), _STAYED)
 
 
 def _with_callees(departure: Departure, calls: Calls, target: str, metrics: CallMetrics, excess: Excess) -> float:
@@ -170,7 +108,7 @@ def _with_callees(departure: Departure, calls: Calls, target: str, metrics: Call
     if at_target > _HOPELESS:
         return 1.0
     column = metrics.nodes.index(target)
-    reached = set(reached_from(calls, target)) - {target}
+    reached = set(reached_from(target, calls))
     columns = [i for i, node in enumerate(metrics.nodes) if node in reached]
     least = 1.0
     for i in columns:
@@ -194,29 +132,21 @@ def _correlation(one: FloatArray, other: FloatArray) -> float:
     return max(0.0, float(centred[0] @ centred[1]) / size) if size > 0.0 else 0.0
 
 
-def _suspect(
-    node: str, score: float, probability: float, calls: Calls, target: str, metrics: CallMetrics, excess: Excess
-) -> Suspect:  # fmt: skip
+def _evidence(node: str, calls: Calls, target: str, metrics: CallMetrics, excess: Excess) -> tuple[str, ...]:
     amount = dict(zip(metrics.nodes, excess.total.tolist(), strict=True))
     added = amount.get(node, 0.0)
+    if added <= 0.0:
+        return (f"{node} shows no clear rise itself, but none of its dependencies explains the problem.",)
+    i = metrics.nodes.index(node)
+    was, became = _worded(metrics.harm, float(excess.usual[i])), _worded(metrics.harm, float(excess.level[i]))
+    what, unit = ("latency", "s of waiting") if metrics.harm == "latency" else ("error rate", "failed requests")
+    in_step = f", at the same time as that of {target}" if node != target else ""
+    said = [f"The {what} of {node} rose from {was} to {became}{in_step}."]
+    if node != target and amount[target] > 0.0:
+        share = added / amount[target]
+        said.append(f"In total, that added {number(added)} {unit}, or {share:.0%} of the increase at {target}.")
     below = sum(amount[c] for c in callees_seen(calls, node, amount))
-    deviation = 0.0
-    said: list[str] = []
-    if added > 0.0:
-        i = metrics.nodes.index(node)
-        deviation = float(excess.deviation[i])
-        was, became = _worded(metrics.harm, float(excess.usual[i])), _worded(metrics.harm, float(excess.level[i]))
-        what = "latency" if metrics.harm == "latency" else "error rate"
-        in_step = f", at the same time as that of {target}" if node != target else ""
-        said.append(f"The {what} of {node} rose from {was} to {became}{in_step}.")
-        coin = f"{number(added)} s of waiting" if metrics.harm == "latency" else f"{number(added)} failed requests"
-        at_target = amount[target]
-        if node != target and at_target > 0.0:
-            said.append(f"In total, that added {coin}, or {added / at_target:.0%} of the increase at {target}.")
-        said.append(f"Its dependencies explain {min(1.0, below / added):.0%} of the rise.")
-    else:
-        said.append(f"{node} shows no such change itself, but other metrics of {target} point to it.")
-    return Suspect(node, score, probability, added, max(0.0, added - below), deviation, tuple(said))
+    return (*said, f"Its dependencies explain {min(1.0, below / added):.0%} of the rise.")
 
 
 def _worded(harm: Harm, value: float) -> str:

@@ -65,12 +65,8 @@ def observed_origin(
     if rows is None:
         return None
     tables = [table for each in ("latency", "errors") if (table := _table(each, metrics, rows)) is not None]
-    calls: dict[str, frozenset[ServiceName]] = {str(caller): callees for caller, callees in graph.callees.items()}
-    found = [
-        (localise(calls, alerting, table, next((o for o in tables if o.harm != table.harm), None)), table)
-        for table in tables
-        if alerting in table.nodes
-    ]
+    calls: dict[str, frozenset[str]] = {str(caller): callees for caller, callees in graph.callees.items()}
+    found = [(localise(calls, alerting, table), table) for table in tables if alerting in table.nodes]
     if not found:
         return None
     best, table = min(found, key=lambda each: (each[1].harm != harm, each[0].chance, each[1].harm))

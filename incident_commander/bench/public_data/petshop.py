@@ -140,10 +140,7 @@ def locate(
             f"{where}: target {target.node!r} {target.metric!r} {target.agg!r} has no column in metrics.csv; "
             "compare target.json with its head"
         )
-    harm = _HARMS[target.metric]
-    other: Harm = "errors" if harm == "latency" else "latency"
-    alerted = call_metrics(harm, target.agg, reference, window)
-    return localise(scenario.calls, target.node, alerted, call_metrics(other, "Average", reference, window))
+    return localise(scenario.calls, target.node, call_metrics(_HARMS[target.metric], target.agg, reference, window))
 
 
 def call_metrics(harm: Harm, statistic: str, reference: MetricTable, window: MetricTable) -> CallMetrics:

@@ -49,7 +49,7 @@ def test_blames_the_deepest_service_whose_seconds_explain_its_callers() -> None:
     found = localise(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}))
     assert named(found)[0] == "db"
     assert found.suspects[0].probability > 0.9
-    assert found.suspects[0].excess == pytest.approx(0.04 * 900 * COURSE.sum(), rel=0.1)
+    assert "of the increase at edge" in found.suspects[0].evidence[1]
 
 
 def test_blames_a_service_for_what_its_callees_do_not_explain() -> None:
@@ -64,7 +64,7 @@ def test_blames_the_alerting_service_itself_where_all_below_is_well() -> None:
 
 
 def test_follows_failures_as_it_follows_seconds() -> None:
-    found = localise(CALLS, "edge", metrics({"edge": 0.2, "search": 0.8}, "errors"), metrics({}))
+    found = localise(CALLS, "edge", metrics({"edge": 0.2, "search": 0.8}, "errors"))
     assert named(found)[0] == "search"
 
 
@@ -84,7 +84,6 @@ def test_a_window_that_is_bad_from_end_to_end_is_explained_too() -> None:
 def test_nobody_is_named_in_normal_times() -> None:
     found = localise(CALLS, "edge", metrics({}))
     assert found.suspects == ()
-    assert "edge behaves as usual" in found.reason
 
 
 def test_nobody_is_named_for_an_alert_that_got_better() -> None:
@@ -172,6 +171,5 @@ def test_any_table_and_graph_gives_a_ranking_of_probabilities(
     found = localise(calls, "n0", CallMetrics("latency", nodes, *tables))
     assert 0.0 <= found.chance <= 1.0
     assert sum(suspect.probability for suspect in found.suspects) <= 1.0 + 1e-9
-    scores = [suspect.score for suspect in found.suspects]
+    scores = [suspect.probability for suspect in found.suspects]
     assert scores == sorted(scores, reverse=True)
-    assert bool(found.suspects) != bool(found.reason)

@@ -53,7 +53,7 @@ def test_has_no_clue_in_normal_times() -> None:
     origin = observed_origin(company({}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.clues == {}
-    assert origin.found.reason
+    assert not origin.found.suspects
 
 
 @pytest.mark.parametrize("unit", ["percent", "ratio"])
