@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 
-from pydantic import Field, RootModel
+from pydantic import Field, TypeAdapter
 
 from ..domain.base import ServiceName, Value
 from ..domain.telemetry import LogSummary, Observations, Signal, Span
@@ -19,8 +19,8 @@ from .logs.patterns import Pattern
 from .words import quoted, sentence
 
 SymptomKind = str
-_SURE_LINES = 8
-_LEAST_GROWTH = 3.0
+_SURE_LINES, _LEAST_GROWTH = 8, 3.0
+"""Lines from which a log pattern has full strength, and the factor by which a summarised one must have grown."""
 
 
 class _Kind(Value):
@@ -29,10 +29,6 @@ class _Kind(Value):
     says: tuple[str, ...]
     lacks: tuple[str, ...] = Field(default=(), alias="not")
     falls: bool = False
-
-
-class _Kinds(RootModel[dict[SymptomKind, _Kind]]):
-    pass
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +55,7 @@ class Symptom:
 def kinds() -> dict[SymptomKind, _Kind]:
     """Load the kinds of symptoms, in the order in which a metric's name is matched against them."""
     path = Path(__file__).with_name("symptoms.toml")
-    return _Kinds.model_validate(tomllib.loads(path.read_text(encoding="utf-8"))).root
+    return TypeAdapter(dict[SymptomKind, _Kind]).validate_python(tomllib.loads(path.read_text(encoding="utf-8")))
 
 
 def telling(kind: SymptomKind) -> float:
@@ -120,15 +116,8 @@ def _of_metric(deviation: Deviation) -> Symptom | None:
     falls = deviation.excursion.direction == "down"
     if falls != kinds()[name].falls and not (deviation.harmful or name == "traffic"):
         return None
-    return Symptom(
-        name,
-        deviation.series.service,
-        "metrics",
-        min(1.0, deviation.score),
-        deviation.onset,
-        sentence(deviation),
-        deviation,
-    )
+    service, strength = deviation.series.service, min(1.0, deviation.score)
+    return Symptom(name, service, "metrics", strength, deviation.onset, sentence(deviation), deviation)
 
 
 def _of_pattern(pattern: Pattern) -> Iterator[Symptom]:
@@ -155,11 +144,5 @@ def _of_spans(spans: Iterable[Span], since: float) -> Iterator[Symptom]:
             text for name, text in span.attributes if "error" in name or "exception" in name or "message" in name
         )
         for kind in kinds_said(said):
-            yield Symptom(
-                kind,
-                span.service,
-                "traces",
-                0.6,
-                span.start.timestamp(),
-                (f"Requests to {span.service} fail with {quoted(said, 100)}."),
-            )
+            text = f"Requests to {span.service} fail with {quoted(said, 100)}."
+            yield Symptom(kind, span.service, "traces", 0.6, span.start.timestamp(), text)

@@ -144,7 +144,7 @@ def test_without_metrics_a_change_that_cannot_have_done_it_is_told_as_evidence_a
     findings = diagnosis.examine(blinded(case_of(observe([], (deploy("edge", 335, "fix a typo in the readme"),)))))
     (hypothesis,) = findings.diagnosis.hypotheses
     assert (hypothesis.fault, hypothesis.change) == ("unknown", None)
-    assert ["cannot be the cause" in evidence.what for evidence in hypothesis.against] == [True]
+    assert ["unlikely to be the cause" in evidence.what for evidence in hypothesis.against] == [True]
 
 
 def test_without_metrics_the_alerting_service_is_named_as_a_guess_and_no_other_for_its_change() -> None:

@@ -8,7 +8,7 @@ from .code_features import features
 from .code_logic import SIGNATURE, logic_effect, rare_names
 from .diffs import Hunk, altered, bare, tells, unmatched
 from .effect_kinds import Effect, EffectKind
-from .settings import settings_in, words_of
+from .settings import SETTINGS_FILE, settings_in, words_of
 
 _LOST: tuple[tuple[str, EffectKind, float], ...] = (
     ("null_guard", "guard_lost", 1.0), ("validation", "validation_lost", 0.8), ("error_handling", "handling_lost", 0.7),
@@ -51,20 +51,15 @@ _IDENTIFIER = re.compile(r"^[\w./:{}$%@*-]{2,}$")
 _CONSTANT = re.compile(r"^[A-Z][A-Z0-9]*_?[A-Z0-9_]{2,}$")
 _CACHE_KEY = re.compile(r"(?i)\bcache\w*key|\bkey\b\s*(:?=|=)|cacheKey|key_?for|keyFor")
 _LOG_CALL = re.compile(r"\b(log|logger|logging|slog|zap|console)\s*\.\s*\w+\(")
-_NOT_CODE = re.compile(r"\.(ya?ml|toml|ini|conf|cfg|properties|env|json|tfvars|cnf|sql)$")
 
 
 def code_effects(hunks: list[Hunk], message: str) -> list[Effect]:
-    """Return what the code in all hunks together does; lines that moved from one to another count as unchanged.
-
-    Args:
-        message: The commit message.
-    """
+    """Return what a commit's code does, given its message; lines that moved between hunks count as unchanged."""
     removed: list[str] = []
     added: list[str] = []
     more_logs = 0
     for hunk in hunks:
-        if _NOT_CODE.search(hunk.path):
+        if SETTINGS_FILE.search(hunk.path) or hunk.path.endswith(".sql"):
             continue
         _, old_settings, new_settings = settings_in(hunk)
         old, new = altered(hunk)
@@ -83,9 +78,8 @@ def code_effects(hunks: list[Hunk], message: str) -> list[Effect]:
         removed, added = unmatched(removed, added, _without_variables)
     if not removed and not added:
         return found
-    found += [
-        *_features_changed(removed, added), *_growth(hunks, added), *_loops(hunks, added), *_contracts(removed, added),
-    ]  # fmt: skip
+    found += [*_features_changed(removed, added), *_growth(hunks, added), *_loops(hunks, added)]
+    found += _contracts(removed, added)
     if all(effect.kind == "more_lines" for effect in found):
         found.append(logic_effect(_path_of((removed or added)[0], hunks), removed, added, message))
     return found
@@ -139,22 +133,15 @@ def _shown(line: str, length: int = 70) -> str:
 
 def _passed_on(removed: list[str], added: list[str]) -> bool:
     """Whether the call whose error was handled is now returned directly, with its error."""
-    returned = " ".join(_packed(line) for line in added if line.strip().startswith("return"))
-    assigned = [found for line in removed if (found := re.search(r":?=\s*(.+\(.*\))", line))]
-    calls = [_packed(found[1]) for found in assigned]
-    return any(call.rstrip(";{") in returned for call in calls if len(call) > 4)
-
-
-def _packed(text: str) -> str:
-    return re.sub(r"\s+", "", text)
+    returned = " ".join(bare(line) for line in added if line.strip().startswith("return"))
+    calls = (bare(found[1]) for line in removed if (found := re.search(r":?=\s*(.+\(.*\))", line)))
+    return any(call in returned for call in calls if len(call) > 4)
 
 
 def _guarded(line: str, lines: list[str]) -> bool:
     """Whether the raising statement is behind a condition that was added too: a check, not a fault."""
-    if re.search(r"\braise\b|\bthrow new\b", line):
-        return True
-    position = lines.index(line)
-    return any(re.match(r"\s*(if|unless|guard)\b", other) for other in lines[max(0, position - 2) : position])
+    checked = any(re.match(r"\s*(if|unless|guard)\b", other) for other in lines[: lines.index(line)][-2:])
+    return checked or re.search(r"\braise\b|\bthrow new\b", line) is not None
 
 
 def _growth(hunks: list[Hunk], added: list[str]) -> list[Effect]:
@@ -199,21 +186,21 @@ def _loops(hunks: list[Hunk], added: list[str]) -> list[Effect]:
     """Remote calls that were added inside a loop."""
     new = set(map(id, added))
     for hunk in hunks:
-        stack: list[tuple[int, str]] = []
+        if any(_TICKER.search(text) for _, text in hunk.lines):
+            continue
+        stack: list[int] = []
         for sign, line in hunk.lines:
             if sign == "-" or not line.strip():
                 continue
             indent = len(line.expandtabs(4)) - len(line.expandtabs(4).lstrip())
-            while stack and stack[-1][0] >= indent:
+            while stack and stack[-1] >= indent:
                 stack.pop()
             inline = re.search(r"\.(map|forEach|flatMap|each)\(|\bfor .* in\b", line)
             if sign == "+" and id(line) in new and _REMOTE.search(line) and (stack or inline):
-                loop = stack[-1][1] if stack else line
-                if not _TICKER.search(loop) and not _TICKER.search("\n".join(text for _, text in hunk.lines)):
-                    what = f"makes a remote call for each item: {_shown(line)}"
-                    return [Effect("calls_in_loop", 1.0, what, names=rare_names(line))]
+                what = f"makes a remote call for each item: {_shown(line)}"
+                return [Effect("calls_in_loop", 1.0, what, names=rare_names(line))]
             if _LOOP.search(line):
-                stack.append((indent, line))
+                stack.append(indent)
     return []
 
 
@@ -240,25 +227,21 @@ def _contracts(removed: list[str], added: list[str]) -> Iterator[Effect]:
 
 def _types_changed(line: str, added: list[str]) -> Iterator[Effect]:
     """The field that a removed line declares, if an added line declares it with another type."""
-    field = _field_of(line)
-    if field is None:
-        return
-    name, old = field
-    for other in added:
-        again = _field_of(other)
-        if again is not None and again[0] == name and again[1] != old:
-            what = f"changes the type of {name} from {old} to {again[1]}"
+    name, old = _field_of(line)
+    for again, new in map(_field_of, added if name else ()):
+        if again == name and new != old:
+            what = f"changes the type of {name} from {old} to {new}"
             yield Effect("contract", 0.8, what, names=frozenset((name,)) | words_of(name))
 
 
-def _field_of(line: str) -> tuple[str, str] | None:
-    """Return (name, type) of a line that declares a field of a record; None for other lines."""
+def _field_of(line: str) -> tuple[str, str]:
+    """Return (name, type) of a line that declares a field of a record; empty texts for other lines."""
     wire = re.match(r"^\s*(?:optional |repeated |required )?([\w.<>, ]+?)\s+(\w+)\s*=\s*\d+\s*;", line)
     if wire is not None:
         return wire[2], wire[1]
     field = re.match(r"^\s*([A-Za-z_]\w*)\??(?:\s*:\s*|\s+)\*?([\w.<>\[\]|? ]+?)\s*(?:`.*`|;|,)?$", line)
     if field is None or field[1] in _STATEMENTS or field[2].strip() in ("", "{"):
-        return None
+        return "", ""
     return field[1], field[2].strip()
 
 

@@ -8,9 +8,6 @@ import re
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeVar
-
-T = TypeVar("T")
 
 _HEADER = re.compile(r"^@@+(?P<ranges>\s*-\d+(?:,\d+)?\s+\+\d+(?:,\d+)?\s*@@+)?(?P<rest>.*)$")
 _PATH = re.compile(
@@ -60,40 +57,25 @@ class Hunk:
 
 def read_diff(text: str, files: tuple[str, ...] = ()) -> tuple[Hunk, ...]:
     """Return the hunks of a diff; if it names no file, they belong to the first of `files`, if any."""
-    hunks: list[Hunk] = []
     path = files[0] if files else ""
-    place = ""
-    lines: list[tuple[str, str]] = []
-
-    def flush() -> None:
-        if lines:
-            hunks.append(Hunk(path, place, tuple(lines)))
-            lines.clear()
-
+    hunks: list[tuple[str, str, list[tuple[str, str]]]] = [(path, "", [])]
     for line in text.splitlines():
         if line.startswith(("diff ", "index ", "new file", "deleted file", "similarity", "rename ", "\\ No newline")):
             continue
         if line.startswith("--- ") and (re.match(r"--- (a/|/dev/null|\")", line) or _PATH.search(line)):
             continue
         if line.startswith("+++ "):
-            flush()
             named = line[4:].strip().removeprefix("b/")
-            path, place = (named if named != "/dev/null" else path), ""
-            continue
-        header = _HEADER.match(line)
-        if header is not None:
-            flush()
-            rest = header["rest"].replace("@@", " ").strip()
-            place = rest
-            if header["ranges"] is None:
-                found = _PATH.match(rest)
-                if found is not None:
-                    path, place = found.group(), rest[found.end() :].lstrip(": ")
-            continue
-        sign = line[:1]
-        lines.append((sign, line[1:]) if sign in "+- " and sign else (" ", line))
-    flush()
-    return tuple(hunks)
+            path = named if named != "/dev/null" else path
+            hunks.append((path, "", []))
+        elif header := _HEADER.match(line):
+            place = header["rest"].replace("@@", " ").strip()
+            if header["ranges"] is None and (found := _PATH.match(place)):
+                path, place = found.group(), place[found.end() :].lstrip(": ")
+            hunks.append((path, place, []))
+        else:
+            hunks[-1][2].append((line[0], line[1:]) if line.startswith(("+", "-", " ")) else (" ", line))
+    return tuple(Hunk(path, place, tuple(lines)) for path, place, lines in hunks if lines)
 
 
 def is_quiet(path: str) -> bool:
@@ -120,13 +102,13 @@ def altered(hunk: Hunk) -> tuple[list[str], list[str]]:
     return unmatched(removed, added, bare)
 
 
-def unmatched(removed: list[T], added: list[T], shape: Callable[[T], str]) -> tuple[list[T], list[T]]:
+def unmatched(removed: list[str], added: list[str], shape: Callable[[str], str]) -> tuple[list[str], list[str]]:
     """Leave out lines whose shape occurs on both sides, as many of each side as have a counterpart."""
     matched = Counter(map(shape, removed)) & Counter(map(shape, added))
     return _without(removed, matched, shape), _without(added, matched, shape)
 
 
-def _without(lines: list[T], matched: Counter[str], shape: Callable[[T], str]) -> list[T]:
+def _without(lines: list[str], matched: Counter[str], shape: Callable[[str], str]) -> list[str]:
     left = Counter(matched)
     rest = []
     for line in lines:

@@ -60,7 +60,7 @@ def effects_of(change: Change) -> tuple[Effect, ...]:
         else:
             code.append(hunk)
             migration = _schema(hunk)
-            found += _settings(hunk) if migration is None else migration
+            found += filter(None, map(_of_setting, settings_in(hunk)[0])) if migration is None else migration
     found += code_effects(code, change.summary)
     if not found:
         return (Effect("inert", 1.0, "changes nothing at run time"),)
@@ -89,18 +89,14 @@ def _by_message(change: Change) -> Effect:
     return Effect("unseen", 0.5, "has no diff")
 
 
-def _settings(hunk: Hunk) -> list[Effect]:
-    settings, _, _ = settings_in(hunk)
-    return [effect for setting in settings if (effect := _of_setting(setting)) is not None]
-
-
 def _of_setting(setting: Setting) -> Effect | None:
     old, new = ((value or "").strip("\"'`") for value in (setting.old, setting.new))
     names = frozenset(text for text in (old, new) if len(text) > 3)
     if setting.old is None or setting.new is None:
         verb, value = ("sets", setting.new) if setting.old is None else ("no longer sets", setting.old)
         return Effect("setting", 0.5, f"{verb} {setting.name} ({value})", setting, names)
-    what = f"{_verb(setting.factor)} {setting.name} from {spoken(setting.old)} to {spoken(setting.new)}"
+    verb = "changes" if setting.factor is None else "raises" if setting.factor > 1 else "lowers"
+    what = f"{verb} {setting.name} from {spoken(setting.old)} to {spoken(setting.new)}"
     if "version" in setting.words:
         # Versions are names: a step from 1.2 to 1.3 is not an increase by eight per cent.
         return Effect("setting", 0.7, what, setting, names)
@@ -118,10 +114,6 @@ def _of_setting(setting: Setting) -> Effect | None:
         if not formats or not any("key" in word for word in (*setting.words, *setting.around)):
             return Effect("logic", 0.3, f"changes the text {old[:40]!r}", setting, names)
     return Effect("contract", 0.8, what, setting, names | words_of(f"{old} {new}"))
-
-
-def _verb(factor: float | None) -> str:
-    return "changes" if factor is None else "raises" if factor > 1 else "lowers"
 
 
 def _size(factor: float) -> float:
@@ -154,8 +146,6 @@ def _dependencies(hunk: Hunk) -> list[Effect]:
 
 def _schema(hunk: Hunk) -> list[Effect] | None:
     """What a migration does; None if the hunk is not a migration."""
-    if not hunk.path.endswith(".sql") and not any(_SQL.search(line) for sign, line in hunk.lines if sign != " "):
-        return None
     text = re.sub(r"--.*", "", "\n".join(hunk.side("+")))
     if not _SQL.search(text):
         return None

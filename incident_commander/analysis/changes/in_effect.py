@@ -80,41 +80,22 @@ def named_in_path(path: str, names: frozenset[ServiceName]) -> frozenset[Service
     """Return the services whose names occur in a path, with or without `service` at their end."""
     segments = {_plain(part) for part in re.split(r"[/\\]", path) if part.lower() not in _PLAIN}
     segments |= {_plain(piece) for part in path.split("/") for piece in re.split(r"[-_.]", part) if piece not in _PLAIN}
-    short = _short_names(names)
-    exact = frozenset(name for segment in segments if len(segment) >= 3 for name in short.get(segment, ()))
-    if exact:
-        return exact
+    exact = frozenset(name for name in names if len(_plain(name)) >= 3 and _plain(name) in segments)
     parts = tuple(segment for segment in segments if len(segment) >= 4)
-    return frozenset(
-        name
-        for plain, named in short.items()
-        if any(plain.startswith(part) or plain.endswith(part) for part in parts)
-        for name in named
-    )
+    return exact or frozenset(name for name in names if _plain(name).startswith(parts) or _plain(name).endswith(parts))
 
 
-@lru_cache(maxsize=8)
-def _short_names(names: frozenset[ServiceName]) -> dict[str, tuple[ServiceName, ...]]:
-    found: dict[str, list[ServiceName]] = {}
-    for name in sorted(names):
-        found.setdefault(_plain(name), []).append(name)
-    return {plain: tuple(named) for plain, named in found.items()}
-
-
+@lru_cache(maxsize=4096)
 def _plain(text: str) -> str:
     return _SUFFIX.sub("", re.sub(r"[^a-z0-9]", "", text.lower()))
 
 
 def _commit_of(deploy: Change, commits: dict[str, Change]) -> Change | None:
     """The commit that a deploy names by its full or abbreviated hash."""
-    known = commits.get(deploy.reference)
-    if known is not None or len(deploy.reference) < 7:
-        return known
-    fitting = [
-        c
-        for sha, c in commits.items()
-        if sha.startswith(deploy.reference) or (deploy.reference.startswith(sha[:12]) and len(sha) >= 12)
-    ]
+    named = deploy.reference
+    if named in commits or len(named) < 7:
+        return commits.get(named)
+    fitting = [c for sha, c in commits.items() if sha.startswith(named) or (len(sha) >= 12 and named[:12] == sha[:12])]
     return fitting[0] if len(fitting) == 1 else None
 
 

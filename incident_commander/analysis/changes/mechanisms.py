@@ -1,7 +1,6 @@
 """Maps the effects of a change to the symptoms they can cause. The table is `mechanisms.toml`, validated on load."""
 
 import tomllib
-from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from typing import Literal, Self, get_args
@@ -13,28 +12,33 @@ from ..symptoms import SymptomKind, kinds
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting
 
-Becomes = Literal["less", "more", "other", "any"]
-_UNKNOWN_DIRECTION = 0.7
-_BY_SURROUNDINGS = 0.8
+_UNKNOWN_DIRECTION, _BY_SURROUNDINGS = 0.7, 0.8
+"""How well a row fits a setting that was added or removed, and one that it matches only with its context."""
 
 
-class _SettingRow(Value):
+class Mechanism(Value):
+    """A way in which an effect leads to symptoms; `mechanisms.toml` explains the fields.
+
+    Attributes:
+        sure: How well the row fits the effect, in [0, 1].
+    """
+
+    brings: frozenset[SymptomKind] = Field(min_length=1)
+    needs: frozenset[SymptomKind] = frozenset()
+    here: bool = False
+    slowly: bool = False
+    sure: float = 1.0
+
+
+class _SettingRow(Mechanism):
     name: str
-    has: tuple[tuple[str, ...], ...] = Field(min_length=1)
-    lacks: tuple[str, ...] = ()
-    becomes: Becomes
-    brings: tuple[SymptomKind, ...] = Field(min_length=1)
-    needs: tuple[SymptomKind, ...] = ()
-    here: bool = False
-    slowly: bool = False
+    has: tuple[frozenset[str], ...] = Field(min_length=1)
+    lacks: frozenset[str] = frozenset()
+    becomes: Literal["less", "more", "other", "any"]
 
 
-class _CodeRow(Value):
+class _CodeRow(Mechanism):
     does: tuple[EffectKind, ...] = Field(min_length=1)
-    brings: tuple[SymptomKind, ...] = Field(min_length=1)
-    needs: tuple[SymptomKind, ...] = ()
-    here: bool = False
-    slowly: bool = False
 
 
 class _Table(Value):
@@ -43,8 +47,7 @@ class _Table(Value):
 
     @model_validator(mode="after")
     def _known(self) -> Self:
-        brought = {kind for row in self.setting for kind in (*row.brings, *row.needs)}
-        brought |= {kind for row in self.code for kind in (*row.brings, *row.needs)}
+        brought = {kind for row in (*self.setting, *self.code) for kind in row.brings | row.needs}
         unknown = sorted(brought - frozenset(kinds()))
         if unknown:
             raise ValueError(f"{unknown[0]!r} is not a kind of symptom in symptoms.toml")
@@ -55,36 +58,13 @@ class _Table(Value):
         return self
 
 
-@dataclass(frozen=True, slots=True)
-class Mechanism:
-    """A way in which an effect leads to symptoms.
-
-    Attributes:
-        needs: At least one of these must be observed; if empty, one of `brings`.
-        here: The symptoms appear at the service where the change took effect.
-        sure: How well the row fits the effect, in [0, 1].
-        slowly: The problem builds up and may become visible long after the change.
-    """
-
-    name: str
-    brings: frozenset[SymptomKind]
-    needs: frozenset[SymptomKind]
-    here: bool
-    sure: float
-    slowly: bool
-
-
 def mechanisms_of(effect: Effect) -> tuple[Mechanism, ...]:
     """Return every way in which an effect can lead to symptoms; empty if no row of the table fits."""
     if effect.setting is not None:
         rows = tuple(m for row in _table().setting if (m := _fitting(row, effect.setting)) is not None)
         if rows or effect.kind == "setting":
             return rows
-    return tuple(
-        Mechanism(effect.kind.replace("_", " "), frozenset(row.brings), frozenset(row.needs), row.here, 1.0, row.slowly)
-        for row in _table().code
-        if effect.kind in row.does
-    )
+    return tuple(row for row in _table().code if effect.kind in row.does)
 
 
 @lru_cache(maxsize=1)
@@ -94,28 +74,11 @@ def _table() -> _Table:
 
 
 def _fitting(row: _SettingRow, setting: Setting) -> Mechanism | None:
-    if setting.words & frozenset(row.lacks):
+    named = [bool(setting.words & group) for group in row.has]
+    if setting.words & row.lacks or not any(named) or not all((setting.words | setting.around) & g for g in row.has):
         return None
-    sure = 1.0
-    if not all(setting.words & frozenset(group) for group in row.has):
-        everything = setting.words | setting.around
-        if not setting.words & frozenset(word for group in row.has for word in group):
-            return None
-        if not all(everything & frozenset(group) for group in row.has):
-            return None
-        sure = _BY_SURROUNDINGS
-    direction = _direction(setting)
-    if row.becomes != "any" and direction is not None and direction != row.becomes:
-        return None
-    if direction is None:
-        sure *= _UNKNOWN_DIRECTION
-    return Mechanism(row.name, frozenset(row.brings), frozenset(row.needs), row.here, sure, row.slowly)
-
-
-def _direction(setting: Setting) -> Becomes | None:
-    """The direction in which a setting changed; None if it was added or removed."""
+    sure = 1.0 if all(named) else _BY_SURROUNDINGS
     if setting.old is None or setting.new is None:
-        return None
-    if setting.factor is None:
-        return "other"
-    return "more" if setting.factor > 1 else "less"
+        return row.updated({"sure": sure * _UNKNOWN_DIRECTION})
+    direction = "other" if setting.factor is None else "more" if setting.factor > 1 else "less"
+    return row.updated({"sure": sure}) if row.becomes in ("any", direction) else None

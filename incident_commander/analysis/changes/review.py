@@ -1,6 +1,6 @@
 """Reviews whether a change may have caused a service's problem: its service, time and content must all fit.
 
-The content is judged by its words: some mark changes without effect at run time, others name a resource that ran out.
+For a plan, the content is judged by its words: some mark changes without effect, others name a resource that ran out.
 """
 
 import re
@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
-from ...domain.telemetry import Change, Observations, from_epoch
+from ...domain.telemetry import Change, Observations
 from ..call_graph import mentioned
 from ..symptoms import Symptom
 from ..vocabulary import word_set
@@ -22,7 +22,7 @@ SUSPECT_SECONDS = 1800.0
 _SUDDEN_SECONDS = 600.0
 """A change whose content says nothing is blamed only for failures that began this soon after it."""
 _SLACK_SECONDS = 60.0
-_LEAST, _PER_NAT = 0.3, 0.2
+_LEAST_STRENGTH, _STRENGTH_PER_NAT = 0.3, 0.2
 """The strength of a change that is only just blamed, and what each further nat of its score adds."""
 _HARMLESS = word_set(
     "docs doc readme typo comment comments copy copyright test tests lint format formatting css "
@@ -90,20 +90,10 @@ def review_changes(observations: Observations, trouble: Trouble, names: frozense
         if not blamed and suspicion.blamed:
             reason += f" However, {ordered[0].applied.change.reference[:12]} explains the problem better."
         deployed_there = suspicion.applied.certain and suspicion.applied.service == trouble.service
-        reviews.append(
-            Review(
-                change=suspicion.applied.change,
-                service=trouble.service,
-                blamed=blamed,
-                reason=reason,
-                landed=suspicion.applied.service or None,
-                chain=suspicion.chain if blamed else (),
-                does=suspicion.effect.what,
-                strength=min(1.0, _LEAST + _PER_NAT * max(0.0, suspicion.score - GUILTY))
-                if blamed
-                else float(deployed_there),
-            )
-        )
+        strength = min(1.0, _LEAST_STRENGTH + _STRENGTH_PER_NAT * max(0.0, suspicion.score - GUILTY))
+        strength, chain = (strength, suspicion.chain) if blamed else (float(deployed_there), ())
+        change, landed = suspicion.applied.change, suspicion.applied.service or None
+        reviews.append(Review(change, trouble.service, blamed, reason, strength, landed, chain, suspicion.effect.what))
     return tuple(reviews)
 
 
@@ -117,46 +107,35 @@ def review_by_words(
     changes: tuple[Change, ...],
     began: dict[ServiceName, float],
     names: frozenset[ServiceName],
-    faults: Mapping[ServiceName, FaultKind] | None = None,
+    faults: Mapping[ServiceName, FaultKind],
 ) -> tuple[Review, ...]:
-    """Review every change of an affected service (or one that names it), the latest first.
+    """Return the blamed changes of the affected services (or those that name one), the latest first.
 
     Args:
         began: Onset of each service's own problem, seconds since the epoch.
         faults: The kind of fault, if known; a change must touch the resource that such a fault exhausts.
     """
-    reviews = []
-    for change in sorted(changes, key=lambda c: c.at, reverse=True):
-        if change.kind == "scaling":
-            continue
-        touched = (change.service,) if change.service is not None else mentioned(change.summary, names)
-        for service in touched:
-            if service in began:
-                fault = faults.get(service, "unknown") if faults is not None else "unknown"
-                reviews.append(_review(change, service, fault, began[service]))
-    return tuple(reviews)
+    return tuple(
+        Review(change, service, True, reason)
+        for change in sorted(changes, key=lambda c: c.at, reverse=True)
+        for service in ((change.service,) if change.service is not None else mentioned(change.summary, names))
+        if service in began and (reason := _why_blamed(change, service, faults.get(service, "unknown"), began[service]))
+    )
 
 
-def _review(change: Change, service: ServiceName, fault: FaultKind, onset: float) -> Review:
-    """The reason for a blamed change is written into the plan to roll it back, and so into that plan's digest."""
+def _why_blamed(change: Change, service: ServiceName, fault: FaultKind, onset: float) -> str:
+    """Empty if the change is not blamed. The reason is written into the plan to roll it back, and into its digest."""
     age = onset - change.at.timestamp()
-    at = f"{from_epoch(onset):%H:%M:%S}"
-    if age < -_SLACK_SECONDS:
-        return Review(change, service, False, f"it came {-age / 60:.0f} min after the problem began at {at}")
-    if age > SUSPECT_SECONDS:
-        return Review(change, service, False, f"{service} ran normally for {age / 60:.0f} min after it")
+    if change.kind == "scaling" or not -_SLACK_SECONDS <= age <= SUSPECT_SECONDS:
+        return ""
     if failed_at_start(change, onset):
-        return Review(change, service, True, change.failure)
+        return change.failure
     # The words in the name of an object or an image, such as `test/docs:ci-7`, do not describe the change.
     said = frozenset(re.findall(r"[a-z]+", "" if is_rollout(change) else change.summary.lower()))
-    harmless = sorted(said & _HARMLESS)
-    if harmless:
-        return Review(change, service, False, f"its content ({', '.join(harmless[:3])}) cannot cause this")
+    if said & _HARMLESS:
+        return ""
     after = f"the problem of {service} began {max(age, 0) / 60:.0f} min after it"
     content = said | frozenset(re.findall(r"[a-z]+", change.detail.lower()))
-    touched = sorted(content & _TOUCHES.get(fault, frozenset()))
-    if touched:
-        return Review(change, service, True, f"{after}, and it changes what fails ({', '.join(touched[:3])})")
-    if fault in ("unknown", "bad_deploy") and age <= _SUDDEN_SECONDS:
-        return Review(change, service, True, after)
-    return Review(change, service, False, f"nothing in it is related to what fails, although {after}")
+    if touched := sorted(content & _TOUCHES.get(fault, frozenset())):
+        return f"{after}, and it changes what fails ({', '.join(touched[:3])})"
+    return after if fault in ("unknown", "bad_deploy") and age <= _SUDDEN_SECONDS else ""

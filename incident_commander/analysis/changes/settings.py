@@ -6,6 +6,7 @@ counts are converted to a common unit, so that `15 * time.Minute` to `15 * time.
 
 import re
 from dataclasses import dataclass, replace
+from itertools import product, takewhile
 
 from ..vocabulary import word_set
 from .diffs import Hunk, bare
@@ -34,7 +35,9 @@ _PAIR = re.compile(r"^\s*-?\s*(?P<key>\"?[\w.$/-]+\"?)\s*(?::=|=>|:|=)\s*(?P<val
 _OPTION = re.compile(r"-{1,2}(Xm[xsn]|Xss|[A-Za-z][\w.-]*?[A-Za-z])[=: ]?(\d[\w.]*)")
 _SWITCH = re.compile(r"(?<![\w-])-{1,2}[A-Za-z][^\s\"'`]+")
 _CRON = re.compile(r"^\s*([\d*/,-]+)\s+([\d*/,-]+)\s+([\d*/,-]+)\s+([\d*/,A-Z-]+)\s+([\d*/,A-Z-]+)\s*$")
-_DAY_SECONDS = 86400.0
+SETTINGS_FILE = re.compile(r"\.(ya?ml|toml|ini|conf|cfg|properties|env|json|tfvars|cnf)$")
+_WITH_M = re.compile(r"[\"']?(\d+)m[\"']?")
+_NAME_LINE = re.compile(r"\s*-?\s*\"?(?:name|key|parameter_name|ParameterName)\"?\s*[:=]\s*[\"']?([\w.-]+)")
 _NAMELESS = frozenset(("value", "default", "values"))
 _SPACED = re.compile(r"^\s*(?P<key>[A-Za-z][\w.-]*)\s+(?P<value>[^\s{}=;]+);?\s*$")
 _TRUE = frozenset(("true", "on", "enabled", "yes"))
@@ -77,33 +80,26 @@ def words_of(text: str) -> frozenset[str]:
 
 def settings_in(hunk: Hunk) -> tuple[tuple[Setting, ...], frozenset[str], frozenset[str]]:
     """Return the settings that a hunk changes, and the removed and the added lines that they explain."""
-    out = [line for line in hunk.side("-") if bare(line)]
-    new = [line for line in hunk.side("+") if bare(line)]
-    same = set(map(bare, out)) & set(map(bare, new))
-    out = [line for line in out if bare(line) not in same]
-    new = [line for line in new if bare(line) not in same]
+    same = {""} | (set(map(bare, hunk.side("-"))) & set(map(bare, hunk.side("+"))))
+    out, new = ({line: _taken_apart(line) for line in hunk.side(sign) if bare(line) not in same} for sign in "-+")
     found: list[Setting] = []
-    used_out: set[str] = set()
-    used_new: set[str] = set()
-    for line in out:
-        skeleton, values = _taken_apart(line)
-        for other in new:
-            if other in used_new:
-                continue
-            other_skeleton, other_values = _taken_apart(other)
-            if skeleton != other_skeleton or len(values) != len(other_values):
-                continue
-            differing = [(a, b) for a, b in zip(values, other_values, strict=True) if a != b]
-            if not differing:
-                continue
-            used_out.add(line)
-            used_new.add(other)
-            found += [_setting(hunk, other, a, b) for a, b in differing]
-            break
-    found += _by_key(
-        hunk, [o for o in out if o not in used_out], [n for n in new if n not in used_new], used_out, used_new
-    )
-    return tuple(found), frozenset(used_out), frozenset(used_new)
+    gone: set[str] = set()
+    come: set[str] = set()
+    for (line, (skeleton, values)), (other, (other_skeleton, others)) in product(out.items(), new.items()):
+        if skeleton == other_skeleton and values != others and line not in gone and other not in come:
+            gone.add(line)
+            come.add(other)
+            found += [_setting(hunk, other, a, b) for a, b in zip(values, others, strict=False) if a != b]
+    # What is left are settings whose value changed its form, and those that were added or removed.
+    before = _assignments([line for line in out if line not in gone], hunk.path)
+    after = _assignments([line for line in new if line not in come], hunk.path)
+    for key in before | after:
+        (old, line), (value, other) = before.get(key, (None, "")), after.get(key, (None, ""))
+        if SETTINGS_FILE.search(hunk.path) or (old and value and amount_of(old) and amount_of(value)):
+            gone.add(line)
+            come.add(other)
+            found.append(_setting(hunk, other or line, old, value))
+    return tuple(found), frozenset(gone), frozenset(come)
 
 
 def amount_of(text: str) -> tuple[str, float] | None:
@@ -112,7 +108,7 @@ def amount_of(text: str) -> tuple[str, float] | None:
     cron = _CRON.match(raw)
     if cron is not None:
         runs = _times(cron[1], 60) * _times(cron[2], 24) * _times(cron[3], 30) / 30 * _times(cron[5], 7) / 7
-        return "time", _DAY_SECONDS / max(runs, 1e-3)
+        return "time", _SECONDS["day"] / max(runs, 1e-3)
     if raw.lower() in _TRUE or raw.lower() in _FALSE:
         return "truth", 1.0 if raw.lower() in _TRUE else 0.0
     if raw.lower() in _LEVELS:
@@ -171,70 +167,33 @@ def option_changed(setting: Setting) -> Setting | None:
     return replace(setting, words=words_of(" ".join((*gone, *come))) | setting.words, old=went, new=came)
 
 
-def _taken_apart(line: str) -> tuple[str, tuple[str, ...]]:
-    values: list[str] = []
-
-    def take(found: re.Match[str]) -> str:
-        values.append(found.group().strip())
-        return "\0"
-
-    return re.sub(r"\s+", "", _LITERAL.sub(take, line)), tuple(values)
+def _taken_apart(line: str) -> tuple[str, list[str]]:
+    """A line without its literals and white space, and the literals."""
+    return re.sub(r"\s+", "", _LITERAL.sub("\0", line)), [found.group().strip() for found in _LITERAL.finditer(line)]
 
 
-def _by_key(hunk: Hunk, out: list[str], new: list[str], used_out: set[str], used_new: set[str]) -> list[Setting]:
-    """Settings whose value changed its form, and those that were added or removed."""
-    found: list[Setting] = []
-    spaced = bool(re.search(r"\.(conf|cnf|cfg|vcl)$", hunk.path))
-    before, after = _pairs(out, spaced), _pairs(new, spaced)
-    in_settings = bool(re.search(r"\.(ya?ml|toml|ini|conf|cfg|properties|env|json|tfvars|cnf)$", hunk.path))
-    for key, (value, line) in before.items():
-        if key in after and _plain(value, in_settings) and _plain(after[key][0], in_settings):
-            used_out.add(line)
-            used_new.add(after[key][1])
-            found.append(_setting(hunk, after[key][1], value, after[key][0]))
-        elif key not in after and in_settings:
-            used_out.add(line)
-            found.append(_setting(hunk, line, value, None))
-    for key, (value, line) in after.items():
-        if key not in before and in_settings:
-            used_new.add(line)
-            found.append(_setting(hunk, line, None, value))
-    return found
-
-
-def _pairs(lines: list[str], spaced: bool) -> dict[str, tuple[str, str]]:
-    """Return (value, line) by key for lines that assign a value; `spaced`: a space may separate key and value."""
-    found: dict[str, tuple[str, str]] = {}
-    for line in lines:
-        pair = _PAIR.match(line) or (_SPACED.match(line) if spaced else None)
-        if pair is not None:
-            found[pair["key"].strip('"')] = (pair["value"], line)
-    return found
-
-
-def _plain(value: str, in_settings: bool) -> bool:
-    return in_settings or amount_of(value) is not None
+def _assignments(lines: list[str], path: str) -> dict[str, tuple[str, str]]:
+    """Return (value, line) by key for lines that assign a value; in some files a space separates key and value."""
+    spaced = path.endswith((".conf", ".cnf", ".cfg", ".vcl"))
+    pairs = ((_PAIR.match(line) or (_SPACED.match(line) if spaced else None), line) for line in lines)
+    return {pair["key"].strip('"'): (pair["value"], line) for pair, line in pairs if pair}
 
 
 def _setting(hunk: Hunk, line: str, old: str | None, new: str | None) -> Setting:
-    before = new if new is not None else old
-    head = line.split(before)[0] if before is not None and before in line and line.split(before)[0].strip() else line
-    name = re.findall(r"[A-Za-z_$][\w.$/-]*", head)
-    if name and name[-1].strip(".").lower() in _NAMELESS:
-        named = _named_above(hunk, line)
-        name = [named, *name] if named is not None else name
-    words = frozenset(w for w in words_of(" ".join(name)) if w not in _DULL)
-    around = words_of(" ".join((*_parents(hunk, line), hunk.place))) | words_of(hunk.path.rpartition("/")[2])
+    head = line.partition(new or old or line)[0]
+    names = re.findall(r"[A-Za-z_$][\w.$/-]*", head if head.strip() else line)
+    above = list(takewhile(lambda text: text != line, (text for _, text in hunk.lines)))
+    name = names[-1] if names else line.strip()
+    if name.strip(".").lower() in _NAMELESS:
+        # The name is on a line above, as in `name = "max_connections"` or `- name: LIMIT`.
+        names = [found[1] for text in above if (found := _NAME_LINE.match(text))][-1:] + names
+        name = names[0] if names else name
+    words = words_of(" ".join(names)) - _DULL
+    around = words_of(" ".join((*_parents(above, line), hunk.place, hunk.path.rpartition("/")[2])))
+    old, new = old and old.strip(), new and new.strip()
+    factor = _factor(old, new, words | around)
     return Setting(
-        words=words or words_of(line) - _DULL,
-        around=around - _DULL,
-        name=(name[0] if name and name[-1].lower() in _NAMELESS else name[-1] if name else line.strip())[:60].strip(
-            ".:="
-        ),
-        old=old.strip() if old is not None else None,
-        new=new.strip() if new is not None else None,
-        factor=_factor(old, new, words | around),
-        written=line.strip(),
+        words or words_of(line) - _DULL, around - _DULL, name[:60].strip(".:="), old, new, factor, line.strip()
     )
 
 
@@ -251,21 +210,13 @@ def _times(field: str, of: int) -> int:
 
 def _factor(old: str | None, new: str | None, words: frozenset[str]) -> float | None:
     """New divided by old, if both are amounts of the same kind; for CPUs `200m` is a fifth of one."""
-    if old is None or new is None:
-        return None
-    if words & {"cpu", "cores"}:
-        old, new = (re.sub(r"^[\"']?(\d+)m[\"']?$", r"0.001 * \1", each.strip()) for each in (old, new))
-        thousandths = [each.startswith("0.001 * ") for each in (old, new)]
-        amounts = [amount_of(each.removeprefix("0.001 * ")) for each in (old, new)]
-        if amounts[0] is not None and amounts[1] is not None and min(amounts[0][1], amounts[1][1]) > 0:
-            scale = [1e-3 if small else 1.0 for small in thousandths]
-            return float(amounts[1][1] * scale[1] / (amounts[0][1] * scale[0]))
-    a, b = amount_of(old), amount_of(new)
+    a, b = amount_of(old or ""), amount_of(new or "")
     if a is None or b is None:
         return None
-    if {a[0], b[0]} == {"time", "bytes"}:
-        # Compared with an amount of memory, `512m` is not a duration.
-        a, b = (_megabytes(each, text) for each, text in ((a, old), (b, new)))
+    # `m` is a thousandth of a CPU, and megabytes when compared with an amount of memory; otherwise it is minutes.
+    if words & {"cpu", "cores"} or "bytes" in (a[0], b[0]):
+        kind, unit = ("count", 1e-3) if words & {"cpu", "cores"} else ("bytes", 1e6)
+        a, b = ((kind, int(m[1]) * unit) if (m := _WITH_M.fullmatch(t or "")) else x for x, t in ((a, old), (b, new)))
     kinds = {a[0], b[0]}
     if kinds == {"level"} or kinds == {"truth"}:
         return float(4.0 ** (b[1] - a[1]))
@@ -276,30 +227,9 @@ def _factor(old: str | None, new: str | None, words: frozenset[str]) -> float | 
     return float(b[1] / a[1])
 
 
-def _named_above(hunk: Hunk, line: str) -> str | None:
-    """The name given on a line above, as in `name = "max_connections"` or `- name: LIMIT`."""
-    above = ""
-    for _, text in hunk.lines:
-        if text == line:
-            break
-        found = re.match(r"^\s*-?\s*\"?(name|key|parameter_name|ParameterName)\"?\s*[:=]\s*[\"']?([\w.-]+)", text)
-        above = found[2] if found is not None else above
-    return above or None
-
-
-def _megabytes(amount: tuple[str, float], text: str) -> tuple[str, float]:
-    minutes = re.match(r"^[\"']?(\d+)m[\"']?$", text.strip())
-    return ("bytes", float(minutes[1]) * 1e6) if minutes is not None else amount
-
-
-def _parents(hunk: Hunk, line: str) -> tuple[str, ...]:
+def _parents(above: list[str], line: str) -> tuple[str, ...]:
     """The lines above that enclose a line, by their indentation."""
     found: list[str] = []
-    above: list[str] = []
-    for _, text in hunk.lines:
-        if text == line:
-            break
-        above.append(text)
     depth = len(line) - len(line.lstrip())
     for text in reversed(above):
         indent = len(text) - len(text.lstrip())

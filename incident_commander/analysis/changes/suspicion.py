@@ -19,23 +19,23 @@ from .mechanisms import Mechanism, mechanisms_of
 
 GUILTY = 1.0
 """Score in nats from which a change is blamed."""
-_PRIOR = -2.2
-_CONTENT, _SPECIFIC, _NAMED, _SAME_VALUES = 4.2, 1.2, 1.3, 2.0
-_HERE, _NEXT, _SOMEWHERE, _ELSEWHERE = 0.8, 0.4, -0.6, -2.5
-_FAILS_TO_START = 5.0
-_INFERRED = -0.8
-_SLACK_SECONDS = 90.0
-_PROMPT_SECONDS, _SOON_SECONDS, _LATE_SECONDS = 360.0, 1200.0, 2700.0
-_RULED_OUT, _DOES_SOMETHING, _FROM_AFAR, _CLOSE = 0.3, 0.25, 0.6, 1.6
-_STALE = -3.5
-_OTHERWISE = 2.5
-"""Weight that a good explanation without a change removes from changes that no failing line mentions."""
 TOO_LITTLE = "There is too little evidence that it is the cause."
-_UNNAMED = 0.6
-_SAYS_SOMETHING, _STEPS = 0.55, 3
+_PRIOR, _FAILS_TO_START = -2.2, 5.0
+"""Scores of a change of which nothing is known, and of a release that does not start."""
+_CONTENT, _SPECIFIC, _NAMED, _SAME_VALUES = 4.2, 1.2, 1.3, 2.0
+"""Weights if its effect fits, a telling symptom matches, errors mention it, and a metric shows its exact values."""
+_HERE, _NEXT, _SOMEWHERE, _ELSEWHERE = 0.8, 0.4, -0.6, -2.5
+"""Weights of its service: the failing one, one on its call path, one without known calls, an unrelated one."""
+_INFERRED, _STALE, _OTHERWISE = -0.8, -3.5, -2.5
+"""Weights if no deploy names it, if it is old, and if something else explains the problem and no error mentions it."""
+_SLACK_SECONDS, _PROMPT_SECONDS, _SOON_SECONDS, _LATE_SECONDS = 90.0, 360.0, 1200.0, 2700.0
+_RULED_OUT, _DOES_SOMETHING, _FROM_AFAR, _CLOSE = 0.3, 0.25, 0.6, 1.6
+"""For `left_over`: most strength of other causes, least force here and at a neighbour, and most missing nats."""
+_UNNAMED, _UNBORNE = 0.6, 0.4
+"""Factors for a removed name that no error mentions, and for an explanation whose required symptom is missing."""
+_LEAST_TELLING, _MOST_STEPS = 0.55, 3
 _FAINT = 0.25
-_UNBORNE = 0.4
-"""Factor for an explanation whose required symptom was not observed."""
+"""A symptom's strength, an effect's force or a fit below this counts as none."""
 _VAGUE: frozenset[EffectKind] = frozenset(("unseen", "logic", "dependency", "condition"))
 
 
@@ -92,10 +92,9 @@ def suspicions(observations: Observations, trouble: Trouble, names: frozenset[Se
     """Return every change with the service where it most likely caused the problem, the most suspicious first."""
     best: dict[str, Suspicion] = {}
     for applied in changes_in_effect(observations.changes, names):
-        judged = max((_judge(applied, effect, trouble) for effect in effects_of(applied.change)), key=lambda s: s.score)
-        known = best.get(applied.change.reference)
-        if known is None or judged.score > known.score:
-            best[applied.change.reference] = judged
+        for effect in effects_of(applied.change):
+            judged, reference = _judge(applied, effect, trouble), applied.change.reference
+            best[reference] = max(best.get(reference, judged), judged, key=lambda s: s.score)
     for change in observations.changes:
         if change.kind == "commit" and change.reference not in best:
             effect = effects_of(change)[0]
@@ -155,7 +154,8 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     if applied.service == trouble.service and failed_at_start(applied.change, trouble.onset) and _is_alone(trouble):
         return verdict(_FAILS_TO_START, f"{full_stop(applied.change.summary)} {as_sentence(applied.change.failure)}")
     if effect.kind == "inert":
-        return verdict(_PRIOR - 3.0, f"It {effect.what}, so it cannot be the cause.")
+        likely = "cannot be" if effect.force == 1.0 else "is unlikely to be"
+        return verdict(_PRIOR - 3.0, f"It {effect.what}, so it {likely} the cause.")
     ways = mechanisms_of(effect)
     way, fit, matched = _best_way(effect, ways, trouble, applied.service)
     if effect.kind == "unseen" and applied.service == trouble.service and delay <= _PROMPT_SECONDS:
@@ -175,9 +175,7 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
     force = effect.force
     if effect.kind == "unseen" and applied.change.kind in ("deploy", "config") and not linked and related < _HERE:
         # A release without a readable diff is suspected only of problems that begin at its own service.
-        return verdict(
-            _PRIOR, f"It {effect.what}, but the problem starts in {trouble.service}, not in {applied.service}."
-        )
+        return verdict(_PRIOR, f"It {effect.what}. {_why_not_unseen(applied, delay, trouble)}")
     if linked:
         # A failing line that names the change shows a connection, even if no call was traced.
         related = max(related, 0.0)
@@ -186,24 +184,30 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
         force *= _UNNAMED
     score = _PRIOR + _CONTENT * force * fit + _NAMED * min(2, linked) + related
     score += _SPECIFIC * effect.force * (1.0 if any(telling(s.kind) >= 0.9 for s in matched) and fit > 0.5 else 0.0)
-    same = _same_values(effect, trouble)
-    if same:
-        score += _SAME_VALUES
     score += 0.0 if applied.certain else _INFERRED
     score += _time(onset - applied.at, trouble.now - applied.at, way is not None and way.slowly)
-    if not linked and not same:
-        score -= _OTHERWISE * trouble.otherwise
+    if _same_values(effect, trouble):
+        score += _SAME_VALUES
+    elif not linked:
+        score += _OTHERWISE * trouble.otherwise
     if related <= _ELSEWHERE:
         return verdict(score, f"It {effect.what}, but {applied.service} is not involved in the incident.")
+    if effect.kind == "unseen" and (fit < _FAINT or effect.force < _FAINT) and not linked:
+        return verdict(score, f"It {effect.what}. {_why_not_unseen(applied, delay, trouble)}")
     if fit < _FAINT and not linked:
         return verdict(score, f"It {effect.what}. That cannot cause these symptoms.")
-    if effect.force < 0.25 and not linked:
+    if effect.force < _FAINT and not linked:
         return verdict(score, f"It {effect.what}. That is too small a change to cause this problem.")
     chain = _chain(matched, applied.service)
-    first_symptom, doubt = chain[0].text if chain else "", TOO_LITTLE if score < GUILTY else ""
-    return verdict(
-        score, " ".join(filter(None, (f"It {effect.what}.", _took(applied), first_symptom, link, doubt))), chain
-    )
+    told = (f"It {effect.what}.", _took(applied), chain[0].text if chain else "", link, TOO_LITTLE * (score < GUILTY))
+    return verdict(score, " ".join(filter(None, told)), chain)
+
+
+def _why_not_unseen(applied: ChangeInEffect, delay: float, trouble: Trouble) -> str:
+    """Unknown content can cause anything, so only its place or its time can speak against a change."""
+    if applied.service != trouble.service:
+        return f"It took effect in {applied.service}, but the problem starts in {trouble.service}."
+    return f"The problem did not begin until {delay / 60:.0f} min later." if delay > _PROMPT_SECONDS else TOO_LITTLE
 
 
 def _is_alone(trouble: Trouble) -> bool:
@@ -218,19 +222,10 @@ def _is_failure(symptom: Symptom) -> bool:
 
 def _chain(matched: tuple[Symptom, ...], landed: ServiceName) -> tuple[Symptom, ...]:
     """The clearest symptom of each kind that points to the cause, in order of time."""
-    plain: dict[SymptomKind, Symptom] = {}
-    for symptom in matched:
-        if telling(symptom.kind) < _SAYS_SOMETHING:
-            continue
-        known = plain.get(symptom.kind)
-        if known is None or _plainness(symptom, landed) > _plainness(known, landed):
-            plain[symptom.kind] = symptom
-    steps = sorted(plain.values(), key=lambda s: (-telling(s.kind) * s.strength, s.onset, s.text))[:_STEPS]
+    clearest_first = sorted(matched, key=lambda s: (s.signal != "metrics", s.service != landed, -s.strength, s.onset))
+    plain = {s.kind: s for s in reversed(clearest_first) if telling(s.kind) >= _LEAST_TELLING}
+    steps = sorted(plain.values(), key=lambda s: (-telling(s.kind) * s.strength, s.onset, s.text))[:_MOST_STEPS]
     return tuple(sorted(steps, key=lambda s: (s.onset, s.signal != "metrics", s.text)))
-
-
-def _plainness(symptom: Symptom, landed: ServiceName) -> tuple[bool, bool, float, float]:
-    return symptom.signal == "metrics", symptom.service == landed, symptom.strength, -symptom.onset
 
 
 def _came_later(applied: ChangeInEffect, onset: float, seen: tuple[Symptom, ...]) -> str:
@@ -301,9 +296,7 @@ def _reach(service: ServiceName, trouble: Trouble) -> float:
     if any(symptom.service == service for symptom in trouble.symptoms):
         return 0.0
     # The call graph is often incomplete; a service without symptoms may still behave differently towards others.
-    return (
-        _SOMEWHERE if not trouble.graph.callees.get(service) and not trouble.graph.callers.get(service) else _ELSEWHERE
-    )
+    return _ELSEWHERE if service in trouble.graph.callees or service in trouble.graph.callers else _SOMEWHERE
 
 
 def _time(delay: float, age: float, slowly: bool) -> float:
@@ -324,23 +317,17 @@ def _time(delay: float, age: float, slowly: bool) -> float:
 
 def _link(effect: Effect, change: Change, trouble: Trouble) -> tuple[int, str]:
     """How many rare names of the change occur in failing lines, and which; a stack trace with its file counts twice."""
-    found: list[str] = []
+
+    def is_new(text: str) -> bool:
+        return text.lower() in trouble.said and text.lower() not in trouble.usual
+
     for path in change.files:
         tail = "/".join(path.lower().split("/")[-2:])
-        if len(tail) > 6 and tail in trouble.said and tail not in trouble.usual:
+        if len(tail) > 6 and is_new(tail):
             return 2, f"The errors mention {tail}."
-    for name in sorted(effect.names, key=len, reverse=True):
-        word = name.lower()
-        if (
-            len(word) >= 4
-            and word in trouble.said
-            and word not in trouble.usual
-            and not word.isalpha() | (len(word) < 5)
-        ):
-            found.append(name)
-    for name in sorted(effect.names, key=len, reverse=True):
-        if name not in found and len(name) >= 6 and name.lower() in trouble.said and name.lower() not in trouble.usual:
-            found.append(name)
+    # Short words occur by chance; identifiers are better evidence than plain words.
+    names = sorted(effect.names, key=lambda name: (name.isalpha(), -len(name), name))
+    found = [name for name in names if len(name) >= (6 if name.isalpha() else 5) and is_new(name)]
     return len(found), f"The errors mention {found[0]!r}." if found else ""
 
 
@@ -353,9 +340,7 @@ def _same_values(effect: Effect, trouble: Trouble) -> bool:
         old, new = float(setting.old.strip("\"'")), float(setting.new.strip("\"'"))
     except ValueError:
         return False
-    if old == new:
-        return False
-    return any(
+    return old != new and any(
         s.deviation is not None
         and abs(s.deviation.excursion.baseline - old) <= 0.01 * abs(old)
         and abs(s.deviation.excursion.latest - new) <= 0.01 * max(abs(new), 1e-9)

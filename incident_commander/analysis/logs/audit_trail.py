@@ -94,12 +94,6 @@ def audit_lines(logs: tuple[LogRecord, ...]) -> Iterator[AuditLine]:
             )
 
 
-def owner_of(identity: str, names: frozenset[ServiceName]) -> ServiceName | None:
-    """Return the service that an identity belongs to, by name: `svc-orders`, `role/orders`, `orders-sa`; else None."""
-    bare = bare_names(identity)
-    return next((name for name in sorted(names, key=len, reverse=True) if name in bare), None)
-
-
 def bare_names(identity: str) -> frozenset[str]:
     """Return the names in an identity without account markers: `assumed-role/orders-role/i-0a1` has `orders`."""
     parts = frozenset(re.split(r"[/:@]", identity))

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.analysis.logs.audit_trail import audit_lines, owner_of, strange_calls
+from incident_commander.analysis.logs.audit_trail import audit_lines, bare_names, strange_calls
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
 
@@ -41,7 +41,7 @@ def said(message: str, index: float = 350, **attributes: str) -> LogRecord:
 )
 def test_a_call_is_read_from_whatever_writes_it(record: LogRecord, source: str, denied: bool) -> None:
     (line,) = audit_lines((record,))
-    assert owner_of(line.identity, frozenset((ORDERS, ServiceName("orders-db")))) == ORDERS
+    assert ORDERS in bare_names(line.identity)
     assert (line.source, line.denied, line.outside) == (source, denied, True)
 
 

@@ -1,0 +1,32 @@
+"""What a review says of a change whose content is not known."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from incident_commander.analysis.call_graph import call_graph
+from incident_commander.analysis.changes.review import review_changes
+from incident_commander.analysis.changes.suspicion import Trouble
+from incident_commander.analysis.symptoms import Symptom
+from incident_commander.domain.telemetry import Change, Observations, Topology, Window
+
+BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)
+WINDOW = Window(start=BEGAN - timedelta(hours=1), end=BEGAN + timedelta(minutes=15))
+
+
+@pytest.mark.parametrize(
+    ("service", "minutes_before", "reason"),
+    [
+        ("db", 1, "It has no diff. It took effect in db, but the problem starts in checkout."),
+        ("checkout", 30, "It has no diff. The problem did not begin until 30 min later."),
+        ("checkout", 1, "It has no diff. There is too little evidence that it is the cause."),
+    ],
+)
+def test_only_time_or_place_speaks_against_a_change_without_a_diff(service, minutes_before, reason) -> None:
+    at, onset = BEGAN - timedelta(minutes=minutes_before), BEGAN.timestamp()
+    change = Change(at=at, service=service, kind="deploy", reference="v2", summary="Release v2")
+    seen = Observations(WINDOW, BEGAN, (), changes=(change,), topology=Topology(calls=(("checkout", "db"),)))
+    full = Symptom("disk", "checkout", "logs", 1.0, onset, "The disk of checkout is full.")
+    trouble = Trouble((full,), "checkout", call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
+    (review,) = review_changes(seen, trouble, frozenset(("checkout", "db")))
+    assert (review.blamed, review.reason) == (False, reason)
