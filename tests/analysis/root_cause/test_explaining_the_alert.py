@@ -1,0 +1,155 @@
+"""The diagnosis starts from the alert, and a cause must explain it."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from incident_commander.agents.diagnosis import conclude, diagnose
+from incident_commander.analysis.root_cause.alerts import read_alert
+from incident_commander.analysis.root_cause.ranking import gather
+from incident_commander.domain.telemetry import AlertSignal, Service
+
+from ..series import EPOCH, level, series, step
+from .test_ranking import CALLS, N, at, deploy, observe
+
+SERVICES = ("edge", "orders", "search", "orders-db")
+BROKE = 380
+
+
+def calm(*except_for):
+    return [series(s, "latency_p99_ms", "ms", level(40, N, i)) for i, s in enumerate(SERVICES) if s not in except_for]
+
+
+def slow(service, before=40, after=900):
+    return series(service, "latency_p99_ms", "ms", step(before, after, BROKE, N, 9))
+
+
+def alert(name, service, values=None, threshold=None, direction="above"):
+    signal = None if values is None else series(service, name, "", values)
+    return AlertSignal(name, service, at(BROKE + 6), series=signal, threshold=threshold, direction=direction)
+
+
+def diagnosis_of(seen, fired, **more):
+    seen = replace(seen, alerts=(fired,), onset_hint=fired.fired_at, **more)
+    return diagnose(seen, {fired.service: fired.fired_at}).diagnosis
+
+
+def first(diagnosis):
+    return diagnosis.hypotheses[0].service, diagnosis.hypotheses[0].fault
+
+
+@pytest.mark.parametrize(
+    ("name", "metric", "kind"),
+    [
+        ("NodeFilesystemAlmostOutOfSpace", "", "disk_full"),
+        ("KubePersistentVolumeFillingUp", "", "disk_full"),
+        ("CertManagerCertExpirySoon", "", "certificate_expiry"),
+        ("PostgresqlDeadLocks", "", "lock_contention"),
+        ("MysqlSlowQueries", "", "slow_queries"),
+        ("KafkaConsumerGroupLag", "", "queue_backlog"),
+        ("HostClockSkew", "", "clock_skew"),
+        ("ProcessTooManyOpenFiles", "", "resource_leak"),
+        ("RedisLowHitRate", "", "cache_failure"),
+        ("Rule17", "process_open_fds", "resource_leak"),
+        ("DatabaseConnectionErrors", "", "unknown"),
+        ("HostUnusualDiskWriteLatency", "", "unknown"),
+        ("MemoryStoreUnhappy", "", "unknown"),
+    ],
+)
+def test_the_name_or_the_metric_of_an_alert_says_what_it_reports(name, metric, kind):
+    fired = AlertSignal(name, "memory-store", EPOCH, metrics=(metric,))
+    assert read_alert(fired, EPOCH.timestamp()).fault == kind
+
+
+def test_an_alert_on_a_disk_outranks_a_busy_service_elsewhere():
+    busy = series("search", "cpu_utilization", "percent", step(30, 85, BROKE, N, 5))
+    free = np.concatenate((level(900, BROKE, 1), np.linspace(900, 20, N - BROKE)))
+    found = diagnosis_of(observe([*calm(), busy]), alert("FreeDiskSpaceLow", "orders-db", free, 100, "below"))
+    assert first(found) == ("orders-db", "disk_full")
+    assert found.verdict != "inconclusive"
+    assert abs((found.hypotheses[0].onset - at(BROKE)).total_seconds()) <= 60
+
+
+def test_a_growing_queue_is_the_fault_of_its_consumer():
+    seen = observe(calm(), calls=(*CALLS, ("orders", "jobs"), ("sender", "jobs")))
+    kinds = (
+        Service(name="jobs", kind="queue"),
+        Service(name="sender", kind="worker"),
+        Service(name="orders", kind="api"),
+    )
+    depth = np.concatenate((np.zeros(BROKE), np.linspace(0, 900, N - BROKE)))
+    topology = seen.topology.model_copy(update={"services": kinds})
+    assert first(diagnosis_of(seen, alert("QueueDepthHigh", "jobs", depth, 100), topology=topology)) == (
+        "sender",
+        "queue_backlog",
+    )
+
+
+def test_an_alert_whose_value_never_moved_has_no_cause():
+    found = diagnosis_of(observe(calm()), alert("HighLatency", "orders", level(40, N, 3), 5))
+    assert found.location.verdict == "inconclusive"
+    assert "the value that it watches has not changed" in found.next_question
+
+
+def test_what_rises_in_all_services_at_once_is_background():
+    busier = [series(s, "cpu_utilization", "percent", step(30, 70, BROKE, N, i)) for i, s in enumerate(SERVICES)]
+    found = diagnosis_of(observe([*calm("orders"), slow("orders"), *busier]), alert("HighLatency", "orders"))
+    assert first(found) == ("orders", "unknown")
+    assert all(each.fault != "overload" for each in found.hypotheses)
+
+
+def test_a_dependency_that_adds_milliseconds_does_not_explain_seconds():
+    metrics = [*calm("orders", "orders-db"), slow("orders", 40, 3000), slow("orders-db", 4, 20)]
+    found = diagnosis_of(observe(metrics), alert("HighLatency", "orders"))
+    assert found.hypotheses[0].service == "orders"
+    assert any("too little to explain" in e.what for each in found.hypotheses for e in each.against)
+
+
+def test_a_release_just_before_the_errors_outranks_the_cpu_that_failing_uses():
+    failing = series("orders", "error_ratio", "ratio", step(0.001, 0.84, BROKE, N, 2))
+    busy = series("orders", "cpu_utilization", "percent", step(20, 90, BROKE, N, 5))
+    seen = observe([*calm(), failing, busy], (deploy("orders", BROKE - 2, "orders 2.0 is live"),))
+    assert first(diagnosis_of(seen, alert("HighErrorRate", "orders"))) == ("orders", "bad_deploy")
+
+
+def test_a_memory_hog_explains_the_cpu_that_it_uses():
+    hog = [series("orders", f"{name}_utilization", "percent", step(20, 95, BROKE, N, 5)) for name in ("cpu", "memory")]
+    found = diagnosis_of(observe([*calm("orders"), slow("orders"), *hog]), alert("HighLatency", "orders"))
+    assert first(found) == ("orders", "memory_leak")
+
+
+@pytest.mark.parametrize(("peer", "kind"), [(40, "slow_instance"), (850, "unknown")])
+def test_an_instance_is_blamed_only_if_it_differs_from_its_peers(peer, kind):
+    instances = (replace(slow("orders"), instance="a"), replace(slow("orders", 40, peer), instance="b"))
+    found = diagnosis_of(
+        observe([*calm("orders"), slow("orders")]), alert("HighLatency", "orders"), instances=instances
+    )
+    assert first(found) == ("orders", kind)
+
+
+@pytest.mark.parametrize("off_by", [-4, 0, 4])
+def test_what_else_changed_is_listed_without_a_known_kind_if_the_onset_is_a_minute_off(off_by):
+    odd = replace(series("orders", "widgets_stuck", "", step(2, 70, BROKE + off_by, N, 4)), help="Stuck widgets.")
+    steady = (
+        series("orders", "widgets", "", level(50, N, 6)),
+        series("orders", "uptime", "", np.arange(N, dtype=float)),
+    )
+    fired = alert("HighLatency", "orders", slow("orders").values, 500)
+    found = diagnosis_of(observe([*calm("orders"), slow("orders")]), fired, discovered=(*steady, odd))
+    assert first(found) == ("orders", "unknown")
+    assert [(each.metric, each.help) for each in found.also_changed] == [("widgets_stuck", "Stuck widgets.")]
+
+
+def test_errors_that_are_two_samples_old_already_point_to_the_dependency():
+    errors = {s: series(s, "error_ratio", "ratio", np.repeat((0.0, 0.6), (N - 2, 2))) for s in ("edge", "search")}
+    fired = replace(alert("HighErrorRate", "edge", errors["edge"].values, 0.05), fired_at=at(N - 1))
+    assert diagnosis_of(observe([*calm(), *errors.values()]), fired).hypotheses[0].service == "search"
+
+
+def test_learned_weights_cannot_confirm_a_cause():
+    busy = series("orders", "cpu_utilization", "percent", step(20, 72, BROKE, N, 5))
+    gathered = gather(observe([*calm("orders"), slow("orders"), busy]), {"orders": at(BROKE + 6)})
+    doubtful, sure = {"no_cause": 6.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
+    assert conclude(gathered, sure).diagnosis.verdict == "confirmed"
+    assert conclude(gathered, doubtful, learned=sure).diagnosis.verdict != "confirmed"

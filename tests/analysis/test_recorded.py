@@ -1,0 +1,44 @@
+"""The diagnosis on recordings of two real systems. The rules were written with them in view, so this guards them."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from incident_commander.agents.diagnosis import diagnose
+from incident_commander.domain.provenance import Provenance
+from incident_commander.telemetry.case_folder import read_case
+from incident_commander.views.case_report import diagnose_folder, diagnosis_input
+
+RECORDED = Path(__file__).with_name("recorded")
+CASES = sorted(path.parent for path in RECORDED.glob("*/*/ground_truth.json"))
+
+
+def test_all_sixteen_faults_are_recorded():
+    assert len(CASES) == 16
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case.parent.name}-{case.name}")
+def test_the_service_and_the_kind_are_right(case):
+    truth = json.loads((case / "ground_truth.json").read_text())
+    diagnosis = diagnose_folder(case / "data").findings.diagnosis
+    if truth["service"] is None:
+        assert diagnosis.verdict == diagnosis.location.verdict == "inconclusive"
+        assert diagnosis.next_question.startswith("Check the alert's threshold.")
+    else:
+        assert diagnosis.location.service in (truth["service"], *truth.get("also_right", ()))
+        assert diagnosis.location.fault in truth["kinds"]
+        assert diagnosis.location.verdict != "inconclusive"
+
+
+def test_what_else_changed_lists_the_lock_waits_with_their_help_text():
+    changed = diagnose_folder(RECORDED / "othershop/locks/data").findings.diagnosis.also_changed
+    assert changed[0].service == "mysql"
+    assert any("row_lock" in each.metric and each.after > each.before and each.help for each in changed)
+
+
+def test_a_recording_and_a_live_incident_get_the_same_answer():
+    seen, alerting, impact = diagnosis_input(read_case(RECORDED / "realshop/deploy/data"))
+    live = replace(seen, provenance=Provenance(kind="live", source="local"))
+    assert diagnose(seen, alerting, impact).rows == diagnose(live, alerting, impact).rows
