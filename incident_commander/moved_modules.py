@@ -47,6 +47,7 @@ MOVED = {
     "analysis.landings": "analysis.changes.in_effect",
     "analysis.leads": "analysis.root_cause.leads",
     "analysis.localisation": "analysis.root_cause.localisation",
+    "analysis.logs.vanished": "analysis.root_cause.request_paths",
     "analysis.log_patterns": "analysis.logs.patterns",
     "analysis.log_templates": "analysis.logs.templates",
     "analysis.mechanisms": "analysis.changes.mechanisms",

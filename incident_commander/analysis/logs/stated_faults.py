@@ -26,6 +26,7 @@ _OF_CALLEE: dict[FaultKind, ServiceKind] = {
 _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
     ("service_down", "connection_pool_exhaustion", "queue_backlog", "slow_queries")
 )
+_OF_PLATFORM = ("bad_config", "quota_exhaustion", "network_fault", "service_down")
 _ELSEWHERE = ("certificate_expiry", "authentication_failure", "clock_skew")
 """Faults that have rules of their own, which find out whose they are."""
 _CONCERN = 0.8
@@ -34,7 +35,18 @@ _MOST_READ, _MOST_QUOTED = 600, 160
 
 @shared_lead_rule
 def stated_fault(reading: Reading) -> Iterator[Lead]:
-    """A fault that log lines state recently, and more often than before."""
+    """A fault that a server or library states, such as a lack of memory."""
+    return (lead for lead in _stated(reading) if lead.fault not in _OF_PLATFORM)
+
+
+@shared_lead_rule
+def platform_warning(reading: Reading) -> Iterator[Lead]:
+    """A reason why a service does not start. Platforms also report these for problems that clear at once."""
+    return (lead for lead in _stated(reading) if lead.fault in _OF_PLATFORM)
+
+
+def _stated(reading: Reading) -> Iterator[Lead]:
+    """The faults that log lines state recently, and more often than before."""
     logs, recent = reading.observations.logs, reading.observations.onset_hint.timestamp() - LONGEST_WAIT_SECONDS
     stated: defaultdict[tuple[ServiceName, FaultKind], list[LogRecord]] = defaultdict(list)
     for record, template in zip(logs, templates_of(logs), strict=True):

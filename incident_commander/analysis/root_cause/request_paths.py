@@ -23,10 +23,10 @@ from ...domain.telemetry import LogRecord, Signal
 from ..anomalies.frequency import increase
 from ..call_graph import mentioned
 from ..logs.patterns import templates_of
-from ..logs.vanished import trace_of
 from ..words import quoted
 from .span_groups import Execution, Operation
 
+_TRACE_FIELD = re.compile(r"trace[._-]?id$", re.IGNORECASE)
 _STATEMENT = re.compile(r"(?<![^:={<])(?:[^\w.:={<]*+[\w.]++){4}[^:={<]*")
 """The first four or more words in a row of a template. What follows them is often a value, and varies."""
 _FEWEST = 3
@@ -131,7 +131,7 @@ def _logged_steps(logs: tuple[LogRecord, ...]) -> Iterator[tuple[str, float, _St
     steps: dict[object, _Step] = {}
     latest: dict[str, tuple[object, LogRecord]] = {}
     for record, template in zip(logs, templates_of(logs), strict=True):
-        if trace := trace_of(record):
+        if trace := _trace_of(record):
             words, bad = statement(template.text), record.level not in ("DEBUG", "INFO")
             key = record.service, template.text[: words.end() if words else None], bad
             # Neighbouring statements often have one template, so a repetition is a step. A copy of a line is not.
@@ -239,3 +239,8 @@ def _sentence(habit: _BrokenHabit, instead: _Step | None) -> str:
         f"{quoted(missing.text, _MOST_QUOTED)} in {missing.service} "
         f"({usually} of {len(habit.before)} before the problem){error}."
     )
+
+
+def _trace_of(record: LogRecord) -> str:
+    """The trace id of a line; empty if it has none, or the zeros that loggers write outside of a request."""
+    return next((value for name, value in record.attributes if _TRACE_FIELD.search(name)), "").lstrip("0")

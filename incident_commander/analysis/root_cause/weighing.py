@@ -8,7 +8,6 @@ from ..anomalies.metric_kinds import meaning_of
 from ..anomalies.outliers import outliers
 from ..changes.review import Review
 from ..clues import SLIGHT, Clue
-from ..logs.vanished import vanished_lines
 from .affected_services import is_machine
 from .candidates import Candidate, explained_by, further_candidates, load_sources, seen_candidates
 from .excess_errors import Harm
@@ -56,13 +55,7 @@ class CauseContext:
         reading, seen = self.reading, self.reading.observations
         if self.clear or self.requests.harm >= _CLEAR:
             return {}
-        # In a log that was read only in part, lines seem to vanish.
-        whole = not any(gap.signal == "logs" for gap in seen.gaps)
-        return {
-            "outliers": outliers(seen.metrics, seen.window.end.timestamp()),
-            "errors": new_errors(reading),
-            "vanished": vanished_lines(seen.logs, reading.since) if whole else {},
-        }
+        return {"outliers": outliers(seen.metrics, seen.window.end.timestamp()), "errors": new_errors(reading)}
 
     @cached_property
     def candidates(self) -> tuple[Candidate, ...]:

@@ -56,12 +56,6 @@ def test_without_metrics_the_service_that_others_complain_of_is_first(since):
     assert first(found(logs=lines("web", "ERROR", "cannot reach stock: connection refused", since)))[0] == "stock"
 
 
-def test_a_step_that_is_no_longer_logged_names_its_service_unless_logs_are_incomplete():
-    logs = lines("cart", "INFO", "request received", 0) + lines("cart", "INFO", "cart saved to the store", 0, 18)
-    assert first(found(logs=logs))[0] == "cart"
-    assert first(found(logs=logs, gaps=(Gap(signal="logs", reason="too many lines", remedy="filter"),)))[0] == "web"
-
-
 def test_a_metric_with_an_unknown_name_gives_a_guess():
     odd = each_minute("stock", "zq_7", step(3, 90, 18, 20, 1))
     diagnosis = found(metrics=(odd, each_minute("cart", "zq_7", level(3, 20, 2))))

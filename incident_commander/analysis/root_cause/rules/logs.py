@@ -33,14 +33,6 @@ def words_of_the_fault(candidate: Candidate, context: CauseContext) -> Iterator[
 
 
 @rule
-def blames_another(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    reading, service = context.reading, candidate.service
-    own = [p for p in reading.patterns if p.service == service and set(mentioned(p.example, reading.names)) - {service}]
-    for pattern in own[:1]:
-        yield _logged(pattern, "The logs point to another service: ")
-
-
-@rule
 def blamed_by_another(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service = candidate.service
     for pattern in [p for p in context.reading.patterns if p.service != service and mentioned(p.example, (service,))][
@@ -53,12 +45,6 @@ def blamed_by_another(candidate: Candidate, context: CauseContext) -> Iterator[C
 def new_error(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if clue := context.weak_signs.get("errors", {}).get(candidate.service):
         yield clue
-
-
-@rule
-def vanished_line(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if clue := context.weak_signs.get("vanished", {}).get(candidate.service):
-        yield Clue(clue.signal, clue.what, clue.strength / 2.5, clue.at)
 
 
 def hinted_fault(service: ServiceName, context: CauseContext) -> tuple[FaultKind, Pattern] | None:

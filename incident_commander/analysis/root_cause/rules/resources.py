@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from ....domain.findings import FaultKind
 from ....domain.texts.fault_texts import cause_phrase
-from ...anomalies.metric_kinds import meaning_of
 from ...clues import Clue
 from ...words import multiple, sentence
 from ..candidates import Candidate, is_retried
@@ -39,14 +38,6 @@ def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterato
             candidate.strength * felt[0].score,
             felt[0].onset,
         )
-
-
-@rule
-def unaffected_interface(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    reading, service = context.reading, candidate.service
-    measured = any(meaning_of(each.metric, each.unit).kind == "latency" for each in reading.series.get(service, ()))
-    if measured and reading.symptomatic and service not in reading.symptomatic and service not in reading.alerting:
-        yield Clue("metrics", f"The latency and errors of {service} are normal.", 1.0 - candidate.led)
 
 
 @rule
@@ -92,18 +83,6 @@ def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Cl
             if hog.onset <= candidate.onset + SIMULTANEOUS_SECONDS:
                 what = f"The memory of {service} grew without a surge of requests, and allocating memory uses CPU."
                 yield Clue("metrics", what, min(1.0, 2.0 * hog.strength))
-
-
-@rule
-def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    for slowed in (c for c in context.seen if (c.service, c.fault) == (candidate.service, "node_failure")):
-        if (
-            candidate.fault in ("connection_pool_exhaustion", "overload")
-            and slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2
-        ):
-            yield Clue(
-                "metrics", f"{candidate.service} became slower, so requests to it are piling up.", slowed.strength
-            )
 
 
 @rule

@@ -21,12 +21,6 @@ def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
 
 
 @rule
-def began_first(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if (first := _first(candidate, context)) and candidate.onset - first[0] <= SIMULTANEOUS_SECONDS:
-        yield Clue("metrics", f"{candidate.service} was among the first services to show an anomaly.")
-
-
-@rule
 def began_later(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     first, felt_at = _first(candidate, context), context.reading.felt_at
     # What began by the time the alerting service was affected may still be its cause, whatever stirred before.
