@@ -36,16 +36,16 @@ def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 
 @rule
 def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    service, reading = candidate.service, context.reading
-    if candidate.fault != "overload" or traffic_factor(service, reading.found) > GROWN:
-        return
+    service, reading, review = candidate.service, context.reading, context.blamed(candidate.service)
     failed = [d.onset for d in reading.bad if d.series.service == service and d.meaning.kind == "errors"]
-    review = context.blamed(service)
-    if failed and review and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
-        yield Clue(
-            "changes",
-            f"Requests to {service} did not grow, and they have failed since it was changed. Failing uses CPU.",
-        )
+    if not failed or review is None or traffic_factor(service, reading.found) > GROWN:
+        return
+    # Failing also allocates memory. A leak is different: it grows first, and requests fail when it nears a limit.
+    allocates = candidate.fault == "memory_leak" and candidate.own is not None and candidate.own.capacity is None
+    is_effect = candidate.fault == "overload" or (allocates and min(failed) <= candidate.onset + SIMULTANEOUS_SECONDS)
+    if is_effect and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
+        what = f"Requests to {service} did not grow, and they have failed since it was changed."
+        yield Clue("changes", f"{what} Failing requests use CPU and memory.")
 
 
 def _reviewed(review: Review, strength: float) -> Clue:
