@@ -63,7 +63,7 @@ def remedy_for(
             return "roll-forward"
         return "config-revert" if settings_only(change) else "rollback"
     stores = kind in _STANDBY or (kind == "unknown" and _STORE_NAME.search(cause.service.lower()) is not None)
-    if cause.fault in ("node_failure", "disk_full") and stores:
+    if (cause.fault == "node_failure" and stores) or (cause.fault == "disk_full" and stores and kind != "queue"):
         return "failover"
     if cause.fault == "node_failure" and any(e.signal == "logs" and _ZONE.search(e.what) for e in cause.evidence):
         # Nothing can be rescheduled if the whole zone is down.
