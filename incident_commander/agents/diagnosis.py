@@ -10,7 +10,7 @@ from ..analysis.changes.effects import flags_read
 from ..analysis.logs.database_findings import with_database_findings
 from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
 from ..analysis.root_cause.remedies import remedy_for
-from ..analysis.weights import Weights
+from ..analysis.weights import Weights, says
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import (
@@ -157,7 +157,10 @@ def conclude(
 def _also_changed(gathered: Gathered, leading: ServiceName | None) -> tuple[ChangedMetric, ...]:
     """The discovered series that shifted most, one of each metric, and those of the leading service first."""
     chosen: dict[ServiceName, dict[str, ChangedMetric]] = {}
-    for shift in sorted(gathered.context.reading.shifts, key=lambda shift: shift.series.service != leading):
+    telling = (
+        s for s in gathered.context.reading.shifts if not says("housekeeping", s.series.metric.partition("{")[0])
+    )
+    for shift in sorted(telling, key=lambda shift: shift.series.service != leading):
         own = chosen.setdefault(shift.series.service, {})
         if len(own) < (_ALSO_CHANGED - _OF_ONE_SERVICE if shift.series.service == leading else _OF_ONE_SERVICE):
             own.setdefault(shift.series.metric.partition("{")[0], shift.changed_metric())
@@ -328,8 +331,8 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
             return f"Nothing that was measured explains the alert. Start with the logs of {lead.service}."
         if lead.fault == "unknown":
             return (
-                f"Check the requests from {lead.service} to external systems. Its own resources, changes and "
-                "dependencies do not explain the problem."
+                f"Check the logs of {lead.service} and its requests to external systems. Its measured resources and "
+                "its reported changes do not explain the problem."
             )
     others = [h for h in ranking.hypotheses[1:] if h.probability >= _WORTH_ASKING and h.service != lead.service]
     if others:

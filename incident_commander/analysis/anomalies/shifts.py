@@ -13,6 +13,7 @@ import numpy as np
 
 from ...domain.findings import ChangedMetric
 from ...domain.telemetry import FloatArray, MetricSeries
+from ...domain.texts.secret_patterns import redacted
 from ...domain.texts.wording import metric_of
 from ..words import amount
 from .deviations import Deviation, Excursion, clean, materiality
@@ -24,8 +25,8 @@ CLEAR = 4.0
 """Interquartile ranges from which a series has shifted."""
 _FEWEST, _MOST = 3, 600
 """Samples before the onset that are needed, and that are read."""
-_LEAST_SPREAD, _LEAST_OF_NEW = 0.05, 0.01
-"""The smallest spread, as a share of the earlier values and of the new one. A constant series has none of its own."""
+_LEAST_SPREAD, _LEAST_OF_LARGER = 0.05, 0.01
+"""The smallest spread, as shares of the smaller and of the larger median. A constant series has none of its own."""
 _COMMON, _STANDS_OUT = 0.6, 3.0
 """A change is background if this share of the services have it, unless it is this many times as large as theirs."""
 
@@ -47,7 +48,7 @@ class Shift:
     @property
     def factor(self) -> float:
         """The new value as a multiple of the old one, with amounts too small to matter added to both."""
-        least = self.meaning.least or _LEAST_OF_NEW * max(abs(self.before), abs(self.after)) or 1.0
+        least = self.meaning.least or _LEAST_OF_LARGER * max(abs(self.before), abs(self.after)) or 1.0
         return (abs(self.after) + least) / (abs(self.before) + least)
 
     @property
@@ -55,11 +56,13 @@ class Shift:
         """`Queue depth of mailer rose from 0 to 312.`"""
         series = self.series
         moved = f"{'rose' if self.after > self.before else 'fell'} from {amount(self.before, series.unit)}"
-        on = f" on {series.instance}" if series.instance else ""
+        on = f" on {redacted(series.instance)}" if series.instance else ""
         # An exporter's own name is kept as it is, so that it can be looked up.
         exported = series.help or "{" in series.metric
         subject = (
-            f"The metric {series.metric} of {series.service}" if exported else metric_of(series.metric, series.service)
+            f"The metric {redacted(series.metric)} of {series.service}"
+            if exported
+            else metric_of(series.metric, series.service)
         )
         return f"{subject}{on} {moved} to {amount(self.after, series.unit)}."
 
@@ -79,7 +82,8 @@ class Shift:
         """Convert to the domain type."""
         of = self.series
         return ChangedMetric(
-            service=of.service, metric=of.metric, instance=of.instance, help=of.help, unit=of.unit,
+            service=of.service, metric=redacted(of.metric), instance=redacted(of.instance),
+            help=redacted(of.help), unit=of.unit,
             before=self.before, after=self.after, score=round(self.score, 1),
         )  # fmt: skip
 
@@ -119,7 +123,11 @@ def shift_of(series: MetricSeries, onset: float) -> Shift | None:
         return None
     usual, now = _middle(before), _middle(after)
     spread = float(before[-1 - before.size // 4] - before[before.size // 4])
-    spread += _LEAST_SPREAD * (abs(usual) + 2.0 * float(before[-1] - before[0])) + _LEAST_OF_NEW * abs(now)
+    smaller, larger = sorted((abs(usual), abs(now)))
+    # A series that was always zero may move for a single event, so it needs twice the distance.
+    spread += _LEAST_SPREAD * (smaller + 2.0 * float(before[-1] - before[0])) + _LEAST_OF_LARGER * larger * (
+        1 if usual else 2
+    )
     return Shift(series, usual, now, abs(now - usual) / spread if spread else 0.0)
 
 

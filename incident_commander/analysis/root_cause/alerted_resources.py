@@ -16,7 +16,7 @@ from ..words import amount, sentence
 from .alerts import ReadAlert
 from .reading import Reading
 from .registry import lead_rule, shared_lead_rule
-from .resources import FAULT_OF_RESOURCE, jumped
+from .resources import FAULT_OF_RESOURCE, fault_of, jumped, traffic_factor
 from .stopped_services import starts_again
 
 _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
@@ -28,7 +28,7 @@ _USED_UP = 0.88
 _RESTARTS = 2.0
 """The log-odds, in nats, that a service comes back if it stopped just now for a release."""
 _GREW = 3.0
-"""The factor by which a discovered metric must rise to suggest a kind of fault."""
+"""The factor by which a discovered metric must rise, beyond its traffic, to suggest a kind of fault."""
 
 
 @shared_lead_rule
@@ -53,7 +53,7 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
 def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: Reading) -> bool:
     """Whether the metrics do not contradict the alert: its resource is back to normal, or a disk gauge only jumped."""
     moved = [d for d in reading.harmful if d.series.service == service]
-    moved = [d for d in moved if FAULT_OF_RESOURCE.get(d.meaning.resource) == alert.fault]
+    moved = [d for d in moved if fault_of(d) == alert.fault]
     if alert.fault in ("disk_full", "memory_leak") and not reading.symptomatic and any(map(jumped, moved)):
         return False
     if alert.is_beyond is not None:
@@ -115,7 +115,8 @@ def telling_metric(reading: Reading) -> Iterator[Lead]:
     """A discovered metric that rose at the onset, and whose name says what is wrong."""
     found: dict[tuple[ServiceName, FaultKind], list[Clue]] = {}
     for shift in reading.shifts:
-        if shift.factor >= _GREW and (fault := fault_named("metrics", " ".join(words_in(shift.series.metric)))):
+        beyond_load = shift.factor / max(1.0, traffic_factor(shift.series.service, reading.found))
+        if beyond_load >= _GREW and (fault := fault_named("metrics", " ".join(words_in(shift.series.metric)))):
             found.setdefault((shift.series.service, fault), []).append(Clue("metrics", shift.sentence, STRONG))
     for (service, fault), (first, *more) in found.items():
         yield Lead(service, fault, reading.onset, (first, *(replace(c, strength=SLIGHT) for c in more[:1])), 0.0)

@@ -36,9 +36,9 @@ class ReadAlert:
     sentence: str
 
 
-def read_alert(alert: AlertSignal, data_begins: float) -> ReadAlert:
+def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -> ReadAlert:
     """Read an alert. `data_begins` is the time of the earliest sample of any metric, in seconds since the epoch."""
-    fault, subject = _reported(alert), f"The alert {quoted(alert.name, 80)}" if alert.name else "An alert"
+    fault, subject = _reported(alert, is_queue), f"The alert {quoted(alert.name, 80)}" if alert.name else "An alert"
     fired = f"{subject} fired at {alert.fired_at:%H:%M} UTC"
     series = alert.series
     times, values = clean(series.timestamps, series.values) if series else (np.empty(0), np.empty(0))
@@ -66,7 +66,7 @@ def _beyond(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
     return values >= alert.threshold if alert.direction == "above" else values <= alert.threshold
 
 
-def _reported(alert: AlertSignal) -> FaultKind:
+def _reported(alert: AlertSignal, is_queue: bool) -> FaultKind:
     """The kind by the alert's name; else by the metrics of its rule; else by its text, which says many other things."""
     own = set(words_in(alert.service or ""))
     for text in (alert.name, " ".join(alert.metrics), alert.text.replace(alert.service or "\0", "")):
@@ -75,4 +75,5 @@ def _reported(alert: AlertSignal) -> FaultKind:
         named = len(own) > 1 and own <= set(words)
         if fault := fault_named("alerts", " ".join(word for word in words if not (named and word in own))):
             return fault
-    return "unknown"
+    # What else grows beyond a limit in a queue is its content, whatever the exporter calls it.
+    return "queue_backlog" if is_queue and alert.direction == "above" else "unknown"

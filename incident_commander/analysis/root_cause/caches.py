@@ -22,7 +22,11 @@ def cache_misses(reading: Reading) -> Iterator[Lead]:
         ]
         for d in [d for d in since if own_strength(d) > 0.3 or is_symptom(d)][:1]:
             clues.append(Clue("metrics", f"Cache misses go to {d.series.service}. {sentence(d)}", STRONG * d.score))
-        yield Lead(fell.series.service, "cache_failure", fell.onset, tuple(clues), 0.0)
+        # A database misses its own cache when queries begin to read far more pages.
+        reads_more = reading.observations.topology.kind_of(fell.series.service) == "database"
+        yield Lead(
+            fell.series.service, "slow_queries" if reads_more else "cache_failure", fell.onset, tuple(clues), 0.0
+        )
 
 
 def asked_instead(cache: ServiceName, graph: CallGraph) -> frozenset[ServiceName]:

@@ -21,7 +21,7 @@ from ..symptoms import Symptom, kind_of_metric, symptoms_in
 from ..words import quoted
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
-from .resources import FAULT_OF_RESOURCE, SIMULTANEOUS_SECONDS, is_symptom, jumped, own_strength
+from .resources import SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength
 
 ALERT_WAITS_SECONDS = 180.0
 """How long before its alert a problem usually begins."""
@@ -84,7 +84,10 @@ class Reading:
         bare = (AlertSignal("", s, at) for s, at in self.alerting.items() if all(a.service != s for a in known))
         firsts = [float(each.timestamps[0]) for each in self.observations.metrics if each.timestamps.size]
         begins = min(firsts, default=self.observations.window.start.timestamp())
-        return tuple(read_alert(alert, begins) for alert in (*known, *bare))
+        return tuple(
+            read_alert(alert, begins, bool(alert.service and self.consumers(alert.service)))
+            for alert in (*known, *bare)
+        )
 
     @cached_property
     def found(self) -> tuple[Deviation, ...]:
@@ -213,7 +216,7 @@ class Reading:
     def shown(self, service: ServiceName, fault: FaultKind) -> float:
         """How clearly the resources of a service show a kind of fault, in [0, 1]."""
         own = (d for d in self.bad if d.series.service == service)
-        return max((own_strength(d) for d in own if FAULT_OF_RESOURCE.get(d.meaning.resource) == fault), default=0.0)
+        return max((own_strength(d) for d in own if fault_of(d) == fault), default=0.0)
 
     def consumers(self, queue: ServiceName) -> tuple[ServiceName, ...]:
         """The workers that a queue is connected to; without any, its other neighbours that serve no requests."""

@@ -8,7 +8,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
 from ...domain.telemetry import ServiceKind
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import Resource
+from ..anomalies.metric_kinds import Resource, words_in
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets closer than this count as simultaneous: scrapes, smoothing and propagation take as long."""
@@ -44,11 +44,18 @@ def fault_shown(deviation: Deviation, kind: ServiceKind, found: tuple[Deviation,
     By the utilisation law (Denning & Buzen 1978, U = X S) a machine that is busier without more requests has become
     slower. For a data store without releases, the machine under it is the cause.
     """
-    fault = FAULT_OF_RESOURCE.get(deviation.meaning.resource, "unknown")
+    fault = fault_of(deviation)
     keeps_data = kind in ("database", "cache", "queue", "storage")
     if deviation.meaning.resource == "cpu" and keeps_data and traffic_factor(deviation.series.service, found) < GROWN:
         return "node_failure"
     return fault
+
+
+def fault_of(deviation: Deviation) -> FaultKind:
+    """The kind of fault that running out of this resource is. File handles fill up like a pool, but are none."""
+    if deviation.meaning.resource == "pool" and {"fds", "handles"} & set(words_in(deviation.series.metric)):
+        return "resource_leak"
+    return FAULT_OF_RESOURCE.get(deviation.meaning.resource, "unknown")
 
 
 def waits_for_callee(deviation: Deviation, found: tuple[Deviation, ...], callees: tuple[ServiceName, ...]) -> float:

@@ -153,3 +153,25 @@ def test_learned_weights_cannot_confirm_a_cause():
     doubtful, sure = {"no_cause": 6.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
     assert conclude(gathered, sure).diagnosis.verdict == "confirmed"
     assert conclude(gathered, doubtful, learned=sure).diagnosis.verdict != "confirmed"
+
+
+@pytest.mark.parametrize(
+    ("service", "metric", "before", "after", "kind"),
+    [
+        ("orders", "open_fds_utilization", 5, 95, "resource_leak"),
+        ("orders-db", "cache_hit_percent", 99, 60, "slow_queries"),
+    ],
+)
+def test_a_fault_gets_its_own_kind_and_not_that_of_a_similar_one(service, metric, before, after, kind):
+    own = series(service, metric, "percent", step(before, after, BROKE - 2, N, 5))
+    found = diagnosis_of(observe([*calm("orders"), slow("orders"), own]), alert("HighLatency", "orders"))
+    assert first(found) == (service, kind)
+
+
+def test_a_secret_in_a_label_is_hidden_in_what_else_changed():
+    leaky = series("orders", 'pool_waiting{dsn="postgres://app:hunter22@db/shop"}', "", step(1, 70, BROKE, N, 4))
+    found = diagnosis_of(
+        observe([*calm("orders"), slow("orders")]), alert("HighLatency", "orders"), discovered=(leaky,)
+    )
+    assert found.also_changed
+    assert "hunter22" not in found.model_dump_json()
