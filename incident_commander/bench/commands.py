@@ -117,7 +117,7 @@ def causes(
         bool, typer.Option("--shipped", help="Use the shipped weights instead of weights fitted without each set.")
     ] = False,
     fit: Annotated[bool, typer.Option("--fit", help="Fit the weights on all sets, and write evidence.toml.")] = False,
-    ablate: Annotated[bool, typer.Option("--ablate", help="Show what changes without each rule.")] = False,
+    ablate: Annotated[bool, typer.Option("--ablate", help="Show the effect of turning off each rule.")] = False,
     misses: Annotated[bool, typer.Option("--misses", help="List the cases that were not solved.")] = False,
     as_json: Json = False,
 ) -> None:
@@ -180,7 +180,7 @@ def learning(
 ) -> None:
     """Compare the same incidents with and without memory: are diagnoses more often right, and faster?
 
-    With --data, compare real incidents with and without locally learned weights, over one split for each seed.
+    With --data, compare diagnoses with and without learned weights. Each seed draws different incidents to learn from.
     """
     from .causes.sets import find_sets
     from .learning import ArmResult, learning_table, meet_incidents, score

@@ -31,7 +31,7 @@ _FAILED = "Nothing was exported"
 
 @app.callback()
 def _incident() -> None:
-    """Commands on one incident."""
+    """Work with a single incident."""
 
 
 @app.command()
@@ -39,7 +39,7 @@ def export(
     incident: Annotated[str, typer.Argument(help="The incident's id.")],
     folder: Annotated[Path | None, typer.Argument(help="A new or empty folder. [default: the incident's id]")] = None,
     first: Annotated[bool, typer.Option("--first", help="Export what the first diagnosis saw, not the last.")] = False,
-    at: Annotated[str, typer.Option(help="Export this moment instead, such as 2026-01-31T12:00:00Z.")] = "",
+    at: Annotated[str, typer.Option(help="Export it as of this time, such as 2026-01-31T12:00:00Z.")] = "",
     service: Annotated[str, typer.Option(help="The service that was at fault, for ground_truth.json.")] = "",
     kind: Annotated[list[str] | None, typer.Option(help="The kind of fault. Repeat it if several are right.")] = None,
     compress: Annotated[bool, typer.Option("--compress", help="Compress the large files with gzip.")] = False,
@@ -90,7 +90,7 @@ def _moment(first: bool, at: str) -> Moment:
         return "first" if first else "last"
     if first:
         _refuse("Give either --first or --at, not both.")
-    return moment(at) or _refuse(f"{at!r} is not a time. Give one such as 2026-01-31T12:00:00Z.")
+    return moment(at) or _refuse(f"{at!r} is not a time. Use a format such as 2026-01-31T12:00:00Z.")
 
 
 def _kinds(given: list[str]) -> tuple[FaultKind, ...]:

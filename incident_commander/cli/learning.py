@@ -25,7 +25,7 @@ Incident = Annotated[str, typer.Argument(help="The incident's id.")]
 
 @app.command("list")
 def list_(as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False) -> None:
-    """Show each changed weight with its shipped value, its local value and the incidents that taught it."""
+    """Show each changed weight with its shipped value, its local value and the incidents it was learned from."""
     learned = _with_learning(lambda learning: learning.learned())
     if as_json:
         typer.echo(learned.model_dump_json())
@@ -37,7 +37,7 @@ def list_(as_json: Annotated[bool, typer.Option("--json", help="Print one JSON o
         if weight.taught_by:
             typer.echo(f"  Learned from {', '.join(weight.taught_by)}")
     if view.labels:
-        typer.echo("\nLabels, the newest first:")
+        typer.echo("\nLabels, newest first:")
     for label in view.labels:
         typer.echo(f"  {printable(f'{label.incident} ({label.title}): {label.said}')}")
 
@@ -75,7 +75,7 @@ def withdraw(incident: Incident, reason: Reason = "", by: By = "") -> None:
 
 @app.command()
 def reset(reason: Reason = "", by: By = "") -> None:
-    """Return to the shipped weights. Only later labels change them again."""
+    """Return to the shipped weights. Existing labels no longer affect them, but new labels do."""
     who, because = person(by), why(reason)
     _with_learning(lambda learning: learning.reset(who, because))
     typer.echo("The shipped weights are in use again.")

@@ -112,8 +112,8 @@ def _why_nothing(environment: Environment, observations: Observations) -> str:
         return "No source of metrics, logs or traces is connected. Run the command with the settings of the server."
     window = observations.window
     failed = "".join(f" Reason: {gap.reason}; {gap.remedy}." for gap in observations.gaps if gap.signal == "metrics")
-    return f"The sources gave no metrics, logs or traces from {_utc(window.start)} to {_utc(window.end)}." + (
-        failed or " They no longer hold that time, or never did. Export incidents before their data is deleted."
+    return f"The sources returned no metrics, logs or traces from {_utc(window.start)} to {_utc(window.end)}." + (
+        failed or " The data was deleted or never collected. Export incidents before their data is deleted."
     )
 
 

@@ -108,7 +108,7 @@ def test_options_choose_the_moment_and_the_cause(incident: Ended, tmp_path: Path
 @pytest.mark.parametrize(
     ("arguments", "settings", "told"),
     [
-        (("--first",), {"IC_PROMETHEUS_MATCH": 'world="gone"'}, "They no longer hold that time"),
+        (("--first",), {"IC_PROMETHEUS_MATCH": 'world="gone"'}, "The data was deleted or never collected"),
         (("--first",), {"IC_PROMETHEUS_URL": ""}, "No source of metrics, logs or traces is connected"),
         (("--at", "2020-01-01T00:00"), {}, "No alert of this incident was firing at 2020-01-01 00:00:00 UTC"),
         (("--at", "2199-01-01T00:00"), {}, "is in the future"),

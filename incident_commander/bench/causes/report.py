@@ -18,11 +18,13 @@ _WEIGHTS: dict[WeightsUsed, str] = {
     "Expect lower scores on other systems.",
 }
 _ACCURACY = """\
-Top-1, top-3 and the two baselines (top-1 / top-3) count the cases with a fault. Kind needs the right service too.
-Left alone counts the cases without a fault in which no cause was called likely or confirmed."""
+Top-1, top-3 and the two baselines (top-1 / top-3) count only the cases with a fault.
+Kind counts the cases in which both the service and the kind of fault are right.
+"Left alone" counts the cases without a fault in which no cause was called likely or confirmed."""
 _CONFIDENCE = """\
 Wrong means the wrong service, or a cause where nothing was wrong. The number in brackets counts further answers with
-the right service and a wrong kind. Service and cause show the mean stated probability / the share that was right."""
+the right service and a wrong kind. The service and cause columns show the mean stated probability, followed by the
+share of answers that were right."""
 _ABLATION = """\
 Each row shows what changes when the rule's weight is zero: the number of right answers, and the mean log loss.
 A useful rule has negative numbers for service and kind, and a positive number for log loss."""

@@ -33,8 +33,9 @@ def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequen
     for folder in data:
         if not (inside := sets_in(folder)):
             raise BadData(
-                f"{folder} holds no labelled incidents. Give a folder with <case>/{{data/,{TRUTH}}}, with these under "
-                f"cases/ or in {ARCHIVE}, a folder in PetShop's layout, or a folder of such folders."
+                f"{folder} holds no labelled incidents. Each case needs a folder with data/ and {TRUTH}. Put the cases "
+                f"directly in this folder, under cases/, or in {ARCHIVE}. You can also give a folder in PetShop's "
+                "layout, or a folder that contains several sets."
             )
         given |= inside
     names = {each.name for each in given.values()}
