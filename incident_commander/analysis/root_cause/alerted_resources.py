@@ -67,7 +67,7 @@ def growing_queue(reading: Reading) -> Iterator[Lead]:
     """A queue that fills is a fault of its consumers, unless it is fed more than usual."""
     for d in {d.series.service: d for d in reversed(reading.bad) if d.meaning.resource == "queue"}.values():
         for consumer in reading.consumers(d.series.service):
-            clues = [Clue("metrics", f"{sentence(d)} Its messages are for {consumer}.", STRONG * d.score, d.onset)]
+            clues = [Clue("metrics", f"{sentence(d)} {consumer} consumes this queue.", STRONG * d.score, d.onset)]
             idle = [s for s in reading.shifts if s.series.service == consumer and s.factor < 1 / _GREW]
             idle = [s for s in idle if s.series.unit == "per_second"]
             clues += [Clue("metrics", shift.sentence, SUPPORTING) for shift in idle[:1]]

@@ -48,7 +48,9 @@ def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     reading = context.reading
     placed = sorted(s for s in reading.alerting if s in reading.graph.callers or s in reading.graph.callees)
     if placed and reached_by(candidate, context).isdisjoint(reading.alerting):
-        what = f"No known dependency leads from {listed(placed[:4])}, where the alert fired, to {candidate.service}."
+        what = (
+            f"The alert is for {listed(placed[:4])}, and no known dependency leads from there to {candidate.service}."
+        )
         yield Clue("topology", what, graph_certainty(reading))
 
 

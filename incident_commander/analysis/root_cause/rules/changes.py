@@ -44,7 +44,7 @@ def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[C
     allocates = candidate.fault == "memory_leak" and candidate.own is not None and candidate.own.capacity is None
     is_effect = candidate.fault == "overload" or (allocates and min(failed) <= candidate.onset + SIMULTANEOUS_SECONDS)
     if is_effect and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
-        what = f"Requests to {service} did not grow, and they have failed since it was changed."
+        what = f"Errors in {service} began right after it was changed, and its traffic did not grow."
         yield Clue("changes", f"{what} Failing requests use CPU and memory.")
 
 

@@ -17,7 +17,7 @@ _FAINT = 0.4
 @rule
 def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if candidate.is_older:
-        yield Clue("metrics", "This anomaly began minutes earlier, while the alerting service was still healthy.")
+        yield Clue("metrics", "This anomaly began minutes before the alerting service was affected.")
 
 
 @rule
