@@ -317,7 +317,8 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
             f"Check whether the change {suspect.change} broke {suspect.service}. It was made shortly before the "
             "problem, but there are no metrics to confirm a link."
         )
-    if gaps and (suspect is None or all(evidence.signal == "alerts" for evidence in suspect.evidence)):
+    is_bare = suspect is None or (suspect.fault == "unknown" and all(e.signal == "alerts" for e in suspect.evidence))
+    if gaps and is_bare:
         return CHECK_THE_ALERT
     if not ranking.hypotheses:
         return "Check which signal triggered the alert. All available telemetry looks normal now."
@@ -342,7 +343,10 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...]) ->
             f"Check that {lead.service} recovers once {lead.change[:12]} is rolled back, and find out which test "
             "would have caught the problem."
         )
-    return fault_text(lead.fault).next_step.replace("SERVICE", lead.service)
+    step = fault_text(lead.fault).next_step.replace("SERVICE", lead.service)
+    # A database's own report of its locks names the session to end.
+    sessions = [e.what for e in lead.evidence if lead.fault == "lock_contention" and e.rule == "stated_fault"]
+    return " ".join((step, *sessions[:1]))
 
 
 def _named(hypothesis: Hypothesis) -> str:

@@ -42,3 +42,7 @@ def test_a_recording_and_a_live_incident_get_the_same_answer():
     seen, alerting, impact = diagnosis_input(read_case(RECORDED / "realshop/deploy/data"))
     live = replace(seen, provenance=Provenance(kind="live", source="local"))
     assert diagnose(seen, alerting, impact).rows == diagnose(live, alerting, impact).rows
+
+
+def test_a_certificate_that_only_its_alert_shows_gets_the_next_step_of_its_kind():
+    assert "certificate" in diagnose_folder(RECORDED / "othershop/certificate/data").findings.diagnosis.next_question

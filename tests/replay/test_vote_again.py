@@ -50,7 +50,7 @@ def test_a_vote_of_five_stands_without_any_one_voter_and_falls_without_metrics(f
     assert not any(by_title[f"without {voter}"].flips for voter in VOTERS)
     blind = by_title["without metrics"]
     assert blind.flips
-    assert (blind.ending, blind.action, blind.verdict) == ("no_quorum", None, "inconclusive")
+    assert (blind.ending, blind.action, blind.verdict) == ("no_quorum", None, "likely")
     assert [round.round for round in blind.rounds] == [1, 2]
     assert flips.flipping
     assert "without memory utilization of accounts" in by_title

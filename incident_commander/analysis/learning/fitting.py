@@ -16,7 +16,7 @@ from ..weights import Weights
 
 PULL = 0.02
 """The loss for moving one weight by its own size, in nats per example."""
-_MOST_FACTOR = 3.0
+_LEAST_FACTOR, _MOST_FACTOR = 0.25, 3.0
 _STEPS, _FIRST_STEP = 300, 0.05
 
 
@@ -58,13 +58,15 @@ def fit_weights(
 
     Args:
         rules: The rules whose weights may move; None: all.
-        bounds: The lowest and highest weight by rule; by default from 0 to three times its starting weight.
+        bounds: The lowest and highest weight by rule; by default a quarter and three times its start.
     """
     if not examples:
         return dict(start)
     names = list(start)
     first = np.array([start[name] for name in names])
-    limits = np.sort([(bounds or {}).get(name, (0.0, _MOST_FACTOR * start[name])) for name in names])
+    limits = np.sort(
+        [(bounds or {}).get(name, (_LEAST_FACTOR * start[name], _MOST_FACTOR * start[name])) for name in names]
+    )
     # Weights move in units of their own size, but small ones are not held tighter than a weight of 1.
     scale = np.maximum(np.abs(first), 1.0) * [rules is None or name in rules for name in names]
     rows = [row for example in examples for row in example.rows]

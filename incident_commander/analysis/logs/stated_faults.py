@@ -54,7 +54,9 @@ def _stated(reading: Reading) -> Iterator[Lead]:
         text = template.text if record.level in ("DEBUG", "INFO") else record.message
         reasons = "".join(f"{value} " for name, value in record.attributes if name == "reason")
         if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:
-            stated[record.service, "lock_contention"].append(record)
+            # The database reports waits that still last, with the time at which they began.
+            at = record.at.timestamp()
+            yield Lead(record.service, "lock_contention", at, (Clue("logs", text_of(record), at=at),), _CONCERN)
         elif (fault := _fault_in((reasons + text)[:_MOST_READ])) and fault not in _ELSEWHERE:
             stated[record.service, fault].append(record)
     firsts = {
@@ -65,8 +67,7 @@ def _stated(reading: Reading) -> Iterator[Lead]:
     explained = {service for service, fault in firsts if fault != "service_down"}
     for (service, fault), first in firsts.items():
         if (fault != "service_down" or service not in explained) and not is_machine(service, reading.observations):
-            is_finding = any(name == DATABASE_FINDING for name, _ in first.attributes)
-            what = text_of(first) if is_finding else f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
+            what = f"{service} logged {quoted(first.message, _MOST_QUOTED)}."
             # What has not been stated for a while may have cleared.
             last = max(record.at.timestamp() for record in stated[service, fault])
             fresh = STRONG + SUPPORTING * min(1.0, (last - recent) / LONGEST_WAIT_SECONDS) ** 2

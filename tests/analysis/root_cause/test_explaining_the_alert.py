@@ -150,7 +150,7 @@ def test_errors_that_are_two_samples_old_already_point_to_the_dependency():
 def test_learned_weights_cannot_confirm_a_cause():
     busy = series("orders", "cpu_utilization", "percent", step(20, 72, BROKE, N, 5))
     gathered = gather(observe([*calm("orders"), slow("orders"), busy]), {"orders": at(BROKE + 6)})
-    doubtful, sure = {"no_cause": 6.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
+    doubtful, sure = {"no_cause": 9.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
     assert conclude(gathered, sure).diagnosis.verdict == "confirmed"
     assert conclude(gathered, doubtful, learned=sure).diagnosis.verdict != "confirmed"
 

@@ -46,7 +46,7 @@ async def test_an_alert_on_a_caller_leads_to_the_locked_database_with_all_its_fi
     cloud.pages = 2
     seen = replace(await observed(cloud), topology=Topology(calls=(("checkout", "billing"),)))
     lead, said = suspect(seen, "checkout")
-    assert (lead.service, lead.fault, lead.onset, seen.gaps) == ("billing", "unknown", BEGAN, ())
+    assert (lead.service, lead.fault, lead.onset, seen.gaps) == ("billing", "lock_contention", BEGAN, ())
     for finding in (
         "billing has 41.0 active sessions (1.0 before): Lock:transactionid (40.0), CPU (1.0)",
         "top SQL of billing by active sessions: UPDATE invoices SET paid = $1 (40.0)",
@@ -62,7 +62,7 @@ async def test_words_in_sql_are_not_taken_for_an_error_message(front, monkeypatc
     sql = "SELECT quota, timeout FROM x509 certificate WHERE certificate.expired AND oomkilled"
     monkeypatch.setitem(LOADS, "db.sql_tokenized", [({"statement": sql}, 0, 40)])
     found = diagnose(await observed(locked_database(front, NOON)), {"billing": BEGAN}).diagnosis
-    assert [each.fault for each in found.hypotheses] == ["unknown"]
+    assert [each.fault for each in found.hypotheses] == ["lock_contention", "unknown"]
 
 
 async def test_usual_lock_waits_do_not_make_a_database_a_suspect(front):

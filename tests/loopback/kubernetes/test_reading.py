@@ -13,7 +13,7 @@ from joserfc import jwt
 from joserfc.jwk import ECKey
 from typer.testing import CliRunner
 
-from incident_commander.analysis.logs.stated_faults import stated_leads
+from incident_commander.analysis.root_cause.leads import leads_in
 from incident_commander.cli import command_line
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import LAST_WORDS, Observations, Window
@@ -154,7 +154,7 @@ async def test_a_crash_loop_from_before_the_window_is_no_lead(team: Team) -> Non
     async def leads() -> list[str]:
         seen = Observations(hour(), datetime.now(UTC), logs=await source.logs(hour()))
         assert any("OOMKilled" in each.message for each in seen.logs)
-        return [each.fault for each in stated_leads(seen)]
+        return [each.fault for each in leads_in(seen).leads]
 
     async with reading(team.cluster()) as source:
         assert await leads() == ["memory_leak"]

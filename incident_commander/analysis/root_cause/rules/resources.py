@@ -86,6 +86,14 @@ def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 
 
 @rule
+def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if candidate.fault in ("connection_pool_exhaustion", "overload"):
+        for slowed in (c for c in context.seen if (c.service, c.fault) == (candidate.service, "node_failure")):
+            if slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2:
+                yield Clue("metrics", f"{slowed.service} became slower, so requests are piling up.", slowed.strength)
+
+
+@rule
 def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     own = context.leads.at(candidate.service, candidate.fault)
     others = [lead for lead in context.leads.leads if lead.service == candidate.service and lead.fault not in _VAGUE]
