@@ -134,8 +134,11 @@ def _result(events: Sequence[Event]) -> dict[str, object]:
     result: dict[str, object] = {}
     for event in events:
         match event.kind, event.payload:
-            case "diagnosis.made", {"verdict": "inconclusive", "location": {"verdict": "likely" | "confirmed"} as at}:
-                result["cause"] = at.get("service")
+            case "diagnosis.made", {
+                "verdict": "inconclusive",
+                "location": {"verdict": "likely" | "confirmed", "service": at},
+            }:
+                result["cause"] = at
             case "diagnosis.made", {"verdict": "inconclusive"}:
                 result["cause"] = None
             case "diagnosis.made", {"verdict": verdict, "hypotheses": [{"service": service, "fault": fault}, *_]}:

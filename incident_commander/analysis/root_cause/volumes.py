@@ -57,7 +57,7 @@ def filling_volume(reading: Reading) -> Iterator[Lead]:
 @shared_lead_rule
 def slow_volume(reading: Reading) -> Iterator[Lead | Passing]:
     """A volume that became slow without being full; planned work on it ends by itself."""
-    full = {lead.service for lead in filling_volume(reading) if lead.support > 0}
+    full = {lead.service for lead in filling_volume(reading) if isinstance(lead, Lead) and lead.support > 0}
     full |= {
         d.series.service
         for d in reading.harmful

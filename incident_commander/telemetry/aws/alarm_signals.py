@@ -55,7 +55,7 @@ class AlarmSignals:
         found = (
             alarms.get((each.labels.get("account", ""), each.labels.get("region", ""), each.name)) for each in alerts
         )
-        return tuple(alarm and signal_of(alert, alarm) for alert, alarm in zip(alerts, found, strict=True))
+        return tuple(signal_of(alert, alarm) if alarm else None for alert, alarm in zip(alerts, found, strict=True))
 
 
 def _statistics(alarm: Alarm, wanted: Sequence[WantedStatistic]) -> list[WantedStatistic]:
