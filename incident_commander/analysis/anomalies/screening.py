@@ -132,8 +132,15 @@ def compare(
     least = np.maximum(_SHARE_OF_RANGE * (highest - lowest), floors)
     divisor = np.where(varies, least, np.inf)
     distance = (smooth - baseline[:, None]) / np.maximum(spread[:, None], divisor)
-    for row in np.flatnonzero((seconds >= _LONG_SECONDS) & (lengths >= _LONG_POINTS)).tolist():
-        for signal in (_sustained(smooth[row], baseline[row]), _off_time_of_day(timestamps[row], smooth[row])):
+    long = (seconds >= _LONG_SECONDS) & (lengths >= _LONG_POINTS)
+    if long.any():
+        long &= (seconds >= _DAYS_BEFORE.min()) | _may_be_sustained((smooth - baseline[:, None]) / divisor)
+    for row in np.flatnonzero(long).tolist():
+        # The time of day can be compared only if the reference is longer than a day.
+        signals = [_sustained(smooth[row], baseline[row])]
+        if seconds[row] >= _DAYS_BEFORE.min():
+            signals.append(_off_time_of_day(timestamps[row], smooth[row]))
+        for signal in signals:
             reference = signal[: lengths[row]][~np.isnan(signal[: lengths[row]])]
             if reference.size >= _LONG_POINTS:
                 usual, deviation = _baseline_and_spread(reference[None], np.array([_RECURRING_POINTS]))
@@ -142,6 +149,13 @@ def compare(
     distance = np.clip(distance, -FARTHEST, FARTHEST)
     beyond = np.maximum((distance >= THRESHOLD).sum(axis=1), (distance <= -THRESHOLD).sum(axis=1))
     return Courses(smooth, baseline, np.maximum(spread, least[:, -1]), distance, beyond >= 2)
+
+
+def _may_be_sustained(distance: FloatArray) -> BoolArray:
+    """Whether most of any latest points are nearly abnormal. This is far cheaper than the running median itself."""
+    counts = np.cumsum(np.sign(distance) * (np.abs(distance) >= THRESHOLD - 1.0), axis=1)
+    latest = counts[:, _SUSTAINED_POINTS:] - counts[:, :-_SUSTAINED_POINTS]
+    return np.asarray(np.abs(latest).max(axis=1) > _SUSTAINED_POINTS // 2)
 
 
 def _sustained(level: FloatArray, baseline: float) -> FloatArray:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Sequence
 
 from ...domain.base import ServiceName
 from ...domain.findings import Evidence, Hypothesis
+from ...domain.provenance import Provenance
 from ...domain.telemetry import DATABASE_FINDING, LogRecord, Observations
 from ...domain.texts.wording import full_stop
 
@@ -27,7 +28,9 @@ def with_database_findings(
                 when=each.at,
                 service=each.service,
                 weight=0.0,
-                provenance=observations.provenance_of("logs", each.service),
+                provenance=Provenance(
+                    kind=observations.provenance.kind, source=each.source or observations.provenance.source
+                ),
             )
             for each in findings
             if each.service in own or (each.service in called and each.level == "WARN")

@@ -2,13 +2,16 @@
 
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
 
-from ...analysis.anomalies.deviations import deviation_of_each
+from ...analysis.anomalies.deviations import deviation_of_each, deviations_in
 from ...domain.telemetry import MetricSeries, Observations, Window
 from .folder import CaseFolder
 
 _LATER = timedelta(minutes=5)
 """What had only just begun when the alert fired is clearly visible by then."""
+_COMPARED = timedelta(minutes=60)
+"""How much of the time before the alert is used to choose the moment: as much as a live incident reads."""
 _AS_CLEAR = 0.7
 """A later moment is preferred if its anomalies add up to this share of those of the clearest moment."""
 
@@ -31,16 +34,22 @@ def clearest(seen: Observations, fired_at: datetime) -> Observations:
     moments = sorted({min(end, max(earliest, each)) for each in (fired_at + _LATER, fired_at)} - {end}, reverse=True)
     if not moments or not seen.metrics:
         return seen
-    cuts = [seen, *(_until(seen, moment) for moment in moments)]
-    clearness = [sum(d.score for d in deviation_of_each(cut.metrics) if d and d.harmful_now) for cut in cuts]
-    return next(cut for cut, clear in zip(cuts, clearness, strict=True) if clear >= _AS_CLEAR * max(clearness))
+    since = fired_at - _COMPARED
+    moved = [d.series for d in deviations_in(seen.metrics, end.timestamp(), seen.onset_hint.timestamp())]
+    cuts = (tuple(_cut(series, moment, since) for series in moved) for moment in (end, *moments))
+    clearness = [sum(d.score for d in deviation_of_each(cut) if d and d.harmful_now) for cut in cuts]
+    chosen = next(i for i, clear in enumerate(clearness) if clear >= _AS_CLEAR * max(clearness))
+    return _until(seen, moments[chosen - 1]) if chosen else seen
+
+
+def _cut(series: MetricSeries, until: datetime, since: datetime | None = None) -> MetricSeries:
+    first = int(series.timestamps.searchsorted(since.timestamp())) if since else 0
+    kept = slice(first, int(series.timestamps.searchsorted(until.timestamp(), side="right")))
+    return replace(series, timestamps=series.timestamps[kept], values=series.values[kept])
 
 
 def _until(seen: Observations, moment: datetime) -> Observations:
-    def cut(series: MetricSeries) -> MetricSeries:
-        kept = slice(int(series.timestamps.searchsorted(moment.timestamp(), side="right")))
-        return replace(series, timestamps=series.timestamps[kept], values=series.values[kept])
-
+    cut = partial(_cut, until=moment)
     return replace(
         seen,
         window=Window(start=seen.window.start, end=moment + timedelta(seconds=1)),
