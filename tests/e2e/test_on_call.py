@@ -124,8 +124,9 @@ def test_selected_incidents_stay_selected_and_are_silenced_and_closed_together(s
     page.keyboard.press("x")
     fire()
     expect(waiting).to_have_count(4)
-    ticks = waiting.get_by_role("checkbox").evaluate_all("all => all.map((each) => each.ariaChecked)")
-    assert ticks == ["false", "true", "true", "false"]
+    # Rows keep their places for a moment after a key was pressed, so wait for the final order.
+    for place, ticked in enumerate((False, True, True, False)):
+        expect(waiting.nth(place).get_by_role("checkbox")).to_be_checked(checked=ticked)
     assert axe(page) == []
 
     # A confirmation does not expire in a hidden tab, so its Undo stays however long the next steps take.
