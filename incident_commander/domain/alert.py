@@ -3,7 +3,7 @@
 import re
 from typing import Annotated, Literal
 
-from pydantic import StringConstraints
+from pydantic import Field, StringConstraints
 
 from .base import Fingerprint, RunId, ServiceName, UtcDatetime, Value
 
@@ -37,6 +37,8 @@ class Alert(Value):
         ends_at: When it was resolved or, while firing, when it expires unless it is sent again. None: open-ended.
         received_at: When it was received (wall clock).
         said_at: When the source reported this state, for sources that may deliver late, twice or out of order.
+        resolves: Whether its sender will report its end; None if the sender does not say.
+        expires_after_seconds: How long it fires after it was last received, for a sender that never resolves it.
     """
 
     fingerprint: Fingerprint
@@ -54,6 +56,8 @@ class Alert(Value):
     said_at: UtcDatetime | None = None
     namespace: str | None = None
     environment: str | None = None
+    resolves: bool | None = Field(default=None, exclude_if=lambda stated: stated is None)
+    expires_after_seconds: int | None = Field(default=None, exclude_if=lambda seconds: seconds is None)
 
     @property
     def practice_run(self) -> RunId | None:

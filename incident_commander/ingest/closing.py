@@ -12,7 +12,7 @@ from .senders import sender_of
 
 _ENDPOINTS_THAT_RESOLVE = frozenset({"alertmanager", "prometheus", "sns", "eventbridge"})
 _TOOLS_THAT_RESOLVE = frozenset({"azure", "opsgenie", "better stack", "pingdom", "uptime-kuma"})
-"""Senders at the generic endpoint whose own format reports the end of an alert."""
+"""The sources of alerts that will be resolved, but that earlier versions stored without `resolves`."""
 _RESOLUTIONS_READ = 500
 
 
@@ -26,7 +26,7 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
     firing = await unit.alerts.firing_of(incident_id)
     doubtful = [stored for stored in firing if every or not _will_be_resolved(stored)]
     resolving = set() if every else await _resolving_senders(unit, {stored.alert.source for stored in doubtful})
-    ending = [stored for stored in doubtful if _sender(stored.alert) not in resolving]
+    ending = [stored for stored in doubtful if _is_stated(stored.alert) or _sender(stored.alert) not in resolving]
     reason = (
         f"{by} closed the incident and marked its alerts as resolved."
         if every
@@ -51,11 +51,15 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
 
 
 def _will_be_resolved(stored: StoredAlert) -> bool:
-    return (
-        stored.alert.ends_at is not None
-        or stored.alert.annotations.get("source") in _TOOLS_THAT_RESOLVE
-        or any(report.source in _ENDPOINTS_THAT_RESOLVE for report in stored.doors)
-    )
+    alert = stored.alert
+    if alert.ends_at is not None or any(report.source in _ENDPOINTS_THAT_RESOLVE for report in stored.doors):
+        return True
+    return bool(alert.resolves) if _is_stated(alert) else alert.annotations.get("source") in _TOOLS_THAT_RESOLVE
+
+
+def _is_stated(alert: Alert) -> bool:
+    """Whether the alert itself says how it ends."""
+    return alert.resolves is not None or alert.expires_after_seconds is not None
 
 
 async def _resolving_senders(unit: Unit, sources: set[str]) -> set[str]:

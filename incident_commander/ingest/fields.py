@@ -34,6 +34,10 @@ _PRINTED_TIME = re.compile(
 _EPOCH = re.compile(r"\d{9,20}(?:\.\d+)?")
 _EPOCH_UNITS = ((1e11, 1), (1e14, 1e3), (1e17, 1e6), (1e20, 1e9))
 """The upper limit of an epoch time in seconds, milliseconds, microseconds and nanoseconds; units per second."""
+_DURATION_UNITS = {"w": 604_800, "d": 86_400, "h": 3600, "m": 60, "s": 1}
+_DURATION_PART = re.compile(
+    r"(\d{1,12}(?:\.\d{1,9})?) ?(w(?:eeks?)?|d(?:ays?)?|h(?:ours?|rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?|$) ?"
+)
 
 
 def read_object(value: JsonValue, field: str) -> dict[str, JsonValue]:
@@ -182,6 +186,30 @@ def read_ends_at(value: JsonValue, field: str, received_at: datetime, notes: lis
         notes.append(f"{field} is more than {MAX_EXPIRY.days} days ahead, so the alert expires after that time")
         return received_at + MAX_EXPIRY
     return ends_at
+
+
+def read_seconds(value: JsonValue, field: str, notes: list[str]) -> int | None:
+    """Read a duration such as `4h` or `1h30m`, or a number of seconds; None if it is missing or invalid."""
+    text = as_text(value).strip().lower()
+    if not text:
+        return None
+    parts = _DURATION_PART.findall(text) if len(text) < 100 and not _DURATION_PART.sub("", text) else []
+    seconds = round(sum(float(number) * _DURATION_UNITS[unit[:1] or "s"] for number, unit in parts))
+    if seconds < 1:
+        remedy = "send a duration such as '4h' or '90m', or a number of seconds above 0"
+        notes.append(f"{field} is {shown(value)}, so it counts as not set; {remedy}")
+        return None
+    if seconds > MAX_EXPIRY.total_seconds():
+        notes.append(f"{field} is more than {MAX_EXPIRY.days} days, so the alert expires after that time")
+    return min(seconds, int(MAX_EXPIRY.total_seconds()))
+
+
+def read_flag(value: JsonValue, field: str, notes: list[str]) -> bool | None:
+    """Read true or false, also as text; None if it is missing or invalid."""
+    text = as_text(value).strip().lower()
+    if text not in ("true", "false", ""):
+        notes.append(f"{field} is {shown(value)}, so it counts as not set; send true or false")
+    return {"true": True, "false": False}.get(text)
 
 
 def is_unset(value: JsonValue) -> bool:

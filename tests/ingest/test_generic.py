@@ -241,6 +241,29 @@ def test_an_odd_field_loses_no_alert(changes: JsonObject) -> None:
     assert (alert.status, alert.starts_at) == ("firing", NOW)
 
 
+@pytest.mark.parametrize(
+    ("sent", "seconds"),
+    [("4h", 14_400), ("1h30m", 5400), (" 2 Days", 172_800), ("1.5 h", 5400), (90, 90), ("90", 90), ("", None)],
+)  # fmt: skip
+def test_an_alert_says_how_long_it_lasts(sent: JsonValue, seconds: int | None) -> None:
+    parsed = parse_generic({**ALERT, "expires_after": sent}, NOW)
+    assert (only(parsed).expires_after_seconds, only(parsed).ends_at, parsed.notes) == (seconds, None, ())
+
+
+@pytest.mark.parametrize("sent", ["soon", 0, -5, "-4h", "3 months", "500ms", True, [4], float("inf"), "9" * 5000])
+def test_a_wrong_duration_is_noted_and_ends_no_alert(sent: JsonValue) -> None:
+    parsed = parse_generic({**ALERT, "expires_after": sent}, NOW)
+    assert only(parsed).expires_after_seconds is None
+    assert "send a duration such as '4h'" in parsed.notes[0]
+
+
+def test_an_alert_says_whether_it_will_be_resolved() -> None:
+    sent: list[JsonValue] = [True, "True", False, None, "perhaps"]
+    alerts = [only(parse_generic({**ALERT, "resolves": each}, NOW)) for each in sent]
+    assert [alert.resolves for alert in alerts] == [True, True, False, None, None]
+    assert not {"resolves", "expires_after_seconds"} & alerts[-1].model_dump().keys()
+
+
 def test_an_alert_with_an_id_needs_no_name() -> None:
     assert only(parse_generic({"id": "7", "summary": "97 % used"}, NOW)).name == "97 % used"
     assert only(parse_generic({"id": "7"}, NOW)).name == "7"

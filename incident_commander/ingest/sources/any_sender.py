@@ -27,6 +27,11 @@ _ALERT: JsonValue = {
         "starts_at": {**_TIME, "description": "Default: now."},
         "ends_at": {**_TIME, "description": "When it was resolved, or expires unless it is sent again."},
         "url": {**_TEXT, "description": "A link to more details."},
+        "expires_after": {
+            "type": ["string", "number", "null"],
+            "description": "For an alert that is never resolved: how long it fires, such as `4h`, or in seconds.",
+        },
+        "resolves": {"type": ["boolean", "null"], "description": "Whether the sender will resolve the alert."},
     },
     "example": {
         "id": "disk-7",

@@ -15,7 +15,9 @@ from ..fields import (
     label_texts,
     read_annotations,
     read_ends_at,
+    read_flag,
     read_object,
+    read_seconds,
     read_url,
     shorten,
     starts_or_received,
@@ -32,7 +34,7 @@ from .known_webhooks import in_our_form
 
 GENERIC_FIELDS = (
     "id", "source", "name", "service", "severity", "status", "labels", "annotations", "summary", "starts_at", "ends_at",
-    "url",
+    "url", "expires_after", "resolves",
 )  # fmt: skip
 """The fields of an alert. Any other field is stored as an annotation."""
 
@@ -127,6 +129,8 @@ def _read(
         source="generic",
         generator_url=read_url(fields.get("url"), f"{path}url", notes),
         received_at=received_at,
+        resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
+        expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )
 
 
