@@ -1,11 +1,11 @@
 """Loads rights.toml, which says what each route and event handler needs."""
 
-import tomllib
 from functools import cache
 from pathlib import Path
 from typing import Literal
 
 from ..domain.base import Value
+from ..domain.files.toml import read_toml
 from .rights import Right
 
 
@@ -23,7 +23,7 @@ class Rule(Value):
 def rules() -> dict[str, Rule]:
     """The rule of each route and handler. What has none is refused to everybody."""
     found: dict[str, Rule] = {}
-    for rule in map(Rule.model_validate, tomllib.loads(Path(__file__).with_name("rights.toml").read_text())["rule"]):
+    for rule in map(Rule.model_validate, read_toml(Path(__file__).with_name("rights.toml"))["rule"]):
         for name in (*rule.routes, *rule.handlers):
             if found.setdefault(name, rule) is not rule:
                 raise ValueError(f"rights.toml has two rules for {name}")

@@ -1,14 +1,14 @@
 """The catalogue of actions and their bounds, read from a file, and the functions that create an action or its undo."""
 
 import math
-import tomllib
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, StringConstraints, ValidationError, model_validator
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import TomlFile, explained
 from ..domain.findings import FaultKind, Remediation
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import ServiceKind
@@ -274,20 +274,23 @@ def load_catalogue(path: Path = ACTIONS_FILE) -> Catalogue:
     Raises:
         CatalogueError: the file is not TOML, or a value in it is wrong; the message names the file and the key.
     """
+    return _shipped() if path == ACTIONS_FILE else _read(path)
+
+
+@cache
+def _shipped() -> Catalogue:
+    """Every vote and every view of a decision asks for the catalogue."""
+    return _read(ACTIONS_FILE)
+
+
+def _read(path: Path) -> Catalogue:
+    file = TomlFile.read(path, CatalogueError)
+    content = {"actions": file.content}
     try:
-        return _parsed(path.read_text("utf-8"))
-    except tomllib.TOMLDecodeError as error:
-        raise CatalogueError(f"{path}: {error}; correct the file") from error
+        return Catalogue.model_validate(content)
     except ValidationError as error:
-        first = error.errors()[0]
-        where = ".".join(str(part) for part in first["loc"][1:])
-        raise CatalogueError(f"{path}: {where}: {first['msg']}; correct the file") from error
-
-
-@lru_cache(maxsize=1)
-def _parsed(text: str) -> Catalogue:
-    """The catalogue with this text. Every vote and every view of a decision asks for it."""
-    return Catalogue.model_validate({"actions": tomllib.loads(text)})
+        location, problem = explained(error, Catalogue, content)
+        raise file.mistake(location[1:], problem) from None
 
 
 def _fault(spec: NumberArgument | ChoiceArgument | TextArgument, value: Argument) -> str:

@@ -4,14 +4,14 @@
 set by hand.
 """
 
-import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Literal, Self, get_args
 
-from pydantic import Field, ValidationError, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from ..domain.plan import TRUST_LEVELS, ActionName, TrustLevel
 from .catalogue import Catalogue
 from .rules import Decision
@@ -134,14 +134,7 @@ def load_trust(path: Path, catalogue: Catalogue) -> TrustRules:
     Raises:
         TrustError: it is not TOML, a value in it is wrong, or the level of an irreversible class is too high.
     """
-    try:
-        rules = TrustRules.model_validate(tomllib.loads(path.read_text("utf-8")))
-    except tomllib.TOMLDecodeError as error:
-        raise TrustError(f"{path}: {error}; correct the file") from error
-    except ValidationError as error:
-        first = error.errors()[0]
-        where = ".".join(str(part) for part in first["loc"]) or "the file"
-        raise TrustError(f"{path}: {where}: {first['msg']}; correct the file") from error
+    rules = load_toml(path, TrustRules, TrustError)
     for action, level in rules.start.items():
         highest = highest_level(action, catalogue)
         if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):

@@ -4,7 +4,6 @@ The words that identify each kind are in `symptoms.toml`.
 """
 
 import re
-import tomllib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
@@ -13,6 +12,7 @@ from pathlib import Path
 from pydantic import Field, TypeAdapter
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import read_toml
 from ..domain.telemetry import LogSummary, Observations, Signal, Span
 from .anomalies.deviations import Deviation
 from .logs.patterns import Pattern
@@ -55,7 +55,7 @@ class Symptom:
 def kinds() -> dict[SymptomKind, _Kind]:
     """Load the kinds of symptoms, in the order in which a metric's name is matched against them."""
     path = Path(__file__).with_name("symptoms.toml")
-    return TypeAdapter(dict[SymptomKind, _Kind]).validate_python(tomllib.loads(path.read_text(encoding="utf-8")))
+    return TypeAdapter(dict[SymptomKind, _Kind]).validate_python(read_toml(path))
 
 
 def telling(kind: SymptomKind) -> float:

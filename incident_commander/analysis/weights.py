@@ -1,7 +1,6 @@
 """Loads `evidence.toml`, which holds the weight of every evidence rule and the phrases that the rules look for."""
 
 import re
-import tomllib
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
@@ -10,6 +9,7 @@ from typing import Self
 from pydantic import Field, model_validator
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml, parse_toml
 from ..domain.findings import FaultKind
 
 FILE = Path(__file__).with_name("evidence.toml")
@@ -63,7 +63,7 @@ def write_weights(weights: Weights) -> None:
     text = FILE.read_text(encoding="utf-8")
     for name, weight in weights.items():
         text = re.sub(rf"(?m)^({re.escape(name)} = .*? weight = )[-\d.]+", rf"\g<1>{round(weight, 2)}", text)
-    _File.model_validate(tomllib.loads(text))
+    _File.model_validate(parse_toml(text))
     FILE.write_text(text, encoding="utf-8")
     _loaded.cache_clear()
 
@@ -88,4 +88,4 @@ def _joined(table: str) -> dict[str, re.Pattern[str]]:
 
 @cache
 def _loaded() -> _File:
-    return _File.model_validate(tomllib.loads(FILE.read_text(encoding="utf-8")))
+    return load_toml(FILE, _File)

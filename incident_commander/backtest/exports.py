@@ -10,8 +10,8 @@ from pydantic import JsonValue
 
 from ..domain.alert import Alert
 from ..domain.base import JsonObject
+from ..domain.files.text import decoded
 from ..domain.spreadsheet import BadSheet, Column, read_sheet
-from ..domain.texts.env_file import decoded
 from ..ingest import BadAlert, parse_alertmanager
 from ..ingest.fields import as_text, read_object, read_starts_at
 from .sheet import file_bytes

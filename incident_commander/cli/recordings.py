@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
@@ -11,6 +10,7 @@ import typer
 from pydantic import Field
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from ..domain.settings import read_settings
 from ..replay.differences import differences
 from ..replay.recording import Recording, UnreadableRecording, load_recording, write_recording
@@ -126,4 +126,4 @@ def chosen_recordings(file: Path = CHOICE_FILE) -> tuple[Chosen, ...]:
     Raises:
         pydantic.ValidationError: the file is invalid; the message says where.
     """
-    return _Choice.model_validate(tomllib.loads(file.read_text(encoding="utf-8"))).recording
+    return load_toml(file, _Choice).recording

@@ -1,15 +1,13 @@
 """Decides which voters are quarantined for what they sent, by rules in `quarantine.toml`."""
 
-import tomllib
 from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
 from typing import Literal
 
-from pydantic import ValidationError
-
 from ..domain.ballot import Quarantined, RejectionReason, Released, Tally, Voter
 from ..domain.base import IncidentId, Value
+from ..domain.files.toml import load_toml
 
 QUARANTINE_FILE = Path(__file__).with_name("quarantine.toml")
 
@@ -30,13 +28,7 @@ def load_rules(path: Path = QUARANTINE_FILE) -> QuarantineRules:
     Raises:
         QuarantineError: the file is not TOML, or contains an unknown reason or term; the message says which.
     """
-    try:
-        return QuarantineRules.model_validate(tomllib.loads(path.read_text("utf-8")))
-    except tomllib.TOMLDecodeError as error:
-        raise QuarantineError(f"{path}: {error}; fix the file") from error
-    except ValidationError as error:
-        first = error.errors()[0]
-        raise QuarantineError(f"{path}: {'.'.join(map(str, first['loc']))}: {first['msg']}; fix the file") from error
+    return load_toml(path, QuarantineRules, QuarantineError)
 
 
 def quarantines(outcome: Tally, rules: QuarantineRules, now: datetime) -> tuple[Quarantined, ...]:

@@ -1,15 +1,15 @@
 """Loads and validates the quorum rule, and computes with it."""
 
-import tomllib
 from collections.abc import Iterable
 from fractions import Fraction
 from pathlib import Path
 from typing import Self
 
-from pydantic import Field, ValidationError, model_validator
+from pydantic import Field, model_validator
 
 from ..domain.ballot import QuorumRule, Voter
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 
 QUORUM_FILE = Path(__file__).with_name("quorum.toml")
 
@@ -56,12 +56,5 @@ def rule(path: Path = QUORUM_FILE) -> QuorumRule:
     Raises:
         QuorumError: the file is not TOML, or its numbers are inconsistent; the message says which.
     """
-    try:
-        data = _QuorumData.model_validate(tomllib.loads(path.read_text("utf-8")))
-    except tomllib.TOMLDecodeError as error:
-        raise QuorumError(f"{path}: {error}; fix the file") from error
-    except ValidationError as error:
-        first = error.errors()[0]
-        where = ".".join(str(part) for part in first["loc"]) or "quorum"
-        raise QuorumError(f"{path}: {where}: {first['msg']}; fix the file") from error
+    data = load_toml(path, _QuorumData, QuorumError)
     return QuorumRule(n=data.n, f=data.f, required=required_ballots(data.n, data.f), weights=data.weights)

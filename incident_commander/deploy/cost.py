@@ -1,10 +1,10 @@
 """Estimates the monthly cost of a stage from prices.toml."""
 
-import tomllib
 from decimal import Decimal
 from pathlib import Path
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from .stages import Stage
 
 HOURS = 730
@@ -27,7 +27,7 @@ def estimate(stage: Stage) -> list[str]:
 
 
 def _cost(stage: Stage, tasks: int, acu: Decimal) -> dict[str, Decimal]:
-    prices = _Prices.model_validate(tomllib.loads(Path(__file__).with_name("prices.toml").read_text("utf-8")))
+    prices = load_toml(Path(__file__).with_name("prices.toml"), _Prices)
     price = {name: usd * HOURS for name, usd in prices.hourly.items()}
     parts = {
         "Fargate": tasks * (stage.cpus * price["cpu"] + stage.memory_gb * price["memory_gb"]),

@@ -2,7 +2,6 @@
 
 import json
 import re
-import tomllib
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Literal, Self
@@ -11,9 +10,9 @@ from pydantic import Field, JsonValue, ValidationError, model_validator
 from pydantic_settings import PydanticBaseSettingsSource
 
 from ..domain.base import Value
+from ..domain.files.toml import TomlFile, explained
 from ..domain.permission import Where
 from ..domain.settings import Settings
-from ..domain.texts.env_file import decoded
 from ..domain.texts.toml_text import line_of, nearest
 
 COST_TAG = "incident-commander-stage"
@@ -112,28 +111,21 @@ class Stage(Value):
 
 def load_stage(path: Path, name: str) -> Stage:
     """Read and validate one stage with its settings; raises StageError."""
-    try:
-        text = decoded(path.read_bytes()).removeprefix("\ufeff")
-        stages = {key: table for key, table in tomllib.loads(text).items() if isinstance(table, dict)}
-    except OSError as error:
-        raise StageError(f"{path} cannot be read: {error.strerror}; start from packaging/stages.toml") from error
-    except tomllib.TOMLDecodeError as error:
-        raise StageError(f"{path} is not TOML: {error}") from error
+    if not path.exists():
+        raise StageError(f"{path} cannot be read: there is no such file; start from packaging/stages.toml")
+    source = TomlFile.read(path, StageError)
+    stages = {key: table for key, table in source.content.items() if isinstance(table, dict)}
     if name not in stages:
         raise StageError(f"{path} has no stage {name!r}{nearest(name, list(stages)) if stages else ''}")
 
-    def mistake(problem: str, *keys: int | str) -> StageError:
-        line = line_of(text, (name, *keys, "")) or 1
-        return StageError(f"{path}:{line}: {'.'.join(map(str, (name, *keys)))}: {problem}")
+    def mistake(problem: str, *keys: int | str) -> Exception:
+        return source.mistake((name, *keys), problem, line_of(source.text, (name, *keys, "")))
 
     try:
         stage = Stage.model_validate(stages[name] | {"name": name})
     except ValidationError as error:
-        first = min(error.errors(), key=lambda each: each["type"] != "extra_forbidden")
-        problem = first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            problem = f"unknown key{nearest(str(first['loc'][0]), list(Stage.model_fields))}"
-        raise mistake(problem, *first["loc"]) from None  # the cause may quote a secret
+        keys, problem = explained(error, Stage, stages[name])
+        raise mistake(problem, *keys) from None  # the cause may quote a secret
     for table, variables in (("settings", stage.settings), ("secrets", stage.secrets)):
         for variable, value in variables.items():
             if problem := _refusal(table, variable, str(value)):

@@ -4,7 +4,6 @@ A heartbeat opens no incident while it arrives. If it stops, other alerts may be
 """
 
 import re
-import tomllib
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cache, lru_cache
@@ -14,6 +13,7 @@ from urllib.parse import unquote_plus
 
 from ..domain.alert import Alert
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from ..store import Heartbeat, Unit
 from .labels import fingerprint
 from .words.severity import severity_words
@@ -41,7 +41,7 @@ class HeartbeatReading(Value):
 @cache
 def heartbeat_reading() -> HeartbeatReading:
     """The rules from `heartbeats.toml`, validated."""
-    return HeartbeatReading.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    return load_toml(_FILE, HeartbeatReading)
 
 
 def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:

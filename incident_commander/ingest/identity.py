@@ -4,7 +4,6 @@ It never names the tool that reports the alert. `identity.toml` says which label
 """
 
 import re
-import tomllib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
@@ -13,6 +12,7 @@ from pathlib import Path
 from pydantic import Field
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import load_toml
 
 _FILE = Path(__file__).with_name("identity.toml")
 _BALANCER = re.compile(r"(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]{8,}")
@@ -111,7 +111,7 @@ class Identity:
 @cache
 def identity_reading() -> IdentityReading:
     """The rules from `identity.toml`, validated."""
-    return IdentityReading.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    return load_toml(_FILE, IdentityReading)
 
 
 def service(labels: Mapping[str, str]) -> ServiceName | None:

@@ -1,17 +1,15 @@
 """The clusters file: how each cluster is reached, what is read of it, and what may be changed in it."""
 
-import tomllib
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, StringConstraints, ValidationError, ValidationInfo, field_validator, model_validator
+from pydantic import Field, StringConstraints, ValidationInfo, field_validator, model_validator
 
 from ..aws import Account
 from ..domain.base import ServiceName, Value
 from ..domain.cluster import service_name
-from ..domain.texts.env_file import decoded
-from ..domain.texts.toml_text import line_of, nearest
+from ..domain.files.toml import TomlFile
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
 ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
@@ -80,17 +78,5 @@ def load_clusters(path: Path) -> dict[str, Cluster]:
     """
     if find_spec("kubernetes") is None:
         raise ClustersError("IC_KUBERNETES_FILE needs the Kubernetes client; install incident-commander[kubernetes]")
-    try:
-        text = "\n".join(decoded(path.read_bytes()).lstrip("\ufeff").splitlines())
-        return _File.model_validate(tomllib.loads(text), context=path.parent).clusters
-    except OSError as error:
-        raise ClustersError(f"the clusters file cannot be read: {error}; correct IC_KUBERNETES_FILE") from error
-    except tomllib.TOMLDecodeError as error:
-        raise ClustersError(f"the clusters file {path} is not TOML: {error}") from error
-    except ValidationError as error:
-        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
-        where, said = first["loc"], first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            table = _File if len(where) == 1 else Account if "account" in where else Cluster
-            said = f"unknown key{nearest(str(where[-1]), list(table.model_fields))}"
-        raise ClustersError(f"{path}:{line_of(text, where) or 1}: {'.'.join(map(str, where))}: {said}") from error
+    file = TomlFile.read(path, ClustersError, setting="IC_KUBERNETES_FILE")
+    return file.validated(_File, context=path.parent).clusters

@@ -1,7 +1,6 @@
 """The routing file, which defines who is notified of which incidents: people, channels, schedules and routes."""
 
 import json
-import tomllib
 from datetime import datetime, timedelta
 from fnmatch import fnmatchcase
 from functools import cached_property
@@ -12,10 +11,10 @@ from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from ..domain.alert import Severity
 from ..domain.base import Value
+from ..domain.files.toml import TomlFile, explained
 from ..domain.hours import HoursList
-from ..domain.texts.env_file import decoded
 from ..domain.texts.toml_text import line_of, nearest
-from .schedules.mistakes import check_people, layer_keys, layer_line
+from .schedules.mistakes import check_people, layer_line
 from .schedules.model import Schedule as Schedule
 
 
@@ -154,37 +153,17 @@ def load_routing(path: Path) -> RoutingFile:
     Raises:
         RoutingError: The file cannot be read, is not TOML, or has invalid content.
     """
+    file = TomlFile.read(path, RoutingError, setting="IC_NOTIFY_FILE")
     try:
-        text = decoded(path.read_bytes()).removeprefix("\N{BOM}")
-    except OSError as error:
-        raise RoutingError(f"{path} cannot be read: {error}; correct or unset IC_NOTIFY_FILE") from error
-    try:
-        return RoutingFile.model_validate(tomllib.loads(text))
-    except tomllib.TOMLDecodeError as error:
-        raise RoutingError(f"{path} is not TOML: {error}") from error
+        return RoutingFile.model_validate(file.content)
     except ValidationError as error:
-        # A misspelt key also causes an error for the missing one; the misspelt one is reported.
-        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
-        location = first["loc"]
-        said = first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            said = f"unknown key{nearest(str(location[-1]), _keys_beside(location))}"
-        line = layer_line(text, location) or line_of(text, location) or _line_with(text, said)
-        what = ".".join(str(part) for part in location)
-        # Pydantic's own text may contain the value, and channel URLs contain secrets.
-        raise RoutingError(f"{path}:{line}: {f'{what}: ' if what else ''}{said}") from None
+        location, said = explained(error, RoutingFile, file.content)
+        line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, said)
+        raise file.mistake(location, said, line) from None
 
 
 def _any_matches(patterns: tuple[str, ...] | None, names: tuple[str, ...]) -> bool:
     return patterns is None or any(fnmatchcase(name, pattern) for name in names for pattern in patterns)
-
-
-def _keys_beside(location: tuple[int | str, ...]) -> tuple[str, ...]:
-    tables: dict[str, type[Value]] = {"people": Person, "schedules": Schedule, "routes": Route}
-    table = tables.get(str(location[0])) if len(location) > 1 else None
-    if table is Person and "then" in location[2:-1]:
-        table = LaterContact
-    return layer_keys(location) or tuple((table or RoutingFile).model_fields)
 
 
 def _line_with(text: str, said: str) -> int:

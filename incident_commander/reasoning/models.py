@@ -1,15 +1,14 @@
 """Defines the language models, and which of them each task may use."""
 
-import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Literal, Self, get_args
 
-from pydantic import Field, ValidationError, model_validator
+from pydantic import Field, model_validator
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from ..domain.permission import Where
-from ..domain.texts.messages import first_mistake
 from ..domain.usage import AiService
 
 MODELS_FILE = Path(__file__).with_name("models.toml")
@@ -89,9 +88,4 @@ def load_models(path: Path = MODELS_FILE) -> Models:
     Raises:
         ModelsError: it is not valid.
     """
-    try:
-        return Models.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
-    except tomllib.TOMLDecodeError as error:
-        raise ModelsError(f"{path}: {error}") from error
-    except ValidationError as error:
-        raise ModelsError(f"{path}: {first_mistake(error)}") from error
+    return load_toml(path, Models, ModelsError)

@@ -1,6 +1,5 @@
 """Builds prompts: our own instructions, then all data from outside as marked blocks, shortened and masked."""
 
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -8,6 +7,7 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
+from ..domain.files.toml import read_toml
 from .masking import Masks
 from .models import ModelTask
 
@@ -78,4 +78,4 @@ def _inert(text: str) -> str:
 
 @cache
 def _words() -> dict[str, str]:
-    return TypeAdapter(dict[str, str]).validate_python(tomllib.loads(PROMPTS_FILE.read_text(encoding="utf-8")))
+    return TypeAdapter(dict[str, str]).validate_python(read_toml(PROMPTS_FILE))

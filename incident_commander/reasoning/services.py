@@ -1,16 +1,15 @@
 """Defines the eight AI services of AWS that can be used, and which of them are enabled."""
 
 import re
-import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Self, get_args
 
-from pydantic import Field, ValidationError, model_validator
+from pydantic import Field, model_validator
 
 from ..domain.base import Value
+from ..domain.files.toml import load_toml
 from ..domain.permission import Permission
-from ..domain.texts.messages import first_mistake
 from ..domain.usage import AiService
 
 SERVICES_FILE = Path(__file__).with_name("services.toml")
@@ -137,9 +136,4 @@ def load_services(path: Path = SERVICES_FILE) -> tuple[Service, ...]:
     Raises:
         ServicesError: it is not valid.
     """
-    try:
-        return _File.model_validate(tomllib.loads(path.read_text(encoding="utf-8"))).services
-    except tomllib.TOMLDecodeError as error:
-        raise ServicesError(f"{path}: {error}") from error
-    except ValidationError as error:
-        raise ServicesError(f"{path}: {first_mistake(error)}") from error
+    return load_toml(path, _File, ServicesError).services

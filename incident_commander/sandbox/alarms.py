@@ -1,6 +1,5 @@
 """Evaluates the practice company's alert rules on scraped metrics, as Prometheus and Alertmanager would."""
 
-import tomllib
 from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass, replace
@@ -15,6 +14,7 @@ from pydantic import Field
 
 from ..domain.alert import PRACTICE_RUN_LABEL, Severity
 from ..domain.base import JsonObject, RunId, ServiceName, Value, canonical_json
+from ..domain.files.toml import load_toml
 from ..domain.telemetry import ServiceKind
 from .archive import COLUMN, Archive
 from .assumptions import Assumptions
@@ -42,7 +42,7 @@ class _RulesFile(Value):
 @lru_cache(maxsize=1)
 def load_rules(path: Path = RULES_FILE) -> tuple[Rule, ...]:
     """Read and validate the rules."""
-    return _RulesFile.model_validate(tomllib.loads(path.read_text(encoding="utf-8"))).rules
+    return load_toml(path, _RulesFile).rules
 
 
 @dataclass(slots=True)

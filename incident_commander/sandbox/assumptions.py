@@ -1,7 +1,6 @@
 """Loads the assumed figures of the practice company, each with its source, from `assumptions.toml`."""
 
 import math
-import tomllib
 from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
@@ -9,6 +8,7 @@ from pathlib import Path
 from pydantic import Field
 
 from ..domain.base import JsonObject, Value
+from ..domain.files.toml import load_toml
 from ..domain.incident import STAGES
 from ..domain.plan import ActionName
 from ..domain.provenance import Provenance
@@ -130,4 +130,4 @@ def may_be_chosen() -> tuple[str, ...]:
 
 @lru_cache(maxsize=4)
 def _read(path: Path) -> Assumptions:
-    return Assumptions.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+    return load_toml(path, Assumptions)

@@ -1,6 +1,5 @@
 """Loads and validates the scenarios, and draws one episode from a scenario and a seed."""
 
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -11,6 +10,7 @@ import numpy as np
 from pydantic import Field, model_validator
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import load_toml
 from ..domain.findings import FaultKind
 from ..domain.plan import ActionName
 from ..domain.telemetry import ServiceKind
@@ -176,7 +176,7 @@ def load_scenarios(folder: Path = SCENARIO_FOLDER) -> tuple[Scenario, ...]:
         pydantic.ValidationError: a file is inconsistent; the message says where.
     """
     files = sorted(folder.glob("*.toml"))
-    return tuple(Scenario.model_validate(tomllib.loads(f.read_text(encoding="utf-8"))) for f in files)
+    return tuple(load_toml(f, Scenario) for f in files)
 
 
 def scenario_named(name: str) -> Scenario:
@@ -340,4 +340,4 @@ def _change(
 
 @lru_cache(maxsize=1)
 def _innocent_texts() -> tuple[InnocentChange, ...]:
-    return _InnocentFile.model_validate(tomllib.loads(INNOCENT_FILE.read_text(encoding="utf-8"))).changes
+    return load_toml(INNOCENT_FILE, _InnocentFile).changes

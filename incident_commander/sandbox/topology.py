@@ -1,6 +1,5 @@
 """Loads and validates the practice company's services from `company.toml`."""
 
-import tomllib
 from functools import cached_property
 from pathlib import Path
 from typing import Self
@@ -8,6 +7,7 @@ from typing import Self
 from pydantic import Field, model_validator
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import load_toml
 from ..domain.telemetry import Service, ServiceKind, Topology
 
 COMPANY_FILE = Path(__file__).parent / "company.toml"
@@ -188,4 +188,4 @@ def load_company(path: Path = COMPANY_FILE) -> Company:
     Raises:
         pydantic.ValidationError: the file is inconsistent; the message says where.
     """
-    return Company.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+    return load_toml(path, Company)

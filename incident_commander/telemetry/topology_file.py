@@ -1,14 +1,13 @@
 """Reads from a TOML file which service calls which, for calls that no source measures."""
 
-import tomllib
 from itertools import pairwise, product
 from pathlib import Path
 
-from pydantic import ValidationError, field_validator
+from pydantic import field_validator
 
 from ..domain.base import ServiceName, Value
+from ..domain.files.toml import TomlFile
 from ..domain.telemetry import Service, Topology
-from ..domain.texts.messages import first_mistake
 from .prometheus.queries import Facts
 from .source import LastSeen, SourceMisconfigured, SourceState
 
@@ -83,16 +82,8 @@ class TopologyFile:
 
 
 def _read(path: Path) -> _Written:
-    try:
-        return _Written.model_validate(tomllib.loads(path.read_text("utf-8")))
-    except (OSError, UnicodeDecodeError) as error:
-        reason = f"the topology file {path} cannot be read: {error}; correct it or IC_TOPOLOGY_FILE"
-        raise TopologyFileError(reason) from error
-    except tomllib.TOMLDecodeError as error:
-        raise TopologyFileError(f"the topology file {path} is not TOML: {error}") from error
-    except ValidationError as error:
-        mistake = first_mistake(error, "the file").replace("Value error, ", "")
-        raise TopologyFileError(f"{path}: {mistake}; docs/telemetry.md shows the format") from error
+    file = TomlFile.read(path, TopologyFileError, setting="IC_TOPOLOGY_FILE", docs="docs/telemetry.md")
+    return file.validated(_Written)
 
 
 def _names(call: str) -> list[list[str]]:

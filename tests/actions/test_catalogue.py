@@ -142,7 +142,7 @@ def test_actions_are_found_by_fault_and_kind() -> None:
         ("risk = 0.35", "risk = 1.35", "failover.risk"),
         ("[rate_limit]", "[rate_limits]", "rate_limits"),
         ('"own_trouble"', '"own_truoble"', "preconditions"),
-        ("[failover]", "[failover", "correct the file"),
+        ("[failover]", "[failover", "is not TOML"),
         ("event_rule =", "event_rul =", "pause.on.event_rul"),
         ('"events:DescribeRule"', '"events DescribeRule"', "pause.on.event_rule.reads"),
         ('call = "sqs:StartMessageMoveTask"', 'back = ["sqs:Start"]', "redrive.on.dead_letter_queue.call"),

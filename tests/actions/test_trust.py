@@ -101,7 +101,7 @@ def test_one_failure_takes_every_class_to_where_the_rules_say_or_leaves_it_lower
         ('"advise"\n', '"advise"\nstart.restart = "aprove"\n', "start.restart: "),
         ('"advise"\n', '"advise"\nstart.reboot = "approve"\n', "start.reboot"),
         ('["approved_and_verified", "reported"]', "[]", "counted: "),
-        ("agreements = 5", "agreements 5", "correct the file"),
+        ("agreements = 5", "agreements 5", "is not TOML"),
     ],
 )
 def test_a_wrong_file_is_refused_by_key(tmp_path: Path, old: str, new: str, says: str) -> None:

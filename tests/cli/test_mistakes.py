@@ -102,7 +102,7 @@ def test_models_are_told_with_what_they_may_cost_and_an_unknown_name_is_down(tmp
     ("setting", "value", "says"),
     [
         ("IC_SQS_QUEUE_URLS", '["incidents"]', "IC_SQS_QUEUE_URLS has 'incidents'; give a queue's URL, such as"),
-        ("IC_CLOUDWATCH_METRICS", "gone.toml", "the CloudWatch file gone.toml cannot be read"),
+        ("IC_CLOUDWATCH_METRICS", "gone.toml", "gone.toml cannot be read"),
     ],
 )
 def test_a_queue_or_a_file_of_metrics_that_is_none_refuses_the_start(

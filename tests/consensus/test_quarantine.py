@@ -109,8 +109,8 @@ def test_nobody_is_quarantined_for_what_another_sent(submissions: list[Submissio
     [
         ('[until]\nforgery = "release"\n', "until.forgery"),
         ('[until]\nforged = "for ever"\n', "until.forged"),
-        ("[until]\nforged = ", "fix the file"),
-        ("", "until: Field required"),
+        ("[until]\nforged = ", "is not TOML"),
+        ("", "until: it is missing"),
     ],
 )
 def test_rules_that_name_what_there_is_not_are_refused(tmp_path: Path, text: str, says: str) -> None:

@@ -36,7 +36,7 @@ GOOD = f"n = 5\nf = 1\n[weights]\n{WEIGHTS}"
         (GOOD.replace("detection = 0.2\n", ""), "4 weights are given"),
         (GOOD.replace("detection =", "detectoin ="), "detectoin"),
         (GOOD + "quorum = 3\n", "quorum"),
-        ("n = ", "fix the file"),
+        ("n = ", "is not TOML"),
     ],
 )
 def test_data_that_does_not_fit_together_is_refused(tmp_path: Path, text: str, says: str) -> None:

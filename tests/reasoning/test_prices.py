@@ -48,7 +48,7 @@ def test_units_of_an_unknown_kind_are_unpriced_together() -> None:
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        ("[guardrails]\nsource = 'x'\nusd = {}\n", "dated: Field required"),
+        ("[guardrails]\nsource = 'x'\nusd = {}\n", "dated: it is missing"),
         ("[guardrails]\ndated = 2026-01-01\nsource = ''\nusd = {}\n", "source"),
         ("[guardrails]\ndated = 2026-01-01\nsource = 'x'\nusd = {a = 0.1}\n", "written as a string"),
         ("[guardrails]\ndated = 2026-01-01\nsource = 'x'\nusd = {a = '-1'}\n", "greater than or equal to 0"),
@@ -58,5 +58,5 @@ def test_units_of_an_unknown_kind_are_unpriced_together() -> None:
 def test_a_wrong_file_is_refused_with_its_name_and_key(tmp_path: Path, text: str, says: str) -> None:
     path = tmp_path / "prices.toml"
     path.write_text(text)
-    with pytest.raises(PricesError, match=rf"prices\.toml: .*{says}"):
+    with pytest.raises(PricesError, match=rf"prices\.toml.*{says}"):
         load_prices(path)

@@ -103,5 +103,5 @@ def test_an_id_of_ones_own_is_asked_as_it_stands() -> None:
 def test_a_wrong_file_is_refused_with_its_name_and_key(tmp_path: Path, old: str, new: str, says: str) -> None:
     path = tmp_path / "models.toml"
     path.write_text(MODELS_FILE.read_text().replace(old, new))
-    with pytest.raises(ModelsError, match=rf"models\.toml: .*{says}"):
+    with pytest.raises(ModelsError, match=rf"models\.toml.*{says}"):
         load_models(path)

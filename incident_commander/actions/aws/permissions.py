@@ -1,10 +1,10 @@
 """The IAM permissions that actions on an account's resources need."""
 
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
 from ...domain.base import Value
+from ...domain.files.toml import load_toml
 from ...domain.permission import Permission, Statement, Where, merged
 from ...domain.plan import ActionName
 from ..catalogue import Catalogue
@@ -60,7 +60,7 @@ def permissions_in(resources: Resources, account: str, catalogue: Catalogue) -> 
 
 def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> tuple[Statement, ...]:
     """The IAM policy statements for an account: writes for live actions, reads for all, since dry runs read too."""
-    file = _File.model_validate(tomllib.loads(PERMISSIONS_FILE.read_text(encoding="utf-8")))
+    file = load_toml(PERMISSIONS_FILE, _File)
     elsewhere = {each.action: each for each in file.elsewhere}
     there = resources.accounts[account]
     where = Where(region=there.region, account=there.id)

@@ -4,16 +4,15 @@ An action names a service; this file names the resource that is changed. Review 
 does not list is never changed, and a listed one never beyond its bounds.
 """
 
-import tomllib
 from pathlib import Path
 from typing import Self
 
-from pydantic import ValidationError, model_validator
+from pydantic import model_validator
 
 from ...aws import Account
 from ...domain.base import ServiceName, Value
+from ...domain.files.toml import TomlFile
 from ...domain.plan import ActionName
-from ...domain.texts.toml_text import line_of
 from .operation import Resource
 from .operations.firewall import WafRule
 from .resources import AnyResource
@@ -104,23 +103,4 @@ def load_resources(path: Path) -> Resources:
         ResourcesError: the file cannot be read, is not TOML, or contains an invalid key or value; the message names the
             file, the line and the key.
     """
-    try:
-        text = path.read_text("utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise ResourcesError(
-            f"the resources' file {path} cannot be read: {error}; correct it or set another"
-        ) from error
-    try:
-        return Resources.model_validate(tomllib.loads(text))
-    except tomllib.TOMLDecodeError as error:
-        raise ResourcesError(f"the resources' file {path} is not TOML: {error}") from error
-    except ValidationError as error:
-        # A misspelt key is reported twice, as unknown and as missing; the unknown one shows where the mistake is.
-        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
-        # A discriminated union puts the type between the list's index and the key.
-        location = [part for i, part in enumerate(first["loc"]) if not (first["loc"][0] == "resources" and i == 2)]
-        what = ".".join(str(part) for part in location) or "the file"
-        said = first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            said = f"unknown key {location[-1]!r}; see docs/actions.md for the keys of each type"
-        raise ResourcesError(f"{path}:{line_of(text, location) or 1}: {what}: {said}") from error
+    return TomlFile.read(path, ResourcesError, setting="IC_RESOURCES_FILE", docs="docs/actions.md").validated(Resources)

@@ -1,7 +1,6 @@
 """Recognises features of code lines, such as a lock or a check, by the regular expressions in `code_features.toml`."""
 
 import re
-import tomllib
 from collections.abc import Iterable
 from functools import cached_property, lru_cache
 from pathlib import Path
@@ -9,6 +8,7 @@ from pathlib import Path
 from pydantic import Field, TypeAdapter
 
 from ...domain.base import Value
+from ...domain.files.toml import read_toml
 
 
 class Feature(Value):
@@ -31,4 +31,4 @@ class Feature(Value):
 def features() -> dict[str, Feature]:
     """Return every feature by its name in the table."""
     path = Path(__file__).with_name("code_features.toml")
-    return TypeAdapter(dict[str, Feature]).validate_python(tomllib.loads(path.read_text(encoding="utf-8")))
+    return TypeAdapter(dict[str, Feature]).validate_python(read_toml(path))

@@ -1,6 +1,5 @@
 """Maps the effects of a change to the symptoms they can cause. The table is `mechanisms.toml`, validated on load."""
 
-import tomllib
 from functools import lru_cache
 from pathlib import Path
 from typing import Literal, Self, get_args
@@ -8,6 +7,7 @@ from typing import Literal, Self, get_args
 from pydantic import Field, model_validator
 
 from ...domain.base import Value
+from ...domain.files.toml import load_toml
 from ..symptoms import SymptomKind, kinds
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting
@@ -70,7 +70,7 @@ def mechanisms_of(effect: Effect) -> tuple[Mechanism, ...]:
 @lru_cache(maxsize=1)
 def _table() -> _Table:
     path = Path(__file__).with_name("mechanisms.toml")
-    return _Table.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+    return load_toml(path, _Table)
 
 
 def _fitting(row: _SettingRow, setting: Setting) -> Mechanism | None:

@@ -1,7 +1,6 @@
 """Rewords the log lines of the practice company, so that a rule gains nothing from knowing the simulator's words."""
 
 import re
-import tomllib
 import zlib
 from collections.abc import Iterable
 from dataclasses import replace
@@ -12,6 +11,7 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, model_validator
 
+from ...domain.files.toml import read_toml
 from ...domain.telemetry import LogRecord
 
 FILE = Path(__file__).with_name("rewordings.toml")
@@ -51,7 +51,7 @@ def reworded(logs: Iterable[LogRecord], seed: int) -> tuple[LogRecord, ...]:
 @cache
 def load_sentences() -> tuple[Sentence, ...]:
     """Read rewordings.toml."""
-    return TypeAdapter(tuple[Sentence, ...]).validate_python(tomllib.loads(FILE.read_text("utf-8"))["sentence"])
+    return TypeAdapter(tuple[Sentence, ...]).validate_python(read_toml(FILE)["sentence"])
 
 
 def _paraphrase(record: LogRecord, seed: int) -> str:

@@ -11,7 +11,7 @@ from decimal import Decimal
 from functools import cached_property
 from itertools import islice
 
-from ..texts.env_file import decoded
+from ..files.text import plain_text
 from .numbers import Quantity, decimal_marks, quantity
 from .times import day_orders, moment
 from .writing import FORMULA
@@ -20,7 +20,6 @@ MOST_BYTES = 4 * 1024 * 1024
 _HEADER_WITHIN_ROWS = 50
 _SEPARATORS = ",;\t|"
 _SEPARATOR_LINE = re.compile(r'\A"?sep=(.)"?[,;\t ]*$', re.IGNORECASE | re.MULTILINE)
-_INVISIBLE = re.compile("[\ufeff\u200b\x1a]")
 _FENCE = re.compile(r"^```\w*$", re.MULTILINE)
 _BRACKETS = re.compile(r"[(\[]([^()\[\]]*)[)\]]\W*$")
 _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
@@ -138,7 +137,7 @@ def read_sheet(raw: bytes, columns: Sequence[Column], most_bytes: int = MOST_BYT
         raise BadSheet(f"the file is larger than {most_bytes:,} bytes")
     if raw.startswith(_WORKBOOKS):
         raise BadSheet("this is a workbook; save it as CSV")
-    text = _FENCE.sub("", re.sub(r"\r+\n?", "\n", _INVISIBLE.sub("", decoded(raw))))
+    text = _FENCE.sub("", plain_text(raw))
     names = {_key(name): column.name for column in columns for name in (column.name, *column.also)}
     separator, header_line, header = _header(text, names)
     places = _places(header, names, columns, header_line)

@@ -1,6 +1,5 @@
 """Reads a `.env` file as editors and shells save it."""
 
-import codecs
 import re
 from io import StringIO
 from pathlib import Path
@@ -8,9 +7,10 @@ from pathlib import Path
 from dotenv import dotenv_values
 from dotenv.parser import parse_stream
 
+from ..files.text import plain_text
+
 _CURLY_QUOTED = re.compile(r"^([^=\n]*=[ \t]*)[\u201c\u201e\u2018](.*)[\u201d\u201c\u2019][ \t]*$", re.MULTILINE)
 _ONLY_A_COMMENT = re.compile(r"^([\w \t]*=)[ \t]+#[ \t].*$", re.MULTILINE)
-_INVISIBLE = re.compile("[\ufeff\u200b\x1a]")
 
 
 def env_values(path: Path) -> dict[str, str]:
@@ -26,16 +26,5 @@ def unread_lines(path: Path) -> list[int]:
 
 
 def _text(path: Path) -> StringIO:
-    text = re.sub(r"\r+\n?", "\n", _INVISIBLE.sub("", decoded(path.read_bytes())))
+    text = plain_text(path.read_bytes())
     return StringIO(_ONLY_A_COMMENT.sub(r"\1", _CURLY_QUOTED.sub(r"\1'\2'", text)))
-
-
-def decoded(raw: bytes) -> str:
-    """The text of a file in UTF-8, UTF-16 or Windows-1252."""
-    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return raw.decode("utf-16", "replace")
-    try:
-        # PowerShell's `>>` appends UTF-16 without a mark, whatever the file's encoding is.
-        return raw.replace(b"\0", b"").decode("utf-8")
-    except UnicodeDecodeError:
-        return raw.replace(b"\0", b"").decode("cp1252", "replace")

@@ -1,12 +1,12 @@
 """Texts about each kind of fault, for updates and postmortems, read from `fault_texts.toml`."""
 
-import tomllib
 from pathlib import Path
 from typing import Protocol
 
 from pydantic import TypeAdapter
 
 from ..base import Value
+from ..files.toml import read_toml
 from ..findings import Defect, FaultKind
 
 
@@ -22,7 +22,7 @@ class FaultText(Value):
 
 
 _TEXTS = TypeAdapter(dict[FaultKind, FaultText]).validate_python(
-    tomllib.loads(Path(__file__).with_name("fault_texts.toml").read_text("utf-8"))
+    read_toml(Path(__file__).with_name("fault_texts.toml"))
 )
 
 

@@ -2,7 +2,6 @@
 
 import math
 import re
-import tomllib
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -10,14 +9,13 @@ from pathlib import Path
 
 from ..ballot import Judgement
 from ..base import Digest
+from ..files.toml import read_toml
 from ..incident import Incident
 from ..plan import Action, Check, Plan, WatchedWorkload
 
 ACTIONS_FILE = Path(__file__).parents[1] / "actions.toml"
 """All actions, with everything that is known of each; `actions/catalogue.py` reads the whole file."""
-_ACTION_VERBS: dict[str, str] = {
-    name: action["verb"] for name, action in tomllib.loads(ACTIONS_FILE.read_text("utf-8")).items()
-}
+_ACTION_VERBS: dict[str, str] = {name: action["verb"] for name, action in read_toml(ACTIONS_FILE).items()}
 _ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
 AGENT_WORK = {
     "detection": "Finds abnormal metrics",

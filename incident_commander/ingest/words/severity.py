@@ -1,7 +1,6 @@
 """Reads the severity of an alert from the words that monitoring tools use; `severity.toml` lists them."""
 
 import re
-import tomllib
 from collections.abc import Iterator, Mapping
 from functools import cache, lru_cache
 from pathlib import Path
@@ -9,6 +8,7 @@ from pathlib import Path
 from pydantic import Field
 
 from ...domain.alert import Severity
+from ...domain.files.toml import load_toml
 from ..bad_alert import shown
 from .word_table import WordTable
 
@@ -35,7 +35,7 @@ class SeverityWords(WordTable[Severity]):
 @cache
 def severity_words() -> SeverityWords:
     """The words from `severity.toml`, validated."""
-    return SeverityWords.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    return load_toml(_FILE, SeverityWords)
 
 
 def severity(labels: Mapping[str, str]) -> Severity:

@@ -1,7 +1,6 @@
 """Reads whether an alert is firing or resolved from the words that monitoring tools use; `status.toml` lists them."""
 
 import re
-import tomllib
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Literal
@@ -9,6 +8,7 @@ from typing import Literal
 from pydantic import JsonValue
 
 from ...domain.alert import AlertStatus
+from ...domain.files.toml import read_toml
 from ..bad_alert import shown
 from ..fields import as_text
 from .word_table import WordTable
@@ -26,7 +26,7 @@ _COMPOUND = re.compile(
 @cache
 def status_words() -> WordTable[StatedStatus]:
     """The words from `status.toml`, validated."""
-    return WordTable[StatedStatus].model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    return WordTable[StatedStatus].model_validate(read_toml(_FILE))
 
 
 def read_status(value: JsonValue, field: str, notes: list[str], source: str = "") -> AlertStatus | None:

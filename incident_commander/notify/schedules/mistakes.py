@@ -7,7 +7,7 @@ from pydantic import ValidationError
 from pydantic_core import InitErrorDetails, PydanticCustomError
 
 from ...domain.texts.toml_text import line_of, nearest
-from .model import Layer, Schedule
+from .model import Schedule
 
 Location = Sequence[int | str]
 
@@ -25,11 +25,6 @@ def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> 
                 problem = PydanticCustomError("person", "{text}", {"text": f"{person!r} is not under [people]{hint}"})
                 where = ("schedules", name, "layers", number, "people")
                 raise ValidationError.from_exception_data("file", [InitErrorDetails(type=problem, loc=where, input="")])
-
-
-def layer_keys(location: Location) -> tuple[str, ...]:
-    """The keys of a layer; none if the location is not in a layer."""
-    return tuple(Layer.model_fields) if _in_layer(location) else ()
 
 
 def layer_line(text: str, location: Location) -> int | None:

@@ -1,15 +1,15 @@
 """Finds the people of the routes file in the titles and attendees of shifts, and tells them from their namesakes."""
 
 import re
-import tomllib
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from ...domain.files.toml import read_toml
 from .shifts import Attendee, Shift
 
-_WORDS = tomllib.loads(Path(__file__).with_name("words.toml").read_text("utf-8"))
+_WORDS = read_toml(Path(__file__).with_name("words.toml"))
 _ORDINARY = frozenset(_WORDS["ordinary"].split())
 _PARTICLES = "|".join(_WORDS["particles"].split())
 _REPLACED_BEFORE = re.compile(rf"(?:{_WORDS['replaced_before']})[\s:@-]*$", re.IGNORECASE)

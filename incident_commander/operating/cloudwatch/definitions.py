@@ -1,6 +1,5 @@
 """Turns definitions.toml into a dashboard and alarms, in the form that CloudWatch and CloudFormation share."""
 
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -10,6 +9,7 @@ from typing import Annotated, NamedTuple
 from pydantic import BeforeValidator
 
 from ...domain.base import Value
+from ...domain.files.toml import load_toml
 
 NAMESPACE = "IncidentCommander"
 PERIOD_SECONDS = 300
@@ -95,4 +95,4 @@ class _Definitions(Value):
 
 @cache
 def _definitions() -> _Definitions:
-    return _Definitions.model_validate(tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8")))
+    return load_toml(Path(__file__).with_suffix(".toml"), _Definitions)

@@ -1,6 +1,5 @@
 """Computes the cost of a call: tokens by a public price list, other units by a dated price file, else unknown."""
 
-import tomllib
 from collections.abc import Mapping
 from datetime import date, datetime
 from decimal import Decimal
@@ -9,10 +8,10 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Annotated, Literal
 
-from pydantic import BeforeValidator, Field, ValidationError
+from pydantic import BeforeValidator, Field, RootModel
 
 from ...domain.base import Value
-from ...domain.texts.messages import first_mistake
+from ...domain.files.toml import load_toml
 from ...domain.usage import Cost
 
 PRICES_FILE = Path(__file__).with_name("prices.toml")
@@ -88,10 +87,4 @@ def load_prices(path: Path = PRICES_FILE) -> Prices:
     Raises:
         PricesError: it is not valid.
     """
-    try:
-        document = tomllib.loads(path.read_text(encoding="utf-8"))
-        return Prices({name: UnitPrices.model_validate(each) for name, each in document.items()})
-    except tomllib.TOMLDecodeError as error:
-        raise PricesError(f"{path}: {error}") from error
-    except ValidationError as error:
-        raise PricesError(f"{path}: {first_mistake(error)}") from error
+    return Prices(load_toml(path, RootModel[dict[str, UnitPrices]], PricesError).root)

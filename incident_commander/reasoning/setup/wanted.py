@@ -1,12 +1,12 @@
 """Defines the AWS resources to create, from `wanted.toml`."""
 
-import tomllib
 from pathlib import Path
 from typing import Literal
 
 from pydantic import Field
 
 from ...domain.base import Value
+from ...domain.files.toml import load_toml
 
 WANTED_FILE = Path(__file__).with_name("wanted.toml")
 
@@ -61,4 +61,4 @@ class Wanted(Value):
 
 def load_wanted(path: Path = WANTED_FILE) -> Wanted:
     """Load the file."""
-    return Wanted.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+    return load_toml(path, Wanted)

@@ -1,15 +1,14 @@
 """Defines the CloudWatch metrics to read and their meaning: `cloudwatch.toml`, and a user's file in the same format."""
 
 import re
-import tomllib
 from collections.abc import Collection
 from pathlib import Path
 from typing import Literal, Self
 
-from pydantic import Field, ValidationError, model_validator
+from pydantic import Field, model_validator
 
 from ...domain.base import Value
-from ...domain.texts.messages import first_mistake
+from ...domain.files.toml import TomlFile, load_toml
 from ..source import SourceMisconfigured
 
 _FILE = Path(__file__).with_name("cloudwatch.toml")
@@ -100,18 +99,11 @@ def load_readings(path: Path | None = None) -> Readings:
     Raises:
         ReadingsError: the file cannot be read, is not TOML, or has an invalid key or value.
     """
-    shipped = Readings.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    shipped = load_toml(_FILE, Readings)
     if path is None:
         return shipped
-    try:
-        own = Readings.model_validate(tomllib.loads(path.read_text("utf-8")))
-    except (OSError, UnicodeDecodeError) as error:
-        raise ReadingsError(f"the CloudWatch file {path} cannot be read: {error}; correct it or set another") from error
-    except tomllib.TOMLDecodeError as error:
-        raise ReadingsError(f"the CloudWatch file {path} is not TOML: {error}") from error
-    except ValidationError as error:
-        mistake = first_mistake(error, "the file").replace("Value error, ", "")
-        raise ReadingsError(f"{path}: {mistake}; docs/telemetry.md shows the format") from error
+    file = TomlFile.read(path, ReadingsError, setting="IC_CLOUDWATCH_METRICS", docs="docs/telemetry.md")
+    own = file.validated(Readings)
     return Readings(sets=(*own.sets, *shipped.sets), ratios=(*own.ratios, *shipped.ratios))
 
 

@@ -2,7 +2,6 @@
 
 import json
 import re
-import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import cache
@@ -12,6 +11,7 @@ from pydantic import Field, JsonValue
 
 from ...aws import Pascal
 from ...domain.base import Value
+from ...domain.files.toml import load_toml
 from ...domain.telemetry import Change, ChangeKind, Gap
 from .names import Names, own_name
 from .place import Place
@@ -42,7 +42,7 @@ class _TrailEvents(Value):
 @cache
 def trail_events() -> tuple[TrailEvent, ...]:
     """The definitions from `trail.toml`, validated."""
-    return _TrailEvents.model_validate(tomllib.loads(_FILE.read_text("utf-8"))).events
+    return load_toml(_FILE, _TrailEvents).events
 
 
 class Trail:

@@ -1,6 +1,5 @@
 """Defines the Datadog metrics to read and their meaning: `metrics.toml`, and a user's file in the same format."""
 
-import tomllib
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
@@ -10,7 +9,7 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, ValidationError, model_validator
 
 from ...domain.base import Value
-from ...domain.texts.messages import first_mistake
+from ...domain.files.toml import TomlFile, explained, load_toml
 from ..source import SourceMisconfigured
 
 OPERATION = "{operation}"
@@ -132,16 +131,12 @@ def load_readings(path: Path | None = None) -> Readings:
     Raises:
         ReadingsError: the file cannot be read, is not TOML, or has an invalid key or value.
     """
-    shipped = Readings.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    shipped = load_toml(_FILE, Readings)
     if path is None:
         return shipped
+    file = TomlFile.read(path, ReadingsError, setting="IC_DATADOG_METRICS", docs="docs/telemetry.md")
+    own = file.validated(Readings)
     try:
-        own = Readings.model_validate(tomllib.loads(path.read_text("utf-8")))
         return Readings(operations=own.operations or shipped.operations, readings=(*own.readings, *shipped.readings))
-    except (OSError, UnicodeDecodeError) as error:
-        raise ReadingsError(f"the Datadog file {path} cannot be read: {error}; correct it or set another") from error
-    except tomllib.TOMLDecodeError as error:
-        raise ReadingsError(f"the Datadog file {path} is not TOML: {error}") from error
     except ValidationError as error:
-        mistake = first_mistake(error, "the file").replace("Value error, ", "")
-        raise ReadingsError(f"{path}: {mistake}; docs/telemetry.md shows the format") from error
+        raise file.mistake(*explained(error, Readings, file.content)) from None

@@ -4,7 +4,6 @@ Each definition gives one metric for all services, from the data of one kind of 
 series.
 """
 
-import tomllib
 from collections.abc import Set
 from pathlib import Path
 from typing import Self
@@ -12,8 +11,8 @@ from typing import Self
 from pydantic import Field, ValidationError, model_validator
 
 from ...domain.base import Value
+from ...domain.files.toml import TomlFile, explained, load_toml
 from ...domain.telemetry import ServiceKind
-from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 from .readings import Label, Reading, Unit, check_selectors, selected_names
 from .server_requests import Requests
@@ -129,18 +128,14 @@ def load_queries(path: Path | None = None) -> Queries:
     Raises:
         QueriesError: the file cannot be read, is not TOML, or has an invalid key or value.
     """
-    shipped = Queries.model_validate(tomllib.loads(_FILE.read_text("utf-8")))
+    shipped = load_toml(_FILE, Queries)
     if path is None:
         return shipped
+    file = TomlFile.read(path, QueriesError, setting="IC_PROMETHEUS_QUERIES", docs="docs/telemetry.md")
+    own = file.validated(Queries)
+    if own.replace:
+        return own if own.labels else own.model_copy(update={"labels": shipped.labels})
     try:
-        own = Queries.model_validate(tomllib.loads(path.read_text("utf-8")))
-        if own.replace and not own.labels:
-            own = own.model_copy(update={"labels": shipped.labels})
-        return own if own.replace else own.before(shipped)
-    except (OSError, UnicodeDecodeError) as error:
-        raise QueriesError(f"the queries' file {path} cannot be read: {error}; correct it or set another") from error
-    except tomllib.TOMLDecodeError as error:
-        raise QueriesError(f"the queries' file {path} is not TOML: {error}") from error
+        return own.before(shipped)
     except ValidationError as error:
-        mistake = first_mistake(error, "the file").replace("Value error, ", "")
-        raise QueriesError(f"{path}: {mistake}; docs/telemetry.md shows the format") from error
+        raise file.mistake(*explained(error, Queries, file.content)) from None

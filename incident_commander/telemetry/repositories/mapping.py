@@ -2,7 +2,6 @@
 
 import json
 import re
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +10,8 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from ...domain.base import ServiceName, Value
+from ...domain.files.text import plain_text
+from ...domain.files.toml import parse_toml
 from ...domain.texts.messages import first_mistake
 from ..source import SourceMisconfigured
 
@@ -80,8 +81,8 @@ def _document(setting: str) -> tuple[str, object]:
             ) from error
     path = Path(setting).expanduser()
     try:
-        text = path.read_text("utf-8")
-        return str(path), json.loads(text) if path.suffix == ".json" else tomllib.loads(text)
+        text = plain_text(path.read_bytes())
+        return str(path), json.loads(text) if path.suffix == ".json" else parse_toml(text)
     except OSError as error:
         raise SourceMisconfigured(
             f"IC_REPOSITORIES is {setting!r}, which cannot be read ({error.strerror}); give a file or a JSON object"

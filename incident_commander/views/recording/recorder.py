@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import platform
-import tomllib
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import lru_cache
@@ -17,6 +16,7 @@ from ...domain.ballot import Voter
 from ...domain.base import RunId, Value
 from ...domain.event import INSTALLATION, Actor, Event
 from ...domain.fault import VoterFault
+from ...domain.files.toml import read_toml
 from ...domain.incident import Incident
 from ...domain.provenance import Provenance
 from ...domain.record import IncidentRecord
@@ -218,7 +218,7 @@ class _Method(Value):
 
 @lru_cache(maxsize=1)
 def _methods(path: Path = PRODUCERS_FILE) -> dict[Actor, _Method]:
-    return TypeAdapter(dict[Actor, _Method]).validate_python(tomllib.loads(path.read_text(encoding="utf-8")))
+    return TypeAdapter(dict[Actor, _Method]).validate_python(read_toml(path))
 
 
 def _producers_of(record: IncidentRecord) -> tuple[Producer, ...]:

@@ -66,8 +66,8 @@ def test_an_action_on_a_service_finds_its_resource(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("was", "becomes", "line", "says"),
     [
-        ('cluster = "prod"', 'cluter = "prod"', 11, "unknown key 'cluter'; see docs"),
-        ("max_count = 40", "max_count = 40\nmax_cuont = 4", 14, "unknown key 'max_cuont'"),
+        ('cluster = "prod"', 'cluter = "prod"', 11, "cluter: unknown key; do you mean 'cluster'?"),
+        ("max_count = 40", "max_count = 40\nmax_cuont = 4", 14, "max_cuont: unknown key"),
         ("max_count = 40", "max_count = -1", 13, "greater than or equal to 1"),
         ('type = "ecs_service"', 'type = "ecs"', 8, "does not match any of the expected tags"),
         ('id = "111122223333"', 'id = "1111"', 5, "String should match pattern"),
@@ -76,7 +76,7 @@ def test_an_action_on_a_service_finds_its_resource(tmp_path: Path) -> None:
         ('actions = ["raise_pool"]', 'actions = ["failover"]', 15, "'failover' is not supported by this type"),
         ('actions = ["raise_pool"]', "", 1, "rollback of 'checkout' matches ecs_service prod/checkout and"),
         ("highest = 80\n", "", 15, "raise_pool needs 'highest'"),
-        ("[accounts.shop]", "[accounts.shop]\nname = 1", 5, "unknown key 'name'"),
+        ("[accounts.shop]", "[accounts.shop]\nname = 1", 5, "name: unknown key; known are id"),
         ('max_count = 40', 'max_count = 40\naccount = "other"', 1, "is 'other', but the file's accounts are shop"),
     ],
 )  # fmt: skip

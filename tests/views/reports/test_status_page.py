@@ -242,7 +242,7 @@ def test_the_file_is_read_as_editors_save_it(tmp_path, encoding):
         ("environments", "environment", ":2: environment: unknown key; do you mean 'environments'"),
         ('environments = "Production"', "", "environments: it is missing"),
         ('"SECRET-search"', "[]", ":6: components.Search"),
-        ("\n\n", '\nseverities = ["urgent"]\n', ":3: severities.0: Input should be 'critical'"),
+        ("\n\n", '\nseverities = ["urgent"]\n', ":3: severities.0: 'urgent': Input should be 'critical'"),
         ('"Production"', "Production", "line 2"),
     ],
 )

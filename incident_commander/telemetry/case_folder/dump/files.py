@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from ....domain.cluster import KINDS, Claim, ClusterState, Deployment, Event, Node, Pod, Service, Workload
+from ....domain.files.text import decoded
 from ....domain.telemetry import Gap
-from ....domain.texts.env_file import decoded
 from ....domain.texts.wording import listed
 from ..documents import COMPRESSED, MOST_UNPACKED_BYTES, Skipped, Unusable, read_blocks
 from .objects import EXPORT, Dump, Exported, collect

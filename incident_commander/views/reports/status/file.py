@@ -1,23 +1,20 @@
 """The status file, which says which incidents the public may know of, and under which names."""
 
 import re
-import tomllib
 from collections.abc import Iterable
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import BeforeValidator, Field, StringConstraints, ValidationError, field_validator
+from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
 from ....domain.alert import Severity
 from ....domain.base import Value
+from ....domain.files.toml import TomlFile
 from ....domain.incident import Incident
 from ....domain.settings import BadSettings
-from ....domain.texts.env_file import decoded
-from ....domain.texts.toml_text import line_of, nearest
 
 MOST_COMPONENTS = 100
-LARGEST_BYTES = 1_000_000
 
 
 def _lower_case_list(value: object) -> object:
@@ -73,28 +70,7 @@ def load_status_file(path: Path | None) -> StatusFile | None:
     """Read the file; None without a path. Raises BadSettings, which names the line and the cause."""
     if path is None:
         return None
-    try:
-        with path.open("rb") as file:
-            raw = file.read(LARGEST_BYTES + 1)
-    except OSError as error:
-        raise BadSettings(f"{path} cannot be read: {error.strerror}; correct or unset IC_STATUS_FILE") from error
-    if len(raw) > LARGEST_BYTES:
-        raise BadSettings(f"{path} has more than {LARGEST_BYTES:,} bytes; check IC_STATUS_FILE")
-    text = "\n".join(decoded(raw).removeprefix("\ufeff").splitlines())
-    try:
-        return StatusFile.model_validate(tomllib.loads(text))
-    except tomllib.TOMLDecodeError as error:
-        raise BadSettings(f"{path} is not TOML: {error}; put names and values in straight quotes") from error
-    except ValidationError as error:
-        # A misspelt key also causes an error for the missing one; the misspelt one is reported.
-        first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
-        location, said = first["loc"], first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            said = f"unknown key{nearest(str(location[0]), tuple(StatusFile.model_fields))}"
-        elif first["type"] == "missing":
-            said = "it is missing; docs/reports.md has an example"
-        where = f"{path}:{line_of(text, location) or 1}"
-        raise BadSettings(f"{where}: {'.'.join(map(str, location[:2]))}: {said}") from error
+    return TomlFile.read(path, BadSettings, setting="IC_STATUS_FILE", docs="docs/reports.md").validated(StatusFile)
 
 
 def _matches(patterns: Iterable[str], names: Iterable[str]) -> bool:

@@ -1,0 +1,1 @@
+"""Reads text and TOML files as editors, shells and Windows save them."""

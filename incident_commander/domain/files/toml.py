@@ -1,0 +1,166 @@
+"""Reads and validates every TOML file: those that ship with the product and those that users supply."""
+
+import re
+import tomllib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any, TypeVar, get_args
+
+from pydantic import BaseModel, ValidationError
+from pydantic_core import ErrorDetails
+
+from ..texts.toml_text import line_of, nearest
+from .text import plain_text
+
+MOST_BYTES = 4 * 1024 * 1024
+_CAUSES = (
+    ("[\u2018\u2019\u201c\u201d\u201e]", "the line has curly quotes, so replace them with straight quotes"),
+    ("[\u00a0\u202f\u3000]", "the line has a non-breaking or wide space, so replace it with an ordinary space"),
+    (r'"[^"]*\\', "put a value with backslashes, such as a Windows path, in single quotes"),
+    (r"=\s*(True|False|TRUE|FALSE)\b", "write true and false in lower case"),
+    (r"^\s*```", "remove the ``` lines around the text"),
+    (r"^\s*[\w.-]+\s*:", "write `key = value`, with an equals sign"),
+    (r"=\s*[^\s\"'\[{\d+-]", "put text in straight quotes"),
+)
+"""What is most likely wrong with a line that is not TOML; the first pattern that matches decides."""
+
+Model = TypeVar("Model", bound=BaseModel)
+Location = Sequence[int | str]
+
+
+class TomlError(ValueError):
+    """A TOML file cannot be used. The message has the file, the line and the cause, and never quotes the line."""
+
+
+def read_toml(path: Path) -> dict[str, Any]:
+    """Return the content of a TOML file; raises TomlError."""
+    return TomlFile.read(path).content
+
+
+def load_toml(path: Path, model: type[Model], error: Callable[[str], Exception] = TomlError) -> Model:
+    """Return the content of a TOML file as a validated model; raises `error`."""
+    return TomlFile.read(path, error).validated(model)
+
+
+def parse_toml(text: str) -> dict[str, Any]:
+    """Return the content of a text in TOML; raises TomlError."""
+    try:
+        return tomllib.loads(text)
+    except RecursionError:
+        raise TomlError("its lists or tables are nested too deeply") from None
+    except ValueError as error:
+        at = re.search(r"at line (\d+)", str(error))
+        line = text.split("\n")[int(at[1]) - 1][:1000] if at else ""
+        cause = next((f"; {said}" for pattern, said in _CAUSES if re.search(pattern, line)), "")
+        raise TomlError(f"{error}{cause}") from None
+
+
+@dataclass(frozen=True, slots=True)
+class TomlFile:
+    """A parsed file that can report a mistake with its line.
+
+    Attributes:
+        error: Makes the exception for a message.
+        docs: The page that shows the file's format.
+    """
+
+    path: Path
+    text: str
+    content: dict[str, Any]
+    error: Callable[[str], Exception]
+    docs: str = ""
+
+    @classmethod
+    def read(
+        cls, path: Path, error: Callable[[str], Exception] = TomlError, *, setting: str = "", docs: str = ""
+    ) -> "TomlFile":
+        """Read a file; raises `error` if it is missing, too large or not TOML.
+
+        Args:
+            setting: The environment variable that gave the path.
+        """
+        remedy = f"; correct or unset {setting}" if setting else ""
+        try:
+            with path.open("rb") as file:
+                raw = file.read(MOST_BYTES + 1)
+        except OSError as failure:
+            raise error(f"{path} cannot be read: {failure.strerror}{remedy}") from failure
+        if len(raw) > MOST_BYTES:
+            raise error(f"{path} has more than {MOST_BYTES:,} bytes{remedy}")
+        if raw.startswith((b"{\\rtf", b"PK\x03\x04")):
+            raise error(f"{path} is not TOML: it is a formatted document, so save it as plain text")
+        text = plain_text(raw)
+        try:
+            return cls(path, text, parse_toml(text), error, docs)
+        except TomlError as failure:
+            raise error(f"{path} is not TOML: {failure}") from None
+
+    def validated(self, model: type[Model], context: object = None) -> Model:
+        """Return the content as a model; raises `error` with the line and the key of the first mistake."""
+        try:
+            return model.model_validate(self.content, context=context)
+        except ValidationError as failure:
+            # Pydantic's own text quotes the value, which may be a secret.
+            raise self.mistake(*explained(failure, model, self.content)) from None
+
+    def mistake(self, location: Location, problem: str, line: int | None = None) -> Exception:
+        """Return the exception for a wrong value, such as `policy.toml:7: rules.1.decision: it is missing`."""
+        parts = (f"{self.path}:{line or line_of(self.text, location) or 1}", ".".join(map(str, location)), problem)
+        help_text = f"; {self.docs} shows the format" if self.docs and not problem.endswith("?") else ""
+        return self.error(": ".join(filter(None, parts)) + help_text)
+
+
+def explained(error: ValidationError, model: type[BaseModel], content: object) -> tuple[Location, str]:
+    """Return the keys that lead to the first mistake in `content`, and what is wrong there."""
+    # A misspelt key is reported twice, as unknown and as missing; the unknown one shows where the mistake is.
+    first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
+    return tuple(_keys_in(content, first["loc"])), _problem(first, model)
+
+
+def _problem(found: ErrorDetails, model: type[BaseModel]) -> str:
+    if found["type"] == "extra_forbidden":
+        known = _keys_of(model, found["loc"][:-1])
+        return f"unknown key{nearest(str(found['loc'][-1]), known) if known else ''}"
+    if found["type"] == "missing":
+        return "it is missing"
+    if found["type"] == "literal_error":
+        given = str(found["input"])[:60]
+        near = get_close_matches(given.lower(), re.findall("'([^']*)'", found["msg"]), n=1)
+        return f"{given!r}: {found['msg']}" + (f"; do you mean {near[0]!r}?" if near else "")
+    return found["msg"].removeprefix("Value error, ")
+
+
+def _keys_in(content: object, location: Location) -> Iterator[int | str]:
+    """The parts of Pydantic's location that are keys of the file, without the names of the members of a union."""
+    for at, part in enumerate(location, 1):
+        if isinstance(content, dict) and part in content:
+            content = content[part]
+        elif isinstance(content, list) and isinstance(part, int):
+            content = content[part] if part < len(content) else None
+        elif at < len(location) or part == "[key]" or not isinstance(content, dict):
+            continue
+        yield part
+
+
+def _keys_of(model: type[BaseModel], location: Location) -> list[str]:
+    """The keys that the table at a location may have."""
+    models = [model]
+    for part in location:
+        fields = [field for each in models for name, field in each.model_fields.items() if part in (name, field.alias)]
+        tagged = [each for each in models if part == each.__name__ or part in _tags(each)]
+        models = [inner for field in fields for inner in _models_in(field.annotation)] or tagged or models
+    return list(dict.fromkeys(field.alias or name for each in models for name, field in each.model_fields.items()))
+
+
+def _tags(model: type[BaseModel]) -> list[object]:
+    """The literal values of a model's fields, one of which selects it in a union."""
+    return [value for field in model.model_fields.values() for value in get_args(field.annotation)]
+
+
+def _models_in(annotation: object) -> Iterator[type[BaseModel]]:
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        yield annotation
+    for argument in get_args(annotation):
+        yield from _models_in(argument)
