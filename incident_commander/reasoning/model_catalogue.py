@@ -13,7 +13,8 @@ from .models import Model
 from .permissions import SEEING, profile_and_model
 
 Standing = Literal["ok", "degraded", "down"]
-REPLACE = 'replace it with a newer one: set IC_MODEL_IDS=\'{"NAME": "ID"}\', with its name in models.toml'
+_SET_ID = 'set IC_MODEL_IDS=\'{"NAME": "ID"}\', with its name in models.toml'
+REPLACE = f"replace it with a newer one: {_SET_ID}"
 
 
 class ModelStanding(Value):
@@ -45,9 +46,9 @@ class ModelCatalogue:
             return ModelStanding(id=id, detail="a profile of the account's own; its models are not looked up")
         profile, model = profile_and_model(id.rpartition("/")[2])
         if model not in self._models:
-            return self._problem(id, "degraded", f"Bedrock lists no {model} in {self.region}")
+            return self._not_offered(id, model, f"Bedrock lists no {model} in {self.region}")
         if profile and profile not in self._profiles:
-            return self._problem(id, "degraded", f"there is no inference profile {profile} in {self.region}")
+            return self._not_offered(id, model, f"there is no inference profile {profile} in {self.region}")
         life = self._models[model]
         if life.end_of_life_time is not None and life.end_of_life_time <= at:
             return self._problem(id, "down", f"it reached its end of life on {life.end_of_life_time:%Y-%m-%d}")
@@ -55,6 +56,11 @@ class ModelCatalogue:
             end = "" if life.end_of_life_time is None else f", until {life.end_of_life_time:%Y-%m-%d}"
             return self._problem(id, "degraded", f"Bedrock calls it {life.status.lower()}{end}")
         return ModelStanding(id=id)
+
+    def _not_offered(self, id: str, model: str, detail: str) -> ModelStanding:
+        others = sorted(each for each in self._profiles if profile_and_model(each)[1] == model)
+        remedy = f"call it as {' or '.join(others)}" if others else f"choose a model that {self.region} offers"
+        return ModelStanding(id=id, state="degraded", detail=detail, remedy=f"{remedy}: {_SET_ID}")
 
     @staticmethod
     def _problem(id: str, state: Standing, detail: str) -> ModelStanding:
@@ -121,7 +127,8 @@ class EndOfLifeCheck:
             return
         # "degraded" even if a model is retired, because the next model or local analysis replaces it.
         told = "; ".join(f"{each.id}: {each.detail}" for each in problems)
-        self._state = ShelfState(state="degraded", detail=f"{told}; {REPLACE}")
+        remedies = "; ".join(dict.fromkeys(each.remedy for each in problems))
+        self._state = ShelfState(state="degraded", detail=f"{told}; {remedies}")
 
     def close(self) -> None:
         """Stop the client's threads."""

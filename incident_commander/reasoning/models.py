@@ -15,8 +15,8 @@ MODELS_FILE = Path(__file__).with_name("models.toml")
 
 ModelTask = Literal["classify", "match", "analyse", "investigate", "draft", "answer"]
 """The tasks that language models do."""
-Profile = Literal["us", "eu", "apac", "us-gov", "global"]
-_PROFILES: Mapping[str, Profile] = {"us": "us", "eu": "eu", "ap": "apac", "us-gov": "us-gov"}
+Route = Literal["in_region", "us", "ca", "eu", "apac", "us-gov", "global"]
+"""How a model is called in a region: by its own ID, or by the inference profile with this prefix."""
 
 
 class ModelsError(ValueError):
@@ -24,19 +24,29 @@ class ModelsError(ValueError):
 
 
 class Model(Value):
-    """A language model."""
+    """A language model. Without `regions`, its ID is used unchanged everywhere."""
 
     service: AiService
     id: str = Field(min_length=1)
-    profiles: tuple[Profile, ...] = ()
+    regions: dict[Route, tuple[str, ...]] = {}
+
+    @model_validator(mode="after")
+    def _one_route_each(self) -> Self:
+        listed = [region for regions in self.regions.values() for region in regions]
+        if repeated := sorted({region for region in listed if listed.count(region) > 1}):
+            raise ValueError(f"regions lists {', '.join(repeated)} more than once")
+        return self
 
     def id_in(self, region: str) -> str:
-        """The ID to use in a region: that of an inference profile if there is one."""
-        here = _PROFILES.get(region.rsplit("-", 2)[0])
-        for profile in (here, "global") if Where(region=region).partition == "aws" else (here,):
-            if profile in self.profiles:
-                return f"{profile}.{self.id}"
-        return self.id
+        """The ID to call in a region. For a region that is not listed, it is the one most likely to work."""
+        is_global = "global" in self.regions and Where(region=region).partition == "aws"
+        unlisted = "global" if is_global else "in_region"
+        route = next((route for route, regions in self.regions.items() if region in regions), unlisted)
+        return self.id if route == "in_region" else f"{route}.{self.id}"
+
+    def is_offered_in(self, region: str) -> bool:
+        """Whether the model's card lists the region; true for an ID of the installation's own."""
+        return not self.regions or any(region in regions for regions in self.regions.values())
 
 
 class TaskModels(Value):
@@ -78,7 +88,7 @@ class Models(Value):
         empty = [name for name, id in ids.items() if not id.strip()]
         if empty:
             raise ModelsError(f"IC_MODEL_IDS has no id for {', '.join(empty)}; give one, or leave the name out")
-        replaced = {name: self.models[name].model_copy(update={"id": id, "profiles": ()}) for name, id in ids.items()}
+        replaced = {name: self.models[name].model_copy(update={"id": id, "regions": {}}) for name, id in ids.items()}
         return self.model_copy(update={"models": {**self.models, **replaced}})
 
 

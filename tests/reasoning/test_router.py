@@ -75,6 +75,14 @@ def test_a_latency_is_the_median_of_what_was_measured_once_that_is_enough() -> N
         ("us-gov-west-1", "nova-micro", "amazon.nova-micro-v1:0"),
         ("eusc-de-east-1", "claude-sonnet", "anthropic.claude-sonnet-4-6"),
         ("sa-east-1", "nova-micro", "amazon.nova-micro-v1:0"),
+        ("eu-west-2", "nova-pro", "amazon.nova-pro-v1:0"),
+        ("eu-west-2", "nova-micro", "amazon.nova-micro-v1:0"),
+        ("eu-west-2", "claude-haiku", "eu.anthropic.claude-haiku-4-5-20251001-v1:0"),
+        ("ap-southeast-3", "nova-pro", "amazon.nova-pro-v1:0"),
+        ("il-central-1", "nova-pro", "eu.amazon.nova-pro-v1:0"),
+        ("il-central-1", "claude-sonnet", "global.anthropic.claude-sonnet-4-6"),
+        ("ca-central-1", "nova-lite", "ca.amazon.nova-lite-v1:0"),
+        ("eu-east-9", "claude-sonnet", "global.anthropic.claude-sonnet-4-6"),
     ],
 )
 def test_a_model_is_asked_by_the_inference_profile_of_its_region(region: str, name: str, id: str) -> None:
@@ -96,6 +104,7 @@ def test_an_id_of_ones_own_is_asked_as_it_stands() -> None:
         ('service = "Nova"', 'service = "Bard"', r"models\.nova-micro\.service"),
         ('["nova-pro", "claude-sonnet"]', '["nova-max"]', "tasks.analyse.models names nova-max"),
         ("[tasks.draft]", "[tasks.sing]", r"tasks\.sing"),
+        ('in_region = ["eu-west-2"', 'in_region = ["eu-west-1"', "lists eu-west-1 more than once"),
         ("seconds = 40", "seconds = 0", "greater than 0"),
         ("[models.nova-micro]", "[models.nova-micro", "Expected"),
     ],

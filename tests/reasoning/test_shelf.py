@@ -37,6 +37,11 @@ def test_a_model_or_a_profile_that_is_not_listed_is_named() -> None:
     assert "no inference profile us.amazon.nova-micro-v1:0" in shelf().standing("us.amazon.nova-micro-v1:0", NOW).detail
 
 
+def test_the_remedy_for_what_a_region_lacks_names_what_it_has_and_no_newer_model() -> None:
+    assert shelf().standing("us.amazon.nova-micro-v1:0", NOW).remedy.startswith(f"call it as {PROFILE}: ")
+    assert shelf().standing("amazon.nova-pro-v1:0", NOW).remedy.startswith("choose a model that eu-west-1 offers: ")
+
+
 def test_an_arn_is_looked_up_by_its_end_and_a_profile_of_ones_own_is_not() -> None:
     arn = "arn:aws:bedrock:eu-west-1:123456789012:"
     assert shelf().standing(f"{arn}inference-profile/{PROFILE}", NOW).state == "ok"
