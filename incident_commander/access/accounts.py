@@ -62,12 +62,14 @@ class Accounts:
             await record(unit, account.name, account.name, "accepted the invitation")
         return account
 
-    async def admit(self, known: Account, *, verified: bool) -> Account:
+    async def admit(self, known: Account, *, verified: bool, groups_known: bool = True) -> Account:
         """The account of a person signed in by the identity provider or the proxy; created if need be.
 
         Args:
             known: Name, subject and groups as reported.
             verified: Whether the name is proven, so that it may claim an invitation.
+            groups_known: False if the provider failed to report the groups. Stored groups are then neither trusted
+                nor erased.
 
         Raises:
             Forbidden: The person has no role, was revoked, or the name is somebody else's.
@@ -76,6 +78,8 @@ class Accounts:
         known = known.updated({"name": _line("name", known.name), "groups": groups})
         async with self.database.read() as unit:
             stored = await unit.accounts.get(known.name)
+        if stored and stored.groups and not groups_known:
+            raise Forbidden(f"the groups of {known.name} could not be confirmed")
         if (account := self._admitted(known, stored, verified)) == stored:
             return account
         async with self.database.write() as unit:

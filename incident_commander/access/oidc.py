@@ -2,10 +2,12 @@
 
 import contextlib
 import hmac
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 import httpx2
+import structlog
 from authlib.common.errors import AuthlibBaseError
 from authlib.integrations.starlette_client import OAuth
 from authlib.oauth2.claims import ClaimsOption
@@ -18,6 +20,36 @@ from .bind import is_loopback
 from .overview import account_url
 
 TIMEOUT_SECONDS = 10
+MOST_LISTED = 20
+"""How many names of claims or groups a message lists."""
+
+_Claims = Mapping[str, object]
+_FAILURES = (httpx2.HTTPError, AuthlibBaseError, JoseError, KeyError, TypeError, ValueError, RuntimeError)
+_REMEDIES = {
+    "invalid_client": "check IC_OIDC_CLIENT_ID and IC_OIDC_CLIENT_SECRET",
+    "'iss'": "set IC_OIDC_ISSUER to the issuer in the provider's discovery document",
+    "expired_token": "check the clock of this server",
+    "issued in the future": "check the clock of this server",
+}
+"""What to do if an error's message contains these words."""
+
+_log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class SignOn:
+    """Who has signed in at the provider.
+
+    Attributes:
+        verified: Whether the provider has verified the name.
+        groups_known: False if the groups could not be read, which differs from having none.
+        note: What the provider left out, to explain a refusal; may be empty.
+    """
+
+    account: Account
+    verified: bool
+    groups_known: bool
+    note: str
 
 
 class Provider:
@@ -48,8 +80,8 @@ class Provider:
             begun = await self._client.create_authorization_url(account_url(self._settings))
         return begun["url"], ".".join((begun["state"], begun["nonce"], begun["code_verifier"]))
 
-    async def finish(self, code: str, state: str, secrets: str) -> tuple[Account, bool]:
-        """Who has signed in, and whether the provider has verified their name. Raises Unauthenticated."""
+    async def finish(self, code: str, state: str, secrets: str) -> SignOn:
+        """Who has signed in. Raises Unauthenticated."""
         parts, settings = secrets.split("."), self._settings
         if len(parts) != 3 or not all(parts) or not hmac.compare_digest(parts[0].encode(), state.encode()):
             raise Unauthenticated("state", "this sign-in began in another browser, or too long ago", "sign in again")
@@ -63,20 +95,80 @@ class Provider:
             claims = await self._client.parse_id_token(token, parts[1], claims_options=expected)
         if claims is None:
             raise Unauthenticated("code", "the provider gave no ID token", "allow the scope openid for this client")
-        name, groups = claims.get(settings.oidc_name_claim), claims.get(settings.oidc_groups_claim) or []
+        more, failure = await self._user_info(token, claims)
+        name, verified = self._name(claims, more, failure)
+        groups = (dict(more) | claims).get(settings.oidc_groups_claim)
+        named = tuple(map(str, groups if isinstance(groups, list) else [groups] if groups else []))
+        return SignOn(
+            Account(name=name, subject=f"{issuer} {claims['sub']}", groups=named),
+            verified,
+            groups_known=groups is not None or not failure,
+            note=failure or self._about_groups(claims, named),
+        )
+
+    async def _user_info(self, token: _Claims, claims: _Claims) -> tuple[_Claims, str]:
+        """The claims at UserInfo if the ID token lacks one that is needed, and why they could not be read.
+
+        A provider that follows section 5.4 of OpenID Connect Core strictly serves the claims of scopes only there.
+        """
+        settings = self._settings
+        needed = [settings.oidc_name_claim]
+        needed += ["email_verified"] if settings.oidc_name_claim == "email" else []
+        needed += [settings.oidc_groups_claim] if settings.group_roles else []
+        if all(name in claims for name in needed) or not self._client.server_metadata.get("userinfo_endpoint"):
+            return {}, ""
+        try:
+            # Authlib compares the subject with that of these claims, and verifies a signed answer.
+            return await self._client.userinfo(token={**token, "userinfo": claims}), ""
+        except _FAILURES as error:
+            failure = f"the provider's UserInfo endpoint gave no usable answer ({_cause(error)})"
+            _log.warning(failure)
+            return {}, failure
+
+    def _name(self, claims: _Claims, more: _Claims, failure: str) -> tuple[str, bool]:
+        """The person's name, and whether it is verified. An address is verified only by the answer that has it."""
+        claim = self._settings.oidc_name_claim
+        sources = [each for each in (claims, more) if isinstance(each.get(claim), str) and each[claim]]
+        if not sources and failure:
+            raise Unauthenticated("code", failure, "try again, or have the provider put the claims into the ID token")
+        if not sources:
+            sent = ", ".join(sorted({*claims, *more})[:MOST_LISTED])
+            problem = f"the provider sent no claim {claim}, only {sent}"
+            raise Unauthenticated("code", problem, "add its scope to IC_OIDC_SCOPES, or set IC_OIDC_NAME_CLAIM")
+        name = str(sources[0][claim])
+        if claim != "email":
+            return name, True
         # Cognito writes booleans as text.
-        verified = str(claims.get("email_verified")).lower() if settings.oidc_name_claim == "email" else "true"
-        if not isinstance(name, str) or verified == "false":
-            problem = f"the provider gave no verified {settings.oidc_name_claim}"
+        verified = [str(each.get("email_verified")).lower() for each in sources if each[claim] == name]
+        if verified[0] == "false":
+            problem = f"the provider has not verified the email address {name}"
             raise Unauthenticated("code", problem, "verify it there, or set IC_OIDC_NAME_CLAIM")
-        named = tuple(map(str, groups if isinstance(groups, list) else [groups]))
-        return Account(name=name, subject=f"{issuer} {claims['sub']}", groups=named), verified == "true"
+        return name, "true" in verified
+
+    def _about_groups(self, claims: _Claims, groups: tuple[str, ...]) -> str:
+        """Why the person's groups give no role; empty if they do, or if groups are not used."""
+        claim, roles = self._settings.oidc_groups_claim, self._settings.group_roles
+        if not roles or roles.keys() & {"*", *groups}:
+            return ""
+        if groups:
+            return f"IC_GROUP_ROLES has none of their groups: {', '.join(groups[:MOST_LISTED])}"
+        # Entra ID refers to Microsoft Graph instead of listing more than 200 groups.
+        if isinstance(elsewhere := claims.get("_claim_names"), dict) and claim in elsewhere:
+            return "they have too many groups for a token, so have the provider send only those of this application"
+        return f"the provider sent no groups in the claim {claim}, so check IC_OIDC_SCOPES and IC_OIDC_GROUPS_CLAIM"
 
 
 @contextlib.contextmanager
 def _as_refusal() -> Iterator[None]:
     try:
         yield
-    except (httpx2.HTTPError, AuthlibBaseError, JoseError, KeyError, ValueError, RuntimeError) as error:
-        problem = f"the sign-in at the provider failed ({type(error).__name__}: {str(error)[:200]})"
-        raise Unauthenticated("code", problem, "try again, or check the IC_OIDC_ settings") from error
+    except _FAILURES as error:
+        usual = "try again, or check the IC_OIDC_ settings"
+        remedy = next((remedy for words, remedy in _REMEDIES.items() if words in str(error)), usual)
+        raise Unauthenticated("code", f"the sign-in at the provider failed ({_cause(error)})", remedy) from error
+
+
+def _cause(error: Exception) -> str:
+    if isinstance(error, httpx2.HTTPStatusError):
+        return f"HTTP {error.response.status_code} from {error.request.url}"
+    return f"{type(error).__name__}: {str(error)[:200]}".removesuffix(": ")

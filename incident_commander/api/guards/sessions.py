@@ -9,7 +9,7 @@ from pydantic import Field
 
 from ...access import Operator
 from ...access.identity import Identity, client_of, cookie_name
-from ...access.rights import RIGHTS, Right
+from ...access.rights import RIGHTS, Forbidden, Right
 from ...domain.base import Value
 from ...store.accounts import Account
 from ..body import body_of, read_as
@@ -117,8 +117,14 @@ def sessions_router(identity: Identity) -> APIRouter:
     )
     async def from_provider(request: Request) -> Response:
         asked, cookie = await read_as(ProviderAnswer, request), f"{cookie_name(request)}_oidc"
-        known, verified = await _configured(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
-        response = await begun(request, await identity.accounts.admit(known, verified=verified), asked.remember)
+        person = await _configured(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
+        try:
+            account = await identity.accounts.admit(
+                person.account, verified=person.verified, groups_known=person.groups_known
+            )
+        except Forbidden as error:
+            raise Forbidden("; ".join(filter(None, (str(error), person.note)))) from error
+        response = await begun(request, account, asked.remember)
         _set_cookie(request, response, cookie, "", timedelta())
         return response
 
