@@ -1,4 +1,4 @@
-"""Reads the alerts of the past from files: PagerDuty's incidents, and Alertmanager's alerts or webhooks."""
+"""Reads the alerts of the past from files: the incidents of an on-call tool, and Alertmanager's alerts."""
 
 import json
 import re
@@ -9,21 +9,15 @@ from pathlib import Path
 from pydantic import JsonValue
 
 from ..domain.alert import Alert
-from ..domain.base import JsonObject
 from ..domain.files.text import decoded
-from ..domain.spreadsheet import BadSheet, Column, read_sheet
+from ..domain.spreadsheet import BadSheet, read_sheet
 from ..ingest import BadAlert, parse_alertmanager
-from ..ingest.fields import as_text, read_object, read_starts_at
+from ..ingest.fields import read_object, read_starts_at
+from .export_records import COLUMNS, as_alertmanager, fields_of_object, fields_of_row
 from .sheet import file_bytes
 
 MOST_BYTES = 64 * 2**20
 
-_COLUMNS = (
-    Column("created_at", ("created_on", "created"), required=True),
-    Column("resolved_at", ("resolved_on", "resolved")),
-    *map(Column, ("title", "description", "urgency", "status", "last_status_change_at")),
-    Column("service_name", ("service",)),
-)
 _SPACE = re.compile(r"[\s\ufeff]*")
 
 
@@ -44,12 +38,9 @@ def read_export(path: Path, now: datetime) -> list[Alert]:
 
 
 def _from_csv(raw: bytes, now: datetime) -> Iterator[Alert]:
-    for row in read_sheet(raw, _COLUMNS, MOST_BYTES):
-        incident: JsonObject = {each.name: row.text(each.name) for each in _COLUMNS}
-        for name in ("created_at", "resolved_at", "last_status_change_at"):
-            incident[name] = moment.isoformat() if (moment := row.time(name)) else None
+    for row in read_sheet(raw, COLUMNS, MOST_BYTES):
         try:
-            yield _incident(incident | {"service": {"summary": row.text("service_name")}}, "", now)
+            yield _incident(fields_of_row(row), "", now)
         except BadAlert as error:
             raise BadSheet(f"{error.field}: {error.problem}", row.line) from error
 
@@ -85,28 +76,21 @@ def _document(document: JsonValue, now: datetime) -> Iterator[Alert]:
         here = f"entry {number + 1}"
         fields = read_object(entry, here)
         if "created_at" in fields:
-            yield _incident(fields, f"{here}, ", now)
+            yield _incident(fields_of_object(fields), f"{here}, ", now)
         elif isinstance(fields.get("alerts"), list):
             yield from _document(fields, now)
         elif "labels" in fields:
             yield _alert(fields, f"{here}, ", now)
+        elif "created_at" in (known := fields_of_object(fields)):
+            yield _incident(known, f"{here}, ", now)
         else:
-            raise BadAlert(here, entry, "it is neither an incident of PagerDuty nor an alert of Alertmanager", "")
+            raise BadAlert(here, entry, "it is neither an incident with a created_at nor an alert of Alertmanager", "")
 
 
 def _incident(fields: Mapping[str, JsonValue], here: str, now: datetime) -> Alert:
-    service = fields.get("service")
-    named = service.get("summary") or service.get("name") if isinstance(service, dict) else fields.get("service_name")
-    title = as_text(fields.get("title") or fields.get("description"))[:200] or "PagerDuty incident"
-    labels: JsonObject = {"alertname": title, "service": as_text(named), "severity": as_text(fields.get("urgency"))}
-    over = as_text(fields.get("status")).lower() == "resolved"
-    ended = fields.get("resolved_at") or (fields.get("last_status_change_at") if over else None)
-    entry: JsonObject = {
-        "labels": {name: value for name, value in labels.items() if value},
-        "startsAt": read_starts_at(fields["created_at"], f"{here}created_at", now).isoformat(),
-        "endsAt": read_starts_at(ended, f"{here}resolved_at", now).isoformat() if ended else None,
-    }
-    return _alert(entry, here, now).updated({"source": "pagerduty"})
+    # Only PagerDuty gives its incidents an urgency.
+    source = "pagerduty" if "urgency" in fields else "export"
+    return _alert(as_alertmanager(fields, here, now), here, now).updated({"source": source})
 
 
 def _alert(fields: Mapping[str, JsonValue], here: str, now: datetime) -> Alert:

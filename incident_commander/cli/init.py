@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from ..connections import routing_of, sources_of
+from ..domain.files.text import plain_text
 from ..domain.health import SETUP_PATH
 from ..domain.settings import Settings, read_settings, variable_of
 from ..onboarding.changes import Changes
@@ -151,7 +152,7 @@ def _ask(question: str, *, hidden: bool = False) -> str:
 def _value(written: str) -> str:
     """An option's value, or the content of the file that it names after an @."""
     try:
-        return Path(written[1:]).expanduser().read_text("utf-8-sig").strip() if written.startswith("@") else written
+        return plain_text(Path(written[1:]).expanduser().read_bytes()).strip() if written.startswith("@") else written
     except (OSError, UnicodeError) as error:
         raise typer.BadParameter(f"the file after @ cannot be read: {type(error).__name__}") from None
 

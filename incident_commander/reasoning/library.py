@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
+from ..domain.files.text import plain_text
 from ..domain.reasoning import Asked, Passage
 from .vectors import words
 
@@ -38,7 +39,7 @@ def runbooks(folder: Path) -> tuple[Passage, ...]:
     found: list[Passage] = []
     for path in sorted(each for each in folder.glob("**/*.md") if each.is_file()):
         title, lines = path.stem, list[str]()
-        for line in [*path.read_text(encoding="utf-8", errors="replace").splitlines(), "# "]:
+        for line in [*plain_text(path.read_bytes()).splitlines(), "# "]:
             if not line.startswith("#"):
                 lines.append(line)
                 continue

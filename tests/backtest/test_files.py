@@ -19,6 +19,10 @@ CLEAN = b"paged_at,cause_service,cause_kind,fix,fixed_at\n"
 CLEAN += b"2026-11-24T13:00:00Z,orders,bad_deploy,rollback,2026-11-24T13:20:00Z\n"
 START, END = "2026-11-24T12:00:00Z", "2026-11-24T12:30:00Z"
 INCIDENT = {"title": "Slow", "created_at": START, "urgency": "high", "service": {"summary": "orders"}}
+OF_OPSGENIE = {
+    **{"message": "Slow", "status": "closed", "priority": "P2", "tags": ["service:orders"]},
+    **{"createdAt": START, "updatedAt": END, "owner": "", "count": 3},
+}
 ALERT = {"labels": {"alertname": "Slow", "service": "orders", "severity": "high"}, "startsAt": START}
 
 
@@ -62,6 +66,12 @@ def test_a_mistake_is_refused_with_its_line(old: bytes, new: bytes, said: str) -
         json.dumps({"incidents": [INCIDENT | {"status": "resolved", "last_status_change_at": END}]}) * 2,
         json.dumps([INCIDENT | {"resolved_at": END}], indent=1),
         f"id,description,service_name,created_on,resolved_on,urgency\nQ1,Slow,orders,2026-11-24T13:00:00+01:00,{END},high",
+        f"title,service,urgency,created_at,seconds_to_resolve\nSlow,orders,high,{START},1800",
+        "Alerts in November\n\nMessage;Status;CreatedAt;CreatedAtDate;UpdatedAt;Tags;Priority;Teams\n"
+        f"Slow;closed;{at(0).timestamp() * 1000:.0f};2026/11/24 04:00:00;{END};web,service:orders;P2;shop",
+        "Name\tService\tSeverity\tStarted at (UTC+2)\tClosed at (America/Chicago)\n"
+        "Slow\torders\tmajor\t24/11/2026 14:00\t24/11/2026 06:30",
+        json.dumps({"data": [OF_OPSGENIE]}),
         json.dumps([ALERT | {"endsAt": END, "status": {"state": "active"}}]),
         "\n".join(json.dumps({"alerts": [ALERT | {"endsAt": end}]}) for end in ("0001-01-01T00:00:00Z", END)),
     ],
@@ -80,9 +90,17 @@ def test_every_form_of_export_gives_the_same_firing(tmp_path: Path, content: str
         ('{"incidents": []}\n{"incidents": [', "line 2: this is not JSON"),
         (json.dumps([ALERT, {"labels": {"a": "b"}}]), "line 1: entry 2, startsAt"),
         (json.dumps([INCIDENT | {"resolved_at": "2026-11-23T00:00:00Z"}]), "before its start"),
-        ('{"users": 3}', "neither an incident of PagerDuty nor an alert"),
+        ('{"users": 3}', "neither an incident with a created_at nor an alert"),
         ("title,created_on\nSlow,soon", "line 2: created_at 'soon' is not a time"),
         ("title,created_on\nSlow,", "line 2: created_at"),
+        (f"Problem,created_on,resolved_on\nSlow,{START},{END}", "line 2: title: the export has no such column"),
+        (f"title,created_on,Fixed\nSlow,{START},{END}", "line 2: resolved_at: the export has no such column"),
+        (f"title,created_on,status\nSlow,{START},closed", "line 2: resolved_at: the export has no such column"),
+        (f"title,created,resolved,status\nSlow,{START},,closed", "it is empty, although the status is 'closed'"),
+        (f"title,When,resolved_on\nSlow,{START},{END}", "line 1: the header has no column created_at"),
+        ("title,created_on\nSlow,1.79551E+12", "was rounded by a spreadsheet"),
+        ("title,Created (CST)\nSlow,2026-11-24 06:00", "the time zone 'CST' of the column created_at is ambiguous"),
+        (json.dumps([{"name": "Slow", "created_at": START}]), "entry 1, resolved_at: the export has no such column"),
         ("", "the file is empty"),
     ],
 )
@@ -90,6 +108,12 @@ def test_a_bad_export_is_refused_with_its_place(tmp_path: Path, content: str, sa
     (tmp_path / "export").write_text(content)
     with pytest.raises(BadSheet, match=f"export: .*{said}"):
         read_export(tmp_path / "export", DAY.end)
+
+
+@pytest.mark.parametrize("rest", [",status\nSlow,{},acknowledged", ",resolved_on\nSlow,{},"])
+def test_an_incident_that_is_still_open_has_no_end(tmp_path: Path, rest: str) -> None:
+    (tmp_path / "export").write_text("title,created_on" + rest.format(START))
+    assert [each.ends_at for each in read_export(tmp_path / "export", DAY.end)] == [None]
 
 
 _KEYS = st.sampled_from([*INCIDENT, *ALERT, "alerts", "incidents", "endsAt", "resolved_at", "status", "summary"])

@@ -55,8 +55,7 @@ def test_a_setting_that_cannot_be_is_named_with_its_remedy(
         (
             "IC_RESOURCES_FILE",
             '[[resources]]\nservice = "checkout"\ntype = "webhook"\nurl = "https://ops.example.com"\nsecert = "ops"\n',
-            "reviewed.toml:5: resources.0.secert: unknown key 'secert'; "
-            "see docs/actions.md for the keys of each type\n",
+            "reviewed.toml:5: resources.0.secert: unknown key; do you mean 'secret'?\n",
         ),
         (
             "IC_NOTIFY_FILE",

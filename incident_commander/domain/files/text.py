@@ -2,6 +2,7 @@
 
 import codecs
 import re
+from collections.abc import Iterator
 
 _INVISIBLE = re.compile("[\ufeff\u200b\x1a]")
 """Byte order marks, which joined files also have in the middle, zero-width spaces, and the end-of-file mark of DOS."""
@@ -15,7 +16,7 @@ def plain_text(raw: bytes) -> str:
 
 def decoded(raw: bytes) -> str:
     """The text of a file in UTF-8, UTF-16, UTF-32 or Windows-1252."""
-    if encoding := wide_encoding(raw):
+    if encoding := _wide_encoding(raw):
         return raw.decode(encoding, "replace")
     # PowerShell's `>>` appends UTF-16 without a mark, whatever the file's encoding is.
     narrow = raw.replace(b"\0", b"")
@@ -25,7 +26,17 @@ def decoded(raw: bytes) -> str:
         return narrow.removeprefix(codecs.BOM_UTF8).decode("cp1252", "replace")
 
 
-def wide_encoding(beginning: bytes) -> str:
+def narrow_blocks(blocks: Iterator[bytes]) -> Iterator[bytes]:
+    """The blocks of a large file without its byte order mark, and in UTF-8 if the file is in UTF-16 or UTF-32."""
+    first = next(blocks, b"")
+    if encoding := _wide_encoding(first):
+        decoder = codecs.getincrementaldecoder(encoding)("replace")
+        first, blocks = decoder.decode(first).encode(), (decoder.decode(block).encode() for block in blocks)
+    yield first.removeprefix(codecs.BOM_UTF8)
+    yield from blocks
+
+
+def _wide_encoding(beginning: bytes) -> str:
     """The encoding of a file in UTF-16 or UTF-32, from its first bytes; empty for any other file."""
     if beginning.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         return "utf-32"

@@ -4,7 +4,11 @@ import re
 import unicodedata
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from functools import cache
+from zoneinfo import ZoneInfo, available_timezones
 
+ROUNDED = re.compile(r"\d[.,]\d{1,5}E\+(09|1\d)")
+"""A count of seconds or milliseconds since 1970, after a spreadsheet has saved it with six digits."""
 _MONTHS = "january february march april may june july august september october november december"
 _WRITTEN = re.compile(
     r"(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?"
@@ -29,6 +33,8 @@ def moment(text: str, day_first: frozenset[bool], zone: tzinfo) -> datetime:
     Raises:
         ValueError: it is no time, or can be read in two ways; the message goes on after the value.
     """
+    if ROUNDED.fullmatch(text):
+        raise ValueError("was rounded by a spreadsheet; use the file as it was exported")
     plain = _plain(text)
     if _COUNT.fullmatch(plain):
         return _counted(float(plain.replace(",", ".")), zone)
@@ -50,6 +56,21 @@ def day_orders(texts: Iterable[str]) -> frozenset[bool]:
     dates = (found for text in texts if (found := _WRITTEN.fullmatch(_plain(text))))
     readings = (_readings(found, UTC) for found in dates if _ends_with_year(found))
     return frozenset(order for each in readings if len(each) == 1 for order in each)
+
+
+@cache
+def named_zone(text: str) -> tzinfo | None:
+    """Return the zone of a text such as `Europe/Oslo` or `UTC+2`; None if the text is something else, such as `ms`.
+
+    Raises:
+        ValueError: it is an abbreviation, which does not identify a zone; the message goes on after the text.
+    """
+    if offset := re.fullmatch(r"(?:utc|gmt)(?: ?([-+])([01]?\d):?([0-5]\d)?)?", _plain(text)):
+        east = timedelta(hours=int(offset[2] or 0), minutes=int(offset[3] or 0))
+        return timezone(-east if offset[1] == "-" else east)
+    if re.fullmatch(r"[A-Z]{1,4}T", text) or _plain(text) in ("local", "local time"):
+        raise ValueError("is ambiguous; write a name such as America/Chicago, or an offset such as UTC-6")
+    return ZoneInfo(text) if "/" in text and text in available_timezones() else None
 
 
 def _plain(text: str) -> str:

@@ -1,6 +1,5 @@
 """Opens the files of a case folder and splits them into entries, each with its line number."""
 
-import codecs
 import gzip
 import json
 import re
@@ -11,6 +10,7 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
+from ...domain.files.text import narrow_blocks
 from ...domain.telemetry import Gap, Signal
 
 COMPRESSED = ".gz"
@@ -111,11 +111,15 @@ def read_bytes(path: Path) -> bytes:
 
 
 def read_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
-    """A file in blocks, unpacked if its name ends in `.gz`.
+    """A file in blocks without a byte order mark: unpacked if its name ends in `.gz`, and UTF-16 as UTF-8.
 
     Raises:
         Unusable: it is not a regular file, or cannot be opened or unpacked.
     """
+    return narrow_blocks(_stored_blocks(path, size_bytes))
+
+
+def _stored_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
     check_regular(path)
     is_packed, n_bytes = path.suffix == COMPRESSED, 0
     try:
@@ -182,7 +186,7 @@ def read_entries(path: Path, skipped: Skipped) -> Iterator[Entry]:
 def read_lines(path: Path, skipped: Skipped) -> Iterator[Entry]:
     """The objects of a file with one JSON object on each line; other lines are skipped. A JSON array works too."""
     try:
-        content = read_bytes(path).removeprefix(codecs.BOM_UTF8)
+        content = read_bytes(path)
         if not content.strip():
             raise Unusable("the file is empty")
     except Unusable as error:

@@ -7,7 +7,9 @@ import numpy as np
 import pyarrow as pa
 from pyarrow import csv
 
-from .fields import seconds, service
+from ...domain.files.text import plain_text
+from ...domain.spreadsheet.header import clean_cell
+from .fields import service
 from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name, with_instance
 
 _NO_SAMPLE = sorted({spelling for word in MISSING for spelling in (word, word.upper(), word.title())} | {"NaN", "N/a"})
@@ -18,15 +20,19 @@ _POOL = pa.system_memory_pool()
 
 def read_columns(block: Block, layout: Layout) -> Rows | None:
     """The rows of a block, the same as `read_row_by_row` returns; None if a row needs that to be checked."""
-    columns = [str(place) for place in range(layout.width)]
-    clock, owner, kind, value = (str(place) for place in (layout.time, layout.service, layout.metric, layout.value))
-    texts = [clock, owner, kind, *(() if layout.instance is None else (str(layout.instance),))]
+    header, notation = layout.header, layout.notation
+    columns = [str(place) for place in range(len(header.cells))]
+    named = {name: str(place) for name, place in header.places.items()}
+    clock, owner, kind, value = (named[name] for name in ("timestamp", "service", "metric", "value"))
+    texts = [place for place in named.values() if place != value]
     words = pa.dictionary(pa.int32(), pa.binary())
     try:
         table = csv.read_csv(
             pa.py_buffer(block.content),
             read_options=csv.ReadOptions(column_names=columns, block_size=_PARSE_BYTES),
+            parse_options=csv.ParseOptions(delimiter=header.separator),
             convert_options=csv.ConvertOptions(
+                decimal_point=notation.mark,
                 include_columns=[*texts, value],
                 column_types={**dict.fromkeys(texts, words), value: pa.float64()},
                 null_values=_NO_SAMPLE,
@@ -47,13 +53,13 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
         clocks, at = _column(table.column(clock))
         owners, of_service = _column(table.column(owner))
         names, of_metric = _column(table.column(kind))
-        instances = None if layout.instance is None else _column(table.column(str(layout.instance)))
-    except UnicodeDecodeError:
+        instances = _column(table.column(named["instance"])) if "instance" in named else None
+        times = [notation.time(text) for text in clocks]
+    except ValueError:
         return None
-    times = [time for text in clocks if (time := seconds(text)) is not None]
     services = [named for text in owners if (named := service(text)) is not None]
     metrics = [metric for text in names if (metric := metric_name(text)) is not None]
-    if len(times) + len(services) + len(metrics) < len(clocks) + len(owners) + len(names):
+    if len(services) + len(metrics) < len(owners) + len(names):
         return None
     if instances is not None:
         cells, of_instance = instances
@@ -73,9 +79,16 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
 
 
 def _column(column: pa.ChunkedArray) -> tuple[list[str], PlaceArray]:
-    """The distinct texts of a column, and the index of each row's text in them."""
+    """The distinct texts of a column, and the index of each row's text in them.
+
+    Raises:
+        ValueError: a cell has a space before its quotation mark, which Arrow takes for text.
+    """
     array = column.combine_chunks()
     if isinstance(array, pa.ChunkedArray):
         array = array.chunk(0)
-    texts = [text.decode() for text in array.dictionary.to_pylist()]
+    cells = array.dictionary.to_pylist()
+    if any(cell.startswith(b" ") and cell.lstrip().startswith(b'"') for cell in cells):
+        raise ValueError("a quoted cell begins with a space")
+    texts = [clean_cell(plain_text(cell)) for cell in cells]
     return texts, array.indices.to_numpy(zero_copy_only=False).astype(np.int32)

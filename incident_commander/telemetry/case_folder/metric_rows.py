@@ -1,35 +1,38 @@
 """Reads a block of metrics.csv row by row, so that an invalid row can be reported with its line."""
 
 import csv
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 
 import numpy as np
 import numpy.typing as npt
 
 from ...domain.base import ServiceName
+from ...domain.files.text import plain_text
+from ...domain.spreadsheet.header import Header, clean_cell
 from ...domain.telemetry import FloatArray
 from .documents import Skipped
-from .fields import number, seconds, service, shown
+from .fields import service
+from .metric_cells import Notation
 
 PlaceArray = npt.NDArray[np.int32]
 
-MISSING = frozenset(("", "nan", "null", "none", "na", "n/a"))
+MISSING = frozenset(("", "nan", "null", "none", "na", "n/a", "#n/a", "-", "\u2013", "\u2014"))
 """The values that mean "no sample" in a CSV file."""
 OF_INSTANCE = "\0"
 """Joins the name of a metric and that of an instance. No file that is read holds this character."""
+_MOST_LINES_OF_A_ROW = 20
+_PLAIN = re.compile(rb"[!#-&(-~]*")
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """The index of each column; width: the number of columns."""
+    """Where a file has its columns, and how it writes their cells."""
 
-    time: int
-    service: int
-    metric: int
-    value: int
-    width: int
-    instance: int | None = None
+    header: Header
+    notation: Notation
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,43 +69,32 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
     times: dict[float, int] = {}
     services: dict[ServiceName, int] = {}
     metrics: dict[str, int] = {}
-    clocks: dict[str, float | None] = {}
+    clocks: dict[str, float] = {}
     found: list[tuple[int, int, int]] = []
     values: list[float] = []
-    for line, written in enumerate(block.content.split(b"\n"), block.line):
-        if not written.strip():
-            continue
-        place = f"line {line}"
+    header, notation, width = layout.header, layout.notation, layout.header.width
+    wanted = itemgetter(*(header.places[name] for name in ("timestamp", "service", "metric", "value")))
+    instance = header.places.get("instance")
+    for line, cells in _records(block, header):
         try:
-            cells = next(csv.reader([written.decode().rstrip("\r")]))
-        except UnicodeDecodeError as error:
-            skipped.skip(place, f"this is not UTF-8 text (byte {written[error.start]:#04x})")
+            if len(cells) < width or any(cells[max(width, len(header.cells)) :]):
+                raise ValueError(f"there are {len(cells)} columns instead of {width}")
+            clock, owner, kind, value = wanted(cells)
+            if clock not in clocks:
+                clocks[clock] = notation.time(clock)
+            of_service, of_metric = service(owner), metric_name(kind)
+            if of_service is None or of_metric is None:
+                raise ValueError("the service or the metric is empty")
+            if value.lower() in MISSING:
+                continue
+            values.append(notation.value(value))
+        except ValueError as error:
+            skipped.skip(f"line {line}", str(error))
             continue
-        except (csv.Error, StopIteration) as error:
-            skipped.skip(place, f"this is not a CSV row ({error})")
-            continue
-        if len(cells) != layout.width:
-            skipped.skip(place, f"there are {len(cells)} columns instead of {layout.width}")
-            continue
-        clock, value = cells[layout.time], cells[layout.value].strip()
-        if clock not in clocks:
-            clocks[clock] = seconds(clock)
-        at, read = clocks[clock], number(value)
-        of_service, of_metric = service(cells[layout.service]), metric_name(cells[layout.metric])
-        if at is None:
-            skipped.skip(place, f"the time {shown(clock)} cannot be read")
-        elif of_service is None or of_metric is None:
-            skipped.skip(place, "the service or the metric is empty")
-        elif value.lower() in MISSING:
-            continue
-        elif read is None:
-            skipped.skip(place, f"value {shown(value)} is not a finite number")
-        else:
-            if layout.instance is not None:
-                of_metric = with_instance(of_metric, cells[layout.instance])
-            places = (times.setdefault(at, len(times)), services.setdefault(of_service, len(services)))
-            found.append((*places, metrics.setdefault(of_metric, len(metrics))))
-            values.append(read)
+        if instance is not None:
+            of_metric = with_instance(of_metric, cells[instance])
+        places = (times.setdefault(clocks[clock], len(times)), services.setdefault(of_service, len(services)))
+        found.append((*places, metrics.setdefault(of_metric, len(metrics))))
     columns = np.array(found, dtype=np.int32).reshape(-1, 3)
     return Rows(
         times=np.array(list(times), dtype=np.float64),
@@ -115,6 +107,19 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
     )
 
 
+def cells_of(row: bytes, separator: str) -> list[str]:
+    """The cells of a row; the whole row as one cell if it is not CSV."""
+    plain = row.rstrip(b"\r")
+    # Most rows need neither decoding nor unquoting, which take most of the time.
+    if _PLAIN.fullmatch(plain):
+        return plain.decode().split(separator)
+    text = plain_text(plain)
+    try:
+        return [clean_cell(cell) for cell in next(csv.reader([text], delimiter=separator, skipinitialspace=True))]
+    except csv.Error:
+        return [text]
+
+
 def with_instance(metric: str, cell: str) -> str:
     """The name of a metric of the instance in a cell, which may be empty."""
     return f"{metric}{OF_INSTANCE}{instance}" if (instance := metric_name(cell)) else metric
@@ -123,3 +128,18 @@ def with_instance(metric: str, cell: str) -> str:
 def metric_name(cell: str) -> str | None:
     """The metric's name in a cell; None if it is empty."""
     return cell.strip()[:256] or None
+
+
+def _records(block: Block, header: Header) -> Iterator[tuple[int, list[str]]]:
+    """The rows with data, each with its first line. A quoted cell may go on for some lines."""
+    lines, at = block.content.split(b"\n"), 0
+    while at < len(lines):
+        cells, end = cells_of(lines[at], header.separator), at + 1
+        if lines[at].count(b'"') % 2:
+            following = range(end, min(len(lines), at + _MOST_LINES_OF_A_ROW))
+            closed = next((each + 1 for each in following if lines[each].count(b'"') % 2), end)
+            if len(joined := cells_of(b"\n".join(lines[at:closed]), header.separator)) == len(header.cells):
+                cells, end = joined, closed
+        if header.is_data(cells):
+            yield block.line + at, cells
+        at = end

@@ -4,30 +4,36 @@ The file is read in blocks of lines. A large block is parsed as columns if all i
 report which line is wrong and why; both give the same rows. Columns need Arrow, of the extra `bench`.
 """
 
-import codecs
-import csv
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
 
 import numpy as np
 
+from ...domain.files.text import plain_text
+from ...domain.spreadsheet.header import WORKBOOKS, BadSheet, Column, find_header
 from ...domain.telemetry import MetricSeries
 from .documents import Skipped, Unusable, read_blocks
-from .fields import TIMES, shown
-from .metric_rows import Block, Layout, Rows, read_row_by_row
+from .fields import TIMES
+from .metric_cells import Notation, decimal_mark
+from .metric_rows import Block, Layout, Rows, cells_of, read_row_by_row
 from .metric_series import SeriesBuilder
 
-COLUMNS = (TIMES, ("service", "service_name", "component"), ("metric", "metric_name", "name"), ("value", "val"))
-"""The required columns with their alternative names; others are ignored."""
-INSTANCES = ("instance", "pod")
-"""The names of the optional column that tells the instances of a service apart."""
+COLUMNS = (
+    Column("timestamp", TIMES, required=True, ranked=True),
+    Column("service", ("service_name", "component"), required=True, ranked=True),
+    Column("metric", ("metric_name", "name"), required=True, ranked=True),
+    Column("value", ("val",), required=True, ranked=True),
+    Column("instance", ("pod",), ranked=True),
+)
 DAYS_BEFORE, DAYS_AFTER = 366, 1
 """How far from the alert a sample may be; a wrong clock would distort every window."""
 SMALL_BYTES = 2**20
 """Below this size, reading row by row is faster than importing Arrow."""
 _BLOCK_BYTES = 8 * 2**20
 _LONGEST_LINE = 2**20
+_FIRST_LINES = 2_000
+"""These lines decide the header and the decimal mark."""
 _DAY = 86400.0
 
 
@@ -40,7 +46,7 @@ def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...],
     skipped = Skipped(path.name, "metrics", "rows")
     builder = SeriesBuilder()
     try:
-        for rows in _read(path, skipped):
+        for rows in _read(path, fired_at, skipped):
             builder.add(rows)
     except Unusable as error:
         skipped.break_off(error)
@@ -53,20 +59,20 @@ def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...],
     return series, skipped
 
 
-def _read(path: Path, skipped: Skipped) -> Iterator[Rows]:
+def _read(path: Path, fired_at: float, skipped: Skipped) -> Iterator[Rows]:
     layout: Layout | None = None
     for block in _blocks(path):
         lines = block
         if layout is None:
-            header, _, content = block.content.partition(b"\n")
-            layout = _layout(header)
-            lines = Block(content, block.line + 1, block.lines - 1)
+            layout = _layout(block, fired_at)
+            above = layout.header.line
+            lines = Block(block.content.split(b"\n", above)[-1], block.line + above, block.lines - above)
         if lines.content and not lines.content.isspace():
             yield _rows(lines, layout, skipped)
 
 
 def _rows(block: Block, layout: Layout, skipped: Skipped) -> Rows:
-    if len(block.content) >= SMALL_BYTES and find_spec("pyarrow"):
+    if len(block.content) >= SMALL_BYTES and layout.notation.mark and find_spec("pyarrow"):
         from .metric_columns import read_columns
 
         if (rows := read_columns(block, layout)) is not None:
@@ -80,9 +86,13 @@ def _blocks(path: Path) -> Iterator[Block]:
     Raises:
         Unusable: it cannot be read, is empty, or is not text.
     """
-    line, rest = 1, b""
+    line, rest, returns_only = 1, b"", False
     for number, more in enumerate(read_blocks(path, _BLOCK_BYTES)):
-        content = rest + more if number else more.removeprefix(codecs.BOM_UTF8)
+        if not number:
+            if more.startswith(WORKBOOKS):
+                raise Unusable("this is a workbook; save it as CSV")
+            returns_only = b"\n" not in more
+        content = rest + (more.replace(b"\r", b"\n") if returns_only else more)
         if not number and content.isspace() and len(more) < _BLOCK_BYTES:
             break
         if b"\0" in content:
@@ -103,19 +113,13 @@ def _blocks(path: Path) -> Iterator[Block]:
         raise Unusable("the file is empty")
 
 
-def _layout(header: bytes) -> Layout:
+def _layout(first: Block, fired_at: float) -> Layout:
+    lines = first.content.split(b"\n", _FIRST_LINES)[:_FIRST_LINES]
     try:
-        cells = next(csv.reader([header.decode("utf-8-sig").strip("\r\n")]), [])
-    except (UnicodeDecodeError, csv.Error) as error:
-        raise Unusable(f"line 1 is not a CSV header ({error})") from error
-    names = [cell.strip().lower() for cell in cells]
-    places = []
-    for spellings in COLUMNS:
-        place = next((names.index(name) for name in spellings if name in names), None)
-        if place is None:
-            found = ", ".join(shown(name) for name in names[:8])
-            raise Unusable(f"line 1 has no column {spellings[0]!r} among {found}; begin with a header line")
-        places.append(place)
-    clock, of_service, of_metric, value = places
-    instance = next((names.index(name) for name in INSTANCES if name in names), None)
-    return Layout(clock, of_service, of_metric, value, len(names), instance)
+        header = find_header("\n".join(plain_text(line).replace("\n", "") for line in lines), COLUMNS)
+        zone = header.zone("timestamp")
+    except BadSheet as error:
+        raise Unusable(str(error)) from error
+    rows = (cells_of(line, header.separator) for line in lines[header.line :])
+    values = {cells[header.places["value"]] for cells in rows if len(cells) >= header.width}
+    return Layout(header, Notation(decimal_mark(values, header.separator), zone, fired_at))

@@ -8,9 +8,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from incident_commander.domain.spreadsheet.header import find_header
 from incident_commander.domain.telemetry import MetricSeries
 from incident_commander.telemetry.case_folder import metrics as reader
 from incident_commander.telemetry.case_folder.documents import Skipped
+from incident_commander.telemetry.case_folder.metric_cells import Notation
 from incident_commander.telemetry.case_folder.metric_columns import read_columns
 from incident_commander.telemetry.case_folder.metric_rows import Block, Layout, Rows, read_row_by_row
 from incident_commander.telemetry.case_folder.metric_series import SeriesBuilder, unit_of
@@ -18,8 +20,8 @@ from incident_commander.telemetry.case_folder.metrics import read_metrics
 
 NINE = datetime(2026, 3, 2, 9, tzinfo=UTC).timestamp()
 FIRED_AT = NINE + 3600
-LAYOUT = Layout(0, 1, 2, 3, 4)
 HEADER = "timestamp,service,metric,value\n"
+LAYOUT = Layout(find_header(HEADER, reader.COLUMNS), Notation())
 
 
 def read(folder: Path, text: str | bytes) -> tuple[tuple[MetricSeries, ...], list[str]]:
@@ -82,6 +84,35 @@ def test_order_line_ends_quotes_a_byte_order_mark_and_more_columns_change_nothin
         assert np.all(np.diff(two.timestamps) > 0)
 
 
+CLEAN = HEADER + "2026-03-02T09:00:00Z,café,m,0.25\n2026-03-02T09:01:00Z,café,m,1234\n"
+SAVED = {
+    "German": "timestamp;service;metric;value\n02.03.2026 09:00;café;m;0,25\n02.03.2026 09:01;café;m;1.234\n",
+    "decimal commas": "time;service;metric;value\n1772442000;café;m;0,25\n1772442060;café;m;1234,000\n",
+    "American": HEADER + '3/2/2026 9:00 AM,café,m,0.25\n3/2/2026 9:01 AM,café,m,"1,234"\n',
+    "British": HEADER + "02/03/2026 09:00,café,m,0.25\n02/03/2026 09:01,café,m,1234\n",
+    "day numbers": HEADER + "46083.375,café,m,0.25\n46083.37569444,café,m,1234\n",
+    "a zone": CLEAN.replace("timestamp", "Time (Europe/Oslo)").replace("T09", " 10").replace("Z", ""),
+    "tabs in UTF-16": CLEAN.replace(",", "\t").replace("\n", "\r\n").encode("utf-16"),
+    "Windows-1252": CLEAN.encode("cp1252"),
+    "carriage returns": CLEAN.replace("\n", "\r"),
+    "a title": "Metrics of the outage,,,\n\n" + CLEAN + ",,,\n# the end\n\x1a",
+    "a stated separator": "sep=|\n" + CLEAN.replace(",", "|"),
+    "two files in one": CLEAN + "\ufeff" + CLEAN,
+    "spaces": CLEAN.replace(",", ", ").replace("café", '"café"'),
+    "a note of two lines": CLEAN.replace("value", "value,note").replace("25", '25,"a\nb"').replace("34", "34,"),
+    "two names of a column": CLEAN.replace("service", "name,service").replace("café", "x,café"),
+}
+
+
+@pytest.mark.parametrize("small_bytes", [0, 10**9], ids=["as columns", "row by row"])
+@pytest.mark.parametrize("form", SAVED)
+def test_a_file_that_a_spreadsheet_saved_gives_the_same_series(tmp_path, monkeypatch, form, small_bytes):
+    monkeypatch.setattr(reader, "SMALL_BYTES", small_bytes)
+    (series,), reasons = read(tmp_path, SAVED[form])
+    assert (series.service, series.metric, reasons) == ("café", "m", [])
+    assert (series.timestamps.tolist(), series.values.tolist()) == ([NINE, NINE + 60], [0.25, 1234])
+
+
 def test_times_of_all_zones_and_units_are_one_clock(tmp_path: Path) -> None:
     clocks = ("2026-03-02T09:00:00Z", "2026-03-02T11:01:00+02:00", "2026-03-02T09:02:00", f"{NINE + 180}",
               f"{(NINE + 240) * 1000:.0f}", f"{(NINE + 300) * 1e9:.0f}")  # fmt: skip
@@ -115,6 +146,8 @@ def test_rows_that_cannot_be_used_are_counted_and_the_first_is_named_with_its_li
         ("2026-03-02T09:01:00Z,a,m,1,2", "there are 5 columns instead of 4"),
         ("2026-03-02T09:01:00Z,,m,1", "the service or the metric is empty"),
         ("2026-03-02T09:01:00Z,\x1b,m,x\x1b", r"value 'x\x1b' is not a finite number"),
+        ("1.77244E+12,a,m,1", "the time '1.77244E+12' was rounded by a spreadsheet"),
+        ("2026-03-02T09:01:00Z,a,m,85%", "value '85%' has a unit; write the number alone"),
         ("yesterday,a,m,1", "the time 'yesterday' cannot be read"),
     ],
 )
@@ -142,9 +175,12 @@ def test_clocks_that_are_years_off_are_skipped(tmp_path: Path) -> None:
     [
         (b"", "the file is empty"),
         (b" \n\n", "the file is empty"),
-        (b"\n\n2026-03-02T09:00:00Z,a,m,1\n", "line 1 has no column 'timestamp'"),
-        (b"time,service,value\n", "line 1 has no column 'metric' among 'time', 'service', 'value'"),
-        (b"\xff\xfe\x00", "holds a NUL byte"),
+        (b"\n\n2026-03-02T09:00:00Z,a,m,1\n", "no header was found; its columns are timestamp, service, metric, value"),
+        (b"time,service,value\n", "line 1: the header has no column metric"),
+        (b"\x89\x00\x00", "holds a NUL byte"),
+        (b"PK\x03\x04\x00", "this is a workbook; save it as CSV"),
+        (b"time (PST),service,metric,value\n", "the time zone 'PST' of the column timestamp is ambiguous"),
+        (b"time;service;metric;value\n1772442000;a;m;1.234\n", "can mean 1.234 or 1234"),
         (b"timestamp,service,metric,value\n" + b"x" * 3_000_000, "line 2 is longer than 1,048,576 bytes"),
         (HEADER.encode(), "it has no samples"),
     ],

@@ -1,0 +1,110 @@
+"""Reads one incident of an export, from a row of CSV or an object of JSON, by the field names of common tools."""
+
+import re
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+
+from pydantic import JsonValue
+
+from ..domain.base import JsonObject
+from ..domain.spreadsheet import Column, Row
+from ..domain.spreadsheet.header import places_of
+from ..ingest import BadAlert
+from ..ingest.fields import as_text, read_starts_at
+from ..ingest.words.status import status_of
+
+_HEADINGS = {
+    "created_at": "created_on created started_at starts_at start_time start triggered_at fired_at opened_at opened "
+    "declared_at reported_at created_date creation_time created_at_date",
+    "resolved_at": "resolved_on resolved closed_at closed_on ended_at ends_at end_time end recovered_at resolved_date "
+    "resolution_date closed_date closed_at_date closed",
+    "seconds_to_resolve": "ttr_in_seconds duration_seconds",
+    "last_status_change_at": "updated_at updated updated_on updated_at_date",
+    "status": "state",
+    "title": "message alert_name alert incident_title incident_name short_description summary subject name",
+    "description": "",
+    "urgency": "",
+    "severity": "priority priority_name",
+    "service_name": "service impacted_service affected_service services entity",
+    "tags": "",
+}
+"""Each field with the headings that other tools give it, the most exact first."""
+COLUMNS = tuple(
+    Column(name, tuple(also.split()), required=name == "created_at", ranked=True) for name, also in _HEADINGS.items()
+)
+_TAG = re.compile(r"(?:^|[,;\s\"'\[])(service|env|environment)[:=] ?([^,;\s\"'\]]+)", re.IGNORECASE)
+_LONGEST = timedelta(days=3660)
+
+
+def fields_of_row(row: Row) -> JsonObject:
+    """Return the fields that a file of CSV has; raises BadSheet for a cell that is not valid."""
+    fields: JsonObject = {column.name: row.text(column.name) for column in COLUMNS if row.has(column.name)}
+    # The last change matters only where it stands in for the end.
+    times = ("created_at", "resolved_at", *(() if row.time("resolved_at") else ("last_status_change_at",)))
+    for name in fields.keys() & times:
+        fields[name] = moment.isoformat() if (moment := row.time(name)) else None
+    if "seconds_to_resolve" in fields:
+        seconds = None if fields.get("resolved_at") else row.number("seconds_to_resolve")
+        fields["seconds_to_resolve"] = None if seconds is None else float(seconds)
+    return fields
+
+
+def fields_of_object(record: Mapping[str, JsonValue]) -> JsonObject:
+    """Return the fields that an object of JSON has."""
+    values = list(record.values())
+    return {name: values[at] for name, at in places_of(list(record), COLUMNS).items()}
+
+
+def as_alertmanager(fields: Mapping[str, JsonValue], here: str, now: datetime) -> JsonObject:
+    """Return an incident in the form of an alert of Alertmanager.
+
+    Args:
+        here: The prefix of field names in messages.
+
+    Raises:
+        BadAlert: a time is not valid, or the export does not say what the incident is or when it ended.
+    """
+    began = read_starts_at(fields["created_at"], f"{here}created_at", now)
+    if not fields.keys() & {"title", "description"}:
+        raise BadAlert(f"{here}title", None, "the export has no such column; add it, or rename the one it has", "")
+    ended = _end(fields, began, here, now)
+    tags = {name.lower(): value for name, value in _TAG.findall(_words(fields.get("tags")))}
+    labels: JsonObject = {
+        "alertname": (_words(fields.get("title")) or _words(fields.get("description")))[:200] or "Untitled incident",
+        "service": _words(fields.get("service_name")) or tags.get("service"),
+        "environment": tags.get("env") or tags.get("environment"),
+        "severity": _words(fields.get("urgency")) or _words(fields.get("severity")),
+    }
+    return {
+        "labels": {name: value for name, value in labels.items() if value},
+        "startsAt": began.isoformat(),
+        "endsAt": ended and ended.isoformat(),
+    }
+
+
+def _end(fields: Mapping[str, JsonValue], began: datetime, here: str, now: datetime) -> datetime | None:
+    """When an incident ended; None only if the export shows that it is still open."""
+    if ended := fields.get("resolved_at"):
+        return read_starts_at(ended, f"{here}resolved_at", now)
+    if isinstance(seconds := fields.get("seconds_to_resolve"), int | float):
+        if not 0 <= seconds <= _LONGEST.total_seconds():
+            raise BadAlert(f"{here}seconds_to_resolve", seconds, "it is not the duration of an incident", "")
+        return began + timedelta(seconds=seconds)
+    word = _words(fields.get("status"))
+    status = status_of(word)
+    if status == "resolved" and (changed := fields.get("last_status_change_at")):
+        return read_starts_at(changed, f"{here}last_status_change_at", now)
+    has_column = bool(fields.keys() & {"resolved_at", "seconds_to_resolve"})
+    if status == "resolved" and has_column:
+        raise BadAlert(f"{here}resolved_at", None, f"it is empty, although the status is {word[:40]!r}", "")
+    if not has_column and status in (None, "resolved"):
+        problem = "the export has no such column, so the end is unknown; add it, or rename the one it has"
+        raise BadAlert(f"{here}resolved_at", None, problem, "")
+    return None
+
+
+def _words(value: JsonValue) -> str:
+    """The text of a value, of a list, or of a reference such as PagerDuty's `{"summary": "checkout"}`."""
+    if isinstance(value, dict):
+        return as_text(value.get("summary") or value.get("name"))
+    return ", ".join(map(as_text, value)) if isinstance(value, list) else as_text(value)

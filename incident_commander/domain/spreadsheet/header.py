@@ -1,0 +1,145 @@
+"""Finds the header of a CSV file, whatever the separator, the title above it and the spelling of its headings."""
+
+import csv
+import io
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import tzinfo
+from itertools import islice
+
+from .times import named_zone
+from .writing import FORMULA
+
+WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+"""The first bytes of the files that spreadsheets save by default."""
+_HEADER_WITHIN_ROWS = 50
+_SEPARATORS = ",;\t|"
+_SEPARATOR_LINE = re.compile(r'\A"?sep=(.)"?[,;\t ]*$', re.IGNORECASE | re.MULTILINE)
+_BRACKETS = re.compile(r"[(\[]([^()\[\]]*)[)\]]\W*$")
+_FENCE = re.compile(r"```\w*")
+
+
+class BadSheet(ValueError):
+    """A file or one of its cells cannot be read. The message has the line, if there is one, and the cause."""
+
+    def __init__(self, cause: str, line: int | None = None) -> None:
+        super().__init__(f"line {line}: {cause}" if line else cause)
+        self.line = line
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """A column to look for. Case, spaces, punctuation and a unit in brackets do not matter in its heading.
+
+    Attributes:
+        also: Other headings that mean the same.
+        ranked: If a file has several of these headings, the one that is listed first counts. Otherwise it is refused.
+    """
+
+    name: str
+    also: tuple[str, ...] = ()
+    required: bool = False
+    ranked: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Header:
+    """The header of a table.
+
+    Attributes:
+        line: Where it is in the file, from 1.
+        places: The index of each wanted column that the file has, by the column's name.
+    """
+
+    separator: str
+    line: int
+    cells: Sequence[str]
+    places: Mapping[str, int]
+
+    @property
+    def width(self) -> int:
+        """The number of columns up to the last one with a heading."""
+        return max(at for at, heading in enumerate(self.cells) if heading) + 1
+
+    def unit(self, column: str) -> str:
+        """Return what a column's heading has in brackets: `EUR` for `Revenue (EUR)`."""
+        found = _BRACKETS.search(_wide(self.cells[self.places[column]])) if column in self.places else None
+        return found[1].strip() if found else ""
+
+    def zone(self, column: str) -> tzinfo | None:
+        """Return the time zone in a heading such as `Created (Europe/Oslo)`; raises BadSheet for an ambiguous one."""
+        try:
+            return named_zone(self.unit(column))
+        except ValueError as error:
+            raise BadSheet(f"the time zone {self.unit(column)!r} of the column {column} {error}", self.line) from error
+
+    def is_data(self, cells: Sequence[str]) -> bool:
+        """Whether a row is neither empty, a comment (`# ...`), a Markdown fence nor a repetition of the header."""
+        return any(cells) and not (cells == self.cells or cells[0].startswith("# ") or _FENCE.fullmatch(cells[0]))
+
+
+def find_header(text: str, columns: Sequence[Column]) -> Header:
+    """Return the first row that has the most of the wanted headings.
+
+    Args:
+        text: The file, or its beginning.
+
+    Raises:
+        BadSheet: there is no such row, or it lacks a required column.
+    """
+    names = _names(columns)
+    stated = _SEPARATOR_LINE.match(text)
+    best: tuple[int, str, int, list[str]] = (0, ",", 0, [])
+    lines = islice(((at, line) for at, line in enumerate(io.StringIO(text), 1) if line.strip()), _HEADER_WITHIN_ROWS)
+    for at, line in lines:
+        for separator in stated[1] if stated and stated[1] not in '" ' else _SEPARATORS:
+            cells = next(csv.reader([line[:65_536]], delimiter=separator, skipinitialspace=True))
+            if (known := len({found[0].name for cell in cells if (found := _named(cell, names))})) > best[0]:
+                best = known, separator, at, [clean_cell(cell) for cell in cells]
+    known, separator, at, headings = best
+    if not known:
+        wanted = ", ".join(column.name for column in columns)
+        raise BadSheet(f"no header was found; its columns are {wanted}" if text.strip() else "the file is empty")
+    places = places_of(headings, columns, at)
+    if missing := [each.name for each in columns if each.required and each.name not in places]:
+        raise BadSheet(f"the header has no column {', '.join(missing)}", at)
+    return Header(separator, at, headings, places)
+
+
+def places_of(headings: Sequence[str], columns: Sequence[Column], line: int | None = None) -> dict[str, int]:
+    """Return the index of each column among the headings; raises BadSheet if one that is not ranked is there twice."""
+    names = _names(columns)
+    found = [(named[1], at, named[0]) for at, heading in enumerate(headings) if (named := _named(heading, names))]
+    places: dict[str, int] = {}
+    for _, at, column in sorted(found, key=lambda each: each[:2]):
+        if places.setdefault(column.name, at) != at and not column.ranked:
+            raise BadSheet(f"the header has the column {column.name} twice; remove one", line)
+    return places
+
+
+def clean_cell(cell: str) -> str:
+    """Return a cell without the space around it, and without the apostrophe that keeps it from being a formula."""
+    text = unicodedata.normalize("NFC", cell.replace("\0", "")).strip()
+    return text[1:].strip() if text.startswith("'") and FORMULA.match(text) else text
+
+
+def word_key(text: str) -> str:
+    """Return the letters and digits of a heading or a word, in lower case."""
+    return "".join(filter(str.isalnum, _wide(text).casefold()))
+
+
+def _names(columns: Sequence[Column]) -> dict[str, tuple[Column, int]]:
+    """Each spelling of a heading, with its column and its rank."""
+    spellings = [(name, column, rank) for column in columns for rank, name in enumerate((column.name, *column.also))]
+    return {word_key(name): (column, rank) for name, column, rank in reversed(spellings)}
+
+
+def _named(heading: str, names: Mapping[str, tuple[Column, int]]) -> tuple[Column, int] | None:
+    return names.get(word_key(heading)) or names.get(word_key(_BRACKETS.sub("", _wide(heading))))
+
+
+def _wide(text: str) -> str:
+    """The text with full-width letters and brackets as ordinary ones."""
+    return unicodedata.normalize("NFKC", text[:200])
