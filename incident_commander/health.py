@@ -61,7 +61,7 @@ async def health(
         *(queue_rows(queues.seen()) if queues is not None else ()),
         *(faculty_rows(ai_services) if ai_services is not None else ()),
         *((outlook_row(end_of_life),) if end_of_life is not None else ()),
-        HealthRow(name="policy", state="ok", detail=str(settings.policy_file)) if settings.policy_file else NO_POLICY,
+        HealthRow.valid("policy", str(settings.policy_file)) if settings.policy_file else NO_POLICY,
     )
     # Errors quote commands with backticks for the terminal, and these rows are shown on pages.
     return tuple(row.updated({"detail": row.detail.replace("`", '"')}) if "`" in row.detail else row for row in rows)

@@ -12,9 +12,7 @@ def intake_row(settings: Settings) -> HealthRow:
     """Who may send alerts. It is `degraded` if other machines can reach the server and need no secret."""
     name = "alert intake"
     if settings.alert_secrets:
-        return HealthRow(
-            name=name, state="ok", detail=f"senders need a secret ({len(settings.alert_secrets)} configured)"
-        )
+        return HealthRow.valid(name, f"senders need a secret ({len(settings.alert_secrets)} configured)")
     for host in (*map(host_name, public_addresses(settings)), settings.host):
         if not is_loopback(host):
             detail = f"anybody who can reach this server at {host} can send alerts and page people; {_REMEDY}"

@@ -19,7 +19,7 @@ from ..domain.settings import Settings
 from ..domain.telemetry import Topology, Window
 from ..domain.texts.messages import as_sentence, some_of
 from ..domain.texts.wording import counted
-from ..telemetry.source import SourceState
+from ..telemetry.source import NOT_ASKED, SourceState
 from ..telemetry.sources import Sources
 
 if TYPE_CHECKING:
@@ -86,7 +86,12 @@ async def discover(sources: Sources) -> Discovery:
 
 def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
     """A row for each state of a telemetry source."""
-    return tuple(HealthRow(name=each.name, state=each.state, detail=as_sentence(each.detail)) for each in states)
+    return tuple(
+        HealthRow.untested(each.name, as_sentence(each.detail))
+        if each.detail == NOT_ASKED
+        else HealthRow(name=each.name, state=each.state, detail=as_sentence(each.detail))
+        for each in states
+    )
 
 
 def policy_row(path: Path | None) -> HealthRow:
@@ -97,7 +102,7 @@ def policy_row(path: Path | None) -> HealthRow:
         load_policy(path)
     except (PolicyError, OSError) as error:
         return HealthRow(name="policy", state="down", detail=str(error))
-    return HealthRow(name="policy", state="ok", detail=str(path))
+    return HealthRow.valid("policy", str(path))
 
 
 def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
@@ -115,7 +120,7 @@ def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> Health
         return HealthRow(name="actions", state="down", detail=f"IC_RUNBOOK_SECRETS lacks {', '.join(sorted(unsigned))}")
     live = f"live: {', '.join(resources.live)}" if resources.live else "all actions are dry runs"
     detail = f"{path}: {counted(len(resources.resources), 'resource')}, {live}"
-    return HealthRow(name="actions", state="ok", detail=detail)
+    return HealthRow.valid("actions", detail)
 
 
 async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
@@ -140,7 +145,10 @@ async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
             return HealthRow(name=f"aws {name}", state="down", detail=str(error))
         finally:
             accounts.close()
-        return HealthRow(name=f"aws {name}", state="ok", detail=f"{account.id}, {account.region}; it needs {needed}")
+        detail = f"the credentials work for {account.id}, {account.region}; it needs {needed}"
+        if needed == "nothing":
+            return HealthRow(name=f"aws {name}", state="ok", detail=detail)
+        return HealthRow.untested(f"aws {name}", f"{detail}; these permissions are not tested until an action runs")
 
     return tuple([await asked(name) for name in resources.accounts])
 

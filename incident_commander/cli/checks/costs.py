@@ -28,7 +28,7 @@ def cost_row(settings: Settings, saved: Saved) -> HealthRow:
     except CostFileError as error:
         return HealthRow(name=ROW, state="down", detail=str(error))
     unchecked = "" if known else "; without metrics the names of services are not checked"
-    return HealthRow(name=ROW, state="ok", detail=f"{settings.cost_file}: {counted(len(prices), 'price')}{unchecked}")
+    return HealthRow.valid(ROW, f"{settings.cost_file}: {counted(len(prices), 'price')}{unchecked}")
 
 
 async def _known(settings: Settings, saved: Saved) -> frozenset[str]:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...domain.health import STATE_NAMES, HealthRow
+from ...domain.health import STATE_NAMES, UNPROVEN_NAMES, HealthRow
 from .panels import rows
 
 
@@ -13,7 +13,8 @@ def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Co
 
     def line(row: HealthRow) -> rx.Component:
         link = rx.el.a("Set up", rx.el.span(" ", row.name, class_name="sr-only"), href=row.link)
-        state = rx.el.span(rx.match(row.state, *STATE_NAMES.items(), ""), class_name="check-state")
+        result = rx.cond(row.unproven != "", row.unproven, row.state)
+        state = rx.el.span(rx.match(result, *(STATE_NAMES | UNPROVEN_NAMES).items(), ""), class_name="check-state")
         return rx.el.li(
             rx.el.span(class_name="dot", aria_hidden="true"),
             rx.el.span(row.name, class_name="check-name"),

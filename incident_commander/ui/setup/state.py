@@ -188,9 +188,12 @@ def _discovered(found: Discovery) -> Outcome:
 def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> Outcome:
     if not rows:
         raise ValueError(if_empty)
-    passed = sum(row.state == "ok" for row in rows)
+    tested = [row for row in rows if not row.unproven]
+    if not tested:
+        return Outcome(summary="No mistake was found, but nothing could be tested.", rows=rows)
+    passed = sum(row.state == "ok" for row in tested)
     of_one = "The test passed." if passed else "The test failed."
-    return Outcome(summary=of_one if len(rows) == 1 else f"{passed} of {len(rows)} tests passed.", rows=rows)
+    return Outcome(summary=of_one if len(tested) == 1 else f"{passed} of {len(tested)} tests passed.", rows=rows)
 
 
 async def _decisions(setup: Setup, service: str) -> Outcome:

@@ -48,7 +48,7 @@ def test_an_account_that_is_ours_is_ok_and_says_what_it_needs(front: Front, tmp_
     (row,) = asyncio.run(account_rows(written(tmp_path)))
     assert (row.name, row.state) == ("aws shop", "ok")
     assert row.detail == (
-        f"{ACCOUNT}, eu-west-1; it needs ecs:DescribeServices, ecs:UpdateService, events:DescribeRule, "
+        f"the credentials work for {ACCOUNT}, eu-west-1; it needs ecs:DescribeServices, ecs:UpdateService, events:DescribeRule, "
         "events:DisableRule, events:EnableRule"
     )
     assert front.calls == ["sts:GetCallerIdentity"]

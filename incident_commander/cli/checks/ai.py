@@ -1,0 +1,36 @@
+"""The rows of `doctor` for the AWS AI services. Only `doctor --aws` calls them, since that costs money."""
+
+from ...domain.health import HealthRow
+from ...domain.settings import Settings
+from ...reasoning.services import configured
+
+_HOW_TO_TEST = "test it with `doctor --aws`"
+
+
+def ai_rows(settings: Settings) -> tuple[HealthRow, ...]:
+    """A row for the models, and one for each of the eight services: whether it is switched on."""
+    services = (
+        HealthRow.untested(each.name, f"{each.use}; {_HOW_TO_TEST}")
+        if each.on
+        else HealthRow(
+            name=each.name, state="off", detail=f"{each.use}; it needs {', '.join(each.missing)}: {each.have}"
+        )
+        for each in configured(settings.model_dump())
+    )
+    return (_models(settings), *services)
+
+
+def _models(settings: Settings) -> HealthRow:
+    if settings.ai == "off":
+        return HealthRow(
+            name="models", state="off", detail="only local analysis is used; set IC_AI=aws to use models too"
+        )
+    from ...reasoning.models import ModelsError, load_models
+
+    try:
+        load_models().with_ids(settings.model_ids)
+    except ModelsError as error:
+        return HealthRow(name="models", state="down", detail=str(error))
+    spend = f"{settings.ai_budget_incident_usd:f} USD an incident, {settings.ai_budget_day_usd:f} USD a day"
+    where = f"in {settings.ai_region}" if settings.ai_region else "in the region of the environment"
+    return HealthRow.untested("models", f"Bedrock {where}, at most {spend}; the services are listed below")

@@ -1,0 +1,48 @@
+"""The rows of `doctor` for the endpoints that receive alerts: who may send to them."""
+
+from collections.abc import Sequence
+
+import httpx
+from pydantic import SecretStr
+
+from ...access.open_intake import intake_row
+from ...domain.health import HealthRow
+from ...domain.settings import Settings
+from ...domain.texts.wording import counted
+from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from .machine import running_server
+
+
+def intake_rows(settings: Settings) -> tuple[HealthRow, ...]:
+    """The rows for the senders' secrets and for PagerDuty's routing keys."""
+    row = intake_row(settings)
+    if row.state == "ok" and (server := running_server(settings)):
+        row = _tested(row, server)
+    return (row, _pagerduty(settings.pagerduty_routing_keys))
+
+
+def _tested(row: HealthRow, server: httpx.URL) -> HealthRow:
+    """Whether the server on this machine refuses a request that has no secret. The request contains no alert."""
+    try:
+        answer = httpx.post(server.join("/api/alerts/alertmanager"), json={"alerts": []}, trust_env=False)
+    except httpx.HTTPError as error:
+        return HealthRow.untested(row.name, f"{row.detail}; the running server did not answer ({type(error).__name__})")
+    if answer.status_code == httpx.codes.UNAUTHORIZED:
+        return HealthRow(name=row.name, state="ok", detail=f"{row.detail}; the server refused a request without one")
+    if answer.is_success or answer.status_code == httpx.codes.UNPROCESSABLE_ENTITY:
+        detail = "the running server accepts alerts without a secret; restart it so that IC_ALERT_SECRETS applies"
+        return HealthRow(name=row.name, state="degraded", detail=detail)
+    return HealthRow.untested(row.name, f"{row.detail}; the running server answered {answer.status_code}")
+
+
+def _pagerduty(keys: Sequence[SecretStr]) -> HealthRow:
+    if not keys:
+        detail = "any routing key may send to /v2/enqueue; set IC_PAGERDUTY_ROUTING_KEYS"
+        return HealthRow(name="routing keys", state="off", detail=detail)
+    wrong = sum(len(key.get_secret_value()) != ROUTING_KEY_CHARACTERS for key in keys)
+    if wrong:
+        detail = (
+            f"{wrong} of IC_PAGERDUTY_ROUTING_KEYS do not have {ROUTING_KEY_CHARACTERS} characters and cannot be used"
+        )
+        return HealthRow(name="routing keys", state="degraded", detail=detail)
+    return HealthRow.valid("routing keys", f"{counted(len(keys), 'routing key')} may send to /v2/enqueue")

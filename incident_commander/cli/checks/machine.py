@@ -1,0 +1,156 @@
+"""The rows of `doctor` for this machine: programs, port, data folder, database and keys."""
+
+import asyncio
+import contextlib
+import os
+import shutil
+import sqlite3
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import httpx
+from sqlalchemy.exc import SQLAlchemyError
+
+from ...access import SetToken, TokenUnusable, WeakToken, token_source
+from ...consensus.keys import FileKeys
+from ...consensus.known_keys import UnusableKey, known_keys
+from ...domain.ballot import VOTERS
+from ...domain.health import HealthRow
+from ...domain.settings import BadSettings, Settings
+from ...operating.keys import database_of
+from ...operating.preflight import ignored_settings, port_problem
+from ...store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
+from ...store.database import has_events
+from ...store.url import sqlite_file
+
+NODE_SECONDS = 30.0
+
+
+def machine_rows(settings: Settings) -> tuple[HealthRow, ...]:
+    """The rows for what the server needs on this machine. Leaves no file behind."""
+    return (
+        HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
+        _node(),
+        *(HealthRow(name="settings", state="degraded", detail=each) for each in ignored_settings()),
+        _port(settings),
+        _data(settings.data_dir),
+        _database(settings),
+        *_ledger_key(settings),
+        _voters(settings),
+        _operator_token(settings),
+    )
+
+
+def running_server(settings: Settings) -> httpx.URL | None:
+    """The local address of the Incident Commander that serves on the configured port; None if none does."""
+    host, port = settings.host, settings.port
+    if not port_problem(host, port) or port_problem(host, 0):  # it is free, or not an address of this machine
+        return None
+    url = httpx.URL(scheme="http", host={"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host), port=port)
+    with contextlib.suppress(httpx.HTTPError):  # then it is another program
+        if httpx.get(url.join("/health/live"), trust_env=False).text == '{"live":true}':
+            return url
+    return None
+
+
+def _port(settings: Settings) -> HealthRow:
+    host, port = settings.host, settings.port
+    if not (problem := port_problem(host, port)):
+        return HealthRow(name="port", state="ok", detail=f"{port} of {host} is free")
+    if running_server(settings):
+        return HealthRow(name="port", state="ok", detail=f"Incident Commander serves on {port} of {host}")
+    return HealthRow(name="port", state="down", detail=problem)
+
+
+def _node() -> HealthRow:
+    path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")])
+    node = shutil.which("node", path=path)
+    if node is None:
+        return HealthRow(name="javascript", state="down", detail="no node found; run scripts/setup")
+    try:
+        done = subprocess.run([node, "--version"], capture_output=True, text=True, timeout=NODE_SECONDS, check=True)
+    except (OSError, subprocess.SubprocessError) as error:
+        return HealthRow(name="javascript", state="down", detail=f"{node} does not run ({error}); run scripts/setup")
+    return HealthRow(name="javascript", state="ok", detail=f"{done.stdout.strip()} at {node}")
+
+
+def _data(directory: Path) -> HealthRow:
+    if not os.path.exists(directory):
+        return HealthRow.untested("data", f"{directory.resolve()} will be created at the first start")
+    try:
+        with tempfile.TemporaryFile(dir=directory, buffering=0) as file:
+            file.write(b"test")
+    except OSError as error:
+        detail = f"a file cannot be written in {directory.resolve()}: {error.strerror}; fix that, or set IC_DATA_DIR"
+        return HealthRow(name="data", state="down", detail=detail)
+    return HealthRow(name="data", state="ok", detail=str(directory.resolve()))
+
+
+def _database(settings: Settings) -> HealthRow:
+    try:
+        for url in (settings.resolved_database_url(), settings.resolved_workflow_database_url()):
+            check_database(url)
+    except (UnsupportedDatabase, DatabaseUnusable) as error:
+        return HealthRow(name="database", state="down", detail=str(error))
+    shown = shown_url(settings.resolved_database_url())
+    version = f"; SQLite {sqlite3.sqlite_version}" if shown.startswith("sqlite") else ""
+    if (file := sqlite_file(settings.resolved_database_url())) and not os.path.exists(file):
+        return HealthRow.untested("database", f"{shown} will be created at the first start{version}")
+    return HealthRow(name="database", state="ok", detail=shown + version)
+
+
+def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
+    """A row if the ledger in the database needs another key than this installation has."""
+
+    async def check() -> None:
+        database = database_of(settings)
+        # Opening an empty ledger would create its key file.
+        if has_events(settings.resolved_database_url()):
+            await database.open()
+            try:
+                await database.require_own_key()
+            finally:
+                await database.close()
+
+    try:
+        asyncio.run(check())
+    except LedgerKeyUnusable as error:
+        return (HealthRow(name="ledger key", state="down", detail=str(error)),)
+    except (BadSettings, SQLAlchemyError, DatabaseUnusable, UnsupportedDatabase):
+        return ()  # other rows report these, and the first start creates the schema
+    return ()
+
+
+def _voters(settings: Settings) -> HealthRow:
+    """How the voters run and where their keys are. Creates no key and does not call AWS."""
+    directory, apart = settings.keys_dir, settings.voters == "processes"
+    how = "each in a process of its own" if apart else "together in one process"
+    if settings.secret_key is not None and settings.voter_keys == "files":
+        return HealthRow.valid("voters", f"{how}, keys from IC_SECRET_KEY")
+    how += f", keys in {settings.voter_keys}"
+    try:
+        if settings.voter_keys == "files":
+            for voter in VOTERS:
+                if (directory / f"{voter}.pem").exists():
+                    FileKeys(directory).load(voter)
+        made = len(known_keys(directory)) if any(directory.glob("*.pub")) else 0
+    except UnusableKey as error:
+        return HealthRow(name="voters", state="down", detail=str(error))
+    left = "" if made == len(VOTERS) else f"; {len(VOTERS) - made} of {len(VOTERS)} keys are created at the next start"
+    if left or settings.voter_keys != "files":
+        return HealthRow.untested("voters", how + (left or "; they are read at the next start"))
+    return HealthRow(name="voters", state="ok", detail=how)
+
+
+def _operator_token(settings: Settings) -> HealthRow:
+    try:
+        token = token_source(settings.operator_token, settings.keys_dir)
+        known = token.digest() is not None
+    except (WeakToken, TokenUnusable) as error:
+        return HealthRow(name="operator token", state="down", detail=str(error))
+    if not known:
+        return HealthRow(name="operator token", state="off", detail="the first `up` creates one and shows it")
+    detail = "set by IC_OPERATOR_TOKEN" if isinstance(token, SetToken) else "created; only its hash is stored"
+    return HealthRow(name="operator token", state="ok", detail=detail)

@@ -1,0 +1,45 @@
+"""All rows of `incident-commander doctor`, in the order in which they are printed."""
+
+import asyncio
+from collections.abc import Iterator
+
+from ...domain.health import HealthRow
+from ...domain.settings import Settings
+from ...onboarding.checks import account_rows, policy_row, resources_row
+from ...operating.preflight import CHECKS
+from ..installed import saved_settings
+from .ai import ai_rows
+from .costs import cost_row
+from .intake import intake_rows
+from .machine import machine_rows
+from .notifications import notifications
+from .sources import source_checks
+
+
+def examine(settings: Settings) -> tuple[HealthRow, ...]:
+    """Check the configuration and all dependencies. A reason why `up` would not start replaces the row of its name."""
+    refused = tuple(_refusals(settings))
+    saved = saved_settings(settings)
+    rows = (
+        *machine_rows(settings),
+        *saved.problems(),
+        policy_row(settings.policy_file),
+        cost_row(settings, saved),
+        resources_row(settings.resources_file, settings.runbook_secrets),
+        *asyncio.run(account_rows(settings.resources_file)),
+        *intake_rows(settings),
+        *notifications(settings, saved),
+        *source_checks(settings, saved),
+        *ai_rows(settings),
+    )
+    names = {row.name for row in refused}
+    return (*(row for row in rows if row.name not in names), *refused)
+
+
+def _refusals(settings: Settings) -> Iterator[HealthRow]:
+    """A row for each reason why `up` would not start."""
+    for name, check in CHECKS.items():
+        try:
+            check(settings)
+        except Exception as error:  # noqa: BLE001 - whatever it is, it stops `up`
+            yield HealthRow(name=name, state="down", detail=str(error))

@@ -1,0 +1,56 @@
+"""The rows of `doctor` for telemetry sources and queues, each of which is queried now."""
+
+import asyncio
+
+from ...connections import queues_of, sources_of
+from ...domain.health import HealthRow
+from ...domain.settings import Settings
+from ...health import queue_rows, telemetry_rows
+from ...onboarding.saved import Saved
+from ...telemetry.unconfigured import NoTelemetry
+
+
+def source_checks(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+    """A row for each telemetry source and each SQS queue."""
+    return (*_telemetry(settings, saved), *_queues(settings))
+
+
+def _telemetry(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+    """A row for each live telemetry source, checked now."""
+    try:
+        # Changes reported to the endpoints are in the database, which has its own row.
+        sources = sources_of(settings, NoTelemetry(), None, saved)
+    except ValueError as error:  # a setting, or a file that it names, is invalid; the message says which
+        return (HealthRow(name="telemetry", state="down", detail=str(error)),)
+
+    async def asked() -> tuple[HealthRow, ...]:
+        try:
+            return telemetry_rows(await sources.check())
+        finally:
+            await sources.close()
+
+    return asyncio.run(asked())
+
+
+def _queues(settings: Settings) -> tuple[HealthRow, ...]:
+    """A row for each SQS queue, checked now."""
+    if not settings.sqs_queue_urls:
+        return ()
+    from ...aws import AwsError
+    from ...ingest.sqs import look_at
+
+    async def asked() -> tuple[HealthRow, ...]:
+        rows: list[HealthRow] = []
+        for queue, aws in queues_of(settings):
+            try:
+                rows += queue_rows([(await look_at(queue, aws))[0]])
+            except AwsError as error:
+                rows.append(HealthRow(name=queue.title, state="down", detail=str(error)))
+            finally:
+                aws.close()
+        return tuple(rows)
+
+    try:
+        return asyncio.run(asked())
+    except ValueError as error:  # a queue URL or the resources file is invalid; the message says which
+        return (HealthRow(name="queues", state="down", detail=str(error)),)
