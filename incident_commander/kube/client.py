@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from typing import TYPE_CHECKING, TypeVar
@@ -24,7 +24,8 @@ T = TypeVar("T", bound=Object)
 
 PAGE = 500
 _THREADS = 16
-_RENEW_SECONDS = 600.0
+_LOGIN_GRACE_SECONDS = 2.0
+"""A login plugin is stopped before this time is over, and its own error is more precise."""
 _PAUSES_SECONDS = (0.0, 0.5, 2.0)
 """The waits before each attempt of a request that the server throttles."""
 
@@ -46,6 +47,11 @@ class Kube:
         """Who answers, for provenance."""
         local = self._transport is not None and urlsplit(self._transport.host).hostname in ("127.0.0.1", "localhost")
         return f"{'loopback ' if local else ''}Kubernetes {self.name}"
+
+    @property
+    def ignored(self) -> Sequence[str]:
+        """A sentence for each field of the kubeconfig that has no effect; known after the first request."""
+        return self._transport.connection.ignored if self._transport else ()
 
     async def get(self, kind: type[T], resource: str, namespace: str, name: str) -> T:
         """One object."""
@@ -79,6 +85,7 @@ class Kube:
         where = f"in namespace {namespace}" if namespace else "cluster-wide"
         what = " ".join(filter(None, (f"Kubernetes {self.name}:", verb, resource, name, where)))
         try:
+            await self._connected(None)  # a login has its own time limit, so that it is named as the cause
             async with asyncio.timeout(self.cluster.timeout_seconds):
                 status, body = await self._sent(_path(resource, namespace, name), query or {}, patch)
         except TimeoutError as error:
@@ -94,14 +101,16 @@ class Kube:
         if status < 300:
             return body
         if status == 401:
-            remedy = "give the IAM role an access entry" if self.cluster.eks else "renew the token or certificate"
+            remedy = (await self._connected(None)).connection.if_rejected
             raise KubeError(f"Kubernetes {self.name}: the credentials have expired or are not accepted", remedy, status)
         said = _message(body)
         remedy = "check the API server" if status >= 500 or status == 429 else "check the object with kubectl"
         denied = ""
         if "system:anonymous" in said:
-            remedy = "no credentials were sent; check the kubeconfig's user, and run its exec command by hand"
+            remedy = "no credentials were sent; check the kubeconfig's user"
             self._renew_at = 0.0
+        elif status == 403 and "cannot impersonate " in said:
+            remedy = "allow the kubeconfig's user to impersonate, or remove `as` and `as-groups` from it"
         elif status == 403 and f"cannot {verb} " in said:
             denied, remedy = (
                 resource,
@@ -162,14 +171,19 @@ class Kube:
                 if self._failure is not None and self._failure[0] > asked_at:
                     raise self._failure[1]  # those who waited for the lock share one attempt
                 try:
-                    configuration = await configuration_of(self.cluster)
+                    async with asyncio.timeout(self.cluster.timeout_seconds + _LOGIN_GRACE_SECONDS):
+                        configuration = await configuration_of(self.cluster)
+                except TimeoutError:
+                    late = KubeError("the login did not finish in time", "check the identity provider and the network")
+                    self._failure = time.monotonic(), late
+                    raise late from None
                 except KubeError as error:
                     self._failure = time.monotonic(), error
                     raise
                 if self._transport is not None:
                     self._transport.close()
                 self._transport = Transport(configuration, _THREADS)
-                self._renew_at = time.monotonic() + _RENEW_SECONDS
+                self._renew_at = time.monotonic() + configuration.lasts_seconds
             return self._transport
 
 

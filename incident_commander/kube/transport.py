@@ -2,21 +2,31 @@
 
 from collections.abc import Mapping
 
-from kubernetes.client import ApiClient, Configuration
+from kubernetes.client import ApiClient
 from kubernetes.client.exceptions import ApiException
 from pydantic import JsonValue
-from urllib3 import Retry
+from urllib3 import HTTPHeaderDict, Retry
 from urllib3.exceptions import ConnectTimeoutError, HTTPError
 
+from .connection import Connection
 from .errors import KubeError
+
+_REMEDIES = {
+    "Unable to connect to proxy": "check proxy-url in the kubeconfig, or HTTPS_PROXY",
+    "mismatch, certificate is not valid": "correct the server's address, or set tls-server-name in the kubeconfig",
+    "CERTIFICATE_VERIFY_FAILED": "check the cluster's certificate, and certificate-authority in the kubeconfig",
+}
+"""By words in the error of a connection."""
+_OTHER_REMEDY = "check the address, the network and the cluster's certificate"
 
 
 class Transport:
     """The connections to one API server, with one set of credentials."""
 
-    def __init__(self, configuration: Configuration, connections: int) -> None:
+    def __init__(self, configuration: Connection, connections: int) -> None:
         configuration.retries = Retry(total=False)
         configuration.connection_pool_maxsize = connections
+        self.connection = configuration
         self.host = configuration.host
         self._client = ApiClient(configuration)
         self._client.user_agent = "incident-commander"
@@ -27,22 +37,26 @@ class Transport:
         Raises:
             KubeError: no complete answer came.
         """
+        encoding = "gzip" if self.connection.compresses else "identity"
         method, url, headers, _, _ = self._client.param_serialize(
             "GET" if patch is None else "PATCH",
             path,
             query_params=list(query.items()),
-            header_params={"Content-Type": "application/json-patch+json", "Accept-Encoding": "gzip"},
+            header_params={"Content-Type": "application/json-patch+json", "Accept-Encoding": encoding},
             auth_settings=["BearerToken"],
         )
         # A token file usually ends with a newline.
-        headers = {name: "".join(value.splitlines()) for name, value in headers.items()}
+        headers = HTTPHeaderDict({name: "".join(value.splitlines()) for name, value in headers.items()})
+        headers.extend(self.connection.headers)
         try:
             answer = self._client.call_api(method, url, headers, patch, _request_timeout=seconds)
             return answer.status, answer.read()
         except (HTTPError, ApiException, OSError) as error:
+            said = " ".join(str(error).split())
+            remedy = next((remedy for words, remedy in _REMEDIES.items() if words in said), _OTHER_REMEDY)
             raise KubeError(
-                f"no answer from {self.host}: {' '.join(str(error).split())}",
-                "check the address, the network and the cluster's certificate",
+                f"no answer from {self.host}: {said}",
+                remedy,
                 nothing_done=isinstance(error, ConnectTimeoutError),  # which a refused connection is too
             ) from error
 

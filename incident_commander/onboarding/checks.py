@@ -153,6 +153,35 @@ async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
     return tuple([await asked(name) for name in resources.accounts])
 
 
+async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
+    """A row for each cluster in which actions may run: whether its role allows them. Changes nothing."""
+    if path is None:
+        return ()
+    from ..actions.kubernetes.roles import denied_patches
+    from ..kube.clusters_file import ClustersError, load_clusters
+    from ..kube.errors import KubeError
+
+    try:
+        clusters = load_clusters(path)
+    except ClustersError:
+        return ()  # reported in the row of the telemetry
+
+    async def asked(name: str) -> HealthRow:
+        row = f"actions in {name}"
+        try:
+            denied = await denied_patches(name, clusters[name], load_catalogue())
+        except KubeError:
+            return HealthRow.untested(row, f"The rights could not be tested; see the row 'kubernetes {name}'.")
+        if denied:
+            remedy = f"apply the roles that `doctor --kubernetes --cluster {name}` prints"
+            detail = f"The role does not allow patching {some_of(denied, _MOST_NAMED)}; {remedy}."
+            return HealthRow(name=row, state="degraded", detail=detail)
+        detail = f"The server allows the patches that actions need in {some_of(clusters[name].act_in, _MOST_NAMED)}."
+        return HealthRow(name=row, state="ok", detail=detail)
+
+    return tuple(await asyncio.gather(*(asked(name) for name, each in clusters.items() if each.act_in)))
+
+
 async def check_ai_services(settings: Settings, handlers: "Handlers | None" = None) -> "ServicesCheck":
     """Call each AWS AI service that is switched on once. There are no retries, so a latency is that of one call."""
     from ..aws import Aws, Limits

@@ -20,7 +20,15 @@ from ..telemetry.source import SourceState
 from ..telemetry.sources import Sources
 from ..telemetry.ttl_cache import TtlCache
 from .changes import Changes
-from .checks import Discovery, account_rows, check_ai_services, discover, resources_row, source_rows
+from .checks import (
+    Discovery,
+    account_rows,
+    check_ai_services,
+    cluster_action_rows,
+    discover,
+    resources_row,
+    source_rows,
+)
 from .live import LiveConnections
 from .trials import policy_decisions, send_test_alert
 
@@ -83,9 +91,10 @@ class Setup:
         """Check each cluster and AWS account, as `doctor` does."""
         file = self.settings.resources_file
         checks = asyncio.gather(*(each.check() for each in self.connections.sources.infrastructure))
-        states, accounts = await asyncio.gather(checks, account_rows(file))
+        rights = cluster_action_rows(self.settings.kubernetes_file)
+        states, actions, accounts = await asyncio.gather(checks, rights, account_rows(file))
         resources = (resources_row(file, self.settings.runbook_secrets),) if file else ()
-        return (*source_rows(states), *accounts, *resources)
+        return (*source_rows(states), *actions, *accounts, *resources)
 
     async def test_actions(self, service: ServiceName) -> dict[str, list[ActionName]]:
         """The actions on a service by what the policy would decide about them."""

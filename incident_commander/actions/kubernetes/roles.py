@@ -3,11 +3,14 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from ...domain.base import JsonObject
+from ...kube.client import Kube
 from ...kube.clusters_file import Cluster
+from ...kube.errors import KubeError
 from ...kube.rights import GITOPS, NOT_NAMESPACED, READ, rule
 from ..catalogue import Catalogue
 
 GROUP = "incident-commander"
+_NO_OBJECT = "incident-commander-rights-test"
 _RBAC = "rbac.authorization.k8s.io"
 
 
@@ -27,6 +30,31 @@ def roles_for(cluster: Cluster, catalogue: Catalogue, service_account: str = "")
         *_granted(f"{GROUP}-read", reading, cluster.namespaces, subject),
         *_granted(f"{GROUP}-act", acting, cluster.act_in, subject),
     ]
+
+
+async def denied_patches(name: str, cluster: Cluster, catalogue: Catalogue) -> list[str]:
+    """What the allowed actions would change and the role does not allow, such as `deployments in shop`.
+
+    It sends an empty patch, as a dry run, for an object that does not exist. The server checks the right first.
+
+    Raises:
+        KubeError: The server gave no answer about the right.
+    """
+    resources = sorted({each for action in cluster.actions for each in catalogue[action].patches})
+    kube, denied = Kube(name, cluster), []
+    try:
+        for resource in resources:
+            for namespace in ("",) if resource in NOT_NAMESPACED else cluster.act_in:
+                try:
+                    await kube.request("patch", resource, namespace, _NO_OBJECT, {"dryRun": "All"}, patch=[])
+                except KubeError as error:
+                    if error.denied:
+                        denied.append(f"{resource} in {namespace}" if namespace else resource)
+                    elif error.status != 404:
+                        raise
+    finally:
+        kube.close()
+    return denied
 
 
 def _granted(

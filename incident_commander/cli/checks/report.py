@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from ...domain.health import HealthRow
 from ...domain.settings import Settings
-from ...onboarding.checks import account_rows, policy_row, resources_row
+from ...onboarding.checks import account_rows, cluster_action_rows, policy_row, resources_row
 from ...operating.preflight import CHECKS
 from ..installed import saved_settings
 from .ai import ai_rows
@@ -30,6 +30,7 @@ def examine(settings: Settings) -> tuple[HealthRow, ...]:
         *intake_rows(settings),
         *notifications(settings, saved),
         *source_checks(settings, saved),
+        *asyncio.run(cluster_action_rows(settings.kubernetes_file)),
         *ai_rows(settings),
     )
     names = {row.name for row in refused}

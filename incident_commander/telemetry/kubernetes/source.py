@@ -158,11 +158,13 @@ class KubernetesSource:
         return found
 
     def _note(self, asked: Iterable[_List]) -> SourceState:
+        ignored = "".join(f"; {each}" for each in self._kube.ignored)
         if not self._errors:
-            return self._seen.note("ok", f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}")
+            reads = f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}"
+            return self._seen.note("degraded" if ignored else "ok", reads + ignored)
         first, *more = _gaps("cluster", self._with_one_denial([self._errors[key] for key in sorted(self._errors)]))
         detail = f"{first.reason}; {first.remedy}" + (f"; {counted(len(more), 'more problem')}" if more else "")
-        return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail)
+        return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail + ignored)
 
     def _with_one_denial(self, errors: Sequence[KubeError]) -> Sequence[KubeError]:
         """The errors, with those of several denied resources as one: the role is then most likely an older one."""

@@ -46,10 +46,11 @@ def written(folder: Path, account: str = ACCOUNT) -> Path:
 
 def test_an_account_that_is_ours_is_ok_and_says_what_it_needs(front: Front, tmp_path: Path) -> None:
     (row,) = asyncio.run(account_rows(written(tmp_path)))
-    assert (row.name, row.state) == ("aws shop", "ok")
+    assert (row.name, row.state, row.result) == ("aws shop", "ok", "untested")
     assert row.detail == (
-        f"the credentials work for {ACCOUNT}, eu-west-1; it needs ecs:DescribeServices, ecs:UpdateService, events:DescribeRule, "
-        "events:DisableRule, events:EnableRule"
+        f"the credentials work for {ACCOUNT}, eu-west-1; it needs ecs:DescribeServices, ecs:UpdateService, "
+        "events:DescribeRule, events:DisableRule, events:EnableRule; "
+        "these permissions are not tested until an action runs"
     )
     assert front.calls == ["sts:GetCallerIdentity"]
 

@@ -83,6 +83,7 @@ def control_plane(folder: Path) -> Iterator[ControlPlane]:
             "kube-apiserver",
             f"--etcd-servers={etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port={port} "
             "--endpoint-reconciler-type=none --tls-cert-file=tls.crt --tls-private-key-file=tls.key --cert-dir=. "
+            "--client-ca-file=tls.crt "
             "--token-auth-file=tokens --authorization-mode=RBAC --service-cluster-ip-range=10.0.0.0/16 "
             f"--service-account-issuer={url} --service-account-key-file=tls.crt "
             "--service-account-signing-key-file=tls.key --kubelet-preferred-address-types=InternalIP "

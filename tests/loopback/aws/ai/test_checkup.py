@@ -308,5 +308,5 @@ def test_the_command_says_it_as_json(shelves: Shelves, front: Front, tmp_path: P
 def test_doctor_lists_the_eight_services_without_asking_them(shelves: Shelves, front: Front, tmp_path: Path) -> None:
     done = command(tmp_path, front)
     listed = [line.split()[0] for line in done.stdout.splitlines() if "doctor --aws" in line]
-    assert listed == ["ok"] * 8
+    assert listed == ["untested"] * 8
     assert front.calls == []

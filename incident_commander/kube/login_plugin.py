@@ -1,0 +1,113 @@
+"""Runs the login plugin of a kubeconfig's `exec`, by the protocol of client.authentication.k8s.io."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+from typing import Self
+
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError, model_validator
+from pydantic.alias_generators import to_camel
+
+from ..domain.base import JsonObject
+from .errors import KubeError
+
+LONGEST_QUOTE = 400
+"""Characters of a plugin's error output, or of its `installHint`, in a message."""
+
+
+class Entry(BaseModel):
+    """A part of a kubeconfig. Unknown fields are kept in `model_extra`."""
+
+    model_config = ConfigDict(alias_generator=to_camel, coerce_numbers_to_str=True, extra="allow")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _without_empty(cls, fields: object) -> object:
+        """Tools write `env: null` and `token: ""` for what is not set."""
+        if not isinstance(fields, dict):
+            return fields
+        return {name: value for name, value in fields.items() if value not in (None, "")}
+
+
+class _Variable(Entry):
+    name: str
+    value: str = ""
+
+
+class Plugin(Entry):
+    """The `exec` of a user."""
+
+    command: str
+    api_version: str
+    args: list[str] = []
+    env: list[_Variable] = []
+    install_hint: str = ""
+    provide_cluster_info: bool = False
+    interactive_mode: str = ""
+
+
+class Login(Entry):
+    """What a plugin returns: a token, a client certificate with its key as PEM, or both."""
+
+    token: str | None = Field(default=None, repr=False)
+    client_certificate_data: str | None = None
+    client_key_data: str | None = Field(default=None, repr=False)
+    expiration_timestamp: AwareDatetime | None = None
+
+    @model_validator(mode="after")
+    def _complete(self) -> Self:
+        if bool(self.client_certificate_data) != bool(self.client_key_data) or not (self.token or self.client_key_data):
+            raise ValueError("incomplete")
+        return self
+
+
+class _Answer(Entry):
+    status: Login
+
+
+def log_in(plugin: Plugin, cluster: JsonObject, folder: Path, seconds: float) -> Login:
+    """Run a plugin without a terminal. Blocks.
+
+    Args:
+        cluster: What the plugin is told about the cluster, if it asks for that.
+        folder: The kubeconfig's folder, to which a command with a slash is relative.
+
+    Raises:
+        KubeError: It is missing, fails, takes too long or returns no credentials. Its standard output is never quoted.
+    """
+    name = f"the login plugin {plugin.command!r}"
+    by_hand = "run it by hand as the user that runs Incident Commander"
+    unattended = "use credentials that need no person, such as the token of a service account"
+    if plugin.interactive_mode == "Always":
+        raise KubeError(f"{name} needs a terminal, because its interactiveMode is Always", unattended)
+    spec: JsonObject = {"interactive": False, **({"cluster": cluster} if plugin.provide_cluster_info else {})}
+    request = json.dumps({"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}, default=str)
+    env = {**os.environ, **{each.name: each.value for each in plugin.env}, "KUBERNETES_EXEC_INFO": request}
+    command = [plugin.command, *plugin.args]
+    try:
+        done = subprocess.run(
+            command, stdin=subprocess.DEVNULL, capture_output=True, cwd=folder, env=env, timeout=seconds, check=False
+        )
+    except FileNotFoundError:
+        hint = " ".join(plugin.install_hint.split())[:LONGEST_QUOTE]
+        remedy = "install it where Incident Commander runs, or correct the command in the kubeconfig"
+        remedy += f". The kubeconfig says: {hint}" if hint else ""
+        raise KubeError(f"{name} is not installed", remedy) from None
+    except OSError as error:
+        raise KubeError(f"{name} cannot be started: {error.strerror}", "check that it is an executable file") from None
+    except subprocess.TimeoutExpired as error:
+        reason = f"{name} did not finish within {seconds:g} s{_said(error.stderr)}"
+        raise KubeError(reason, f"if it waits for a browser or a password, {unattended}") from None
+    if done.returncode:
+        raise KubeError(f"{name} failed with exit status {done.returncode}{_said(done.stderr)}", by_hand)
+    try:
+        return _Answer.model_validate_json(done.stdout).status
+    except ValidationError:
+        reason = f"{name} did not print an ExecCredential with a token, or with a certificate and its key"
+        raise KubeError(reason + _said(done.stderr), by_hand) from None
+
+
+def _said(errors: bytes | None) -> str:
+    text = " ".join((errors or b"").decode(errors="replace").split())[-LONGEST_QUOTE:]
+    return f" and reported {text!r}" if text else ""
