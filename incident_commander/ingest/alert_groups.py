@@ -1,11 +1,12 @@
-"""Reads the text that Alertmanager's default template `__text_alert_list` writes about a group of alerts.
+"""Reads the text that the default template `__text_alert_list` of Alertmanager or Grafana writes about a group.
 
-From version 0.29 the same data comes as JSON.
+From version 0.29, Alertmanager sends the same data as JSON.
 """
 
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from itertools import pairwise
 
 from pydantic import JsonValue
 
@@ -15,6 +16,8 @@ from .limits import MAX_LABELS
 
 _ENTRY = re.compile(r" - (?P<name>\S+) = (?P<text>.*)", re.DOTALL)
 _LABELS, _ANNOTATIONS, _SOURCE = "Labels:", "Annotations:", "Source: "
+_VALUE = "Value: "
+"""Grafana begins each alert with this line, and leaves out the source if there is none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,18 +64,18 @@ def _from_json(alerts: Iterable[JsonValue]) -> Iterator[JsonValue]:
 
 def _from_text(value: JsonValue) -> Iterator[dict[str, JsonValue]]:
     """The labels of each alert in a text. A multi-line value continues until the next entry or heading."""
-    if not isinstance(value, str) or not value.startswith(_LABELS):
+    if not isinstance(value, str) or not value.lstrip().startswith((_LABELS, _VALUE)):
         return
     labels: dict[str, JsonValue] = {}
     name, heading = "", ""
-    for line in value.split("\n"):
-        if line == _LABELS and heading != _LABELS and heading != _ANNOTATIONS:
+    for before, line in pairwise(["", *value.split("\n")]):
+        if line == _LABELS and (heading in ("", _SOURCE) or (heading == _ANNOTATIONS and before.startswith(_VALUE))):
             heading, labels, name = _LABELS, {}, ""
         elif line == _ANNOTATIONS and heading == _LABELS:
             heading = _ANNOTATIONS
+            yield labels
         elif line.startswith(_SOURCE) and heading == _ANNOTATIONS:
             heading = _SOURCE
-            yield labels
         elif heading == _LABELS and (entry := _ENTRY.fullmatch(line)):
             name = entry["name"]
             labels[name] = entry["text"]

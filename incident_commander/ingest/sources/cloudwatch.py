@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from itertools import islice
 from urllib.parse import quote
 
 from pydantic import JsonValue
@@ -17,9 +18,11 @@ from ...domain.alert import Alert, AlertSource
 from ...domain.base import Fingerprint
 from ..bad_alert import BadAlert, Parsed
 from ..fields import as_text, label_texts, read_labels, read_object, read_starts_at, read_text, shorten
+from ..identity import says_where, usual_label
 from ..labels import fingerprint, service
 from ..limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..words.severity import note_unknown_severity, severity
+from ..words.severity import note_unknown_severity, severity, states_severity
+from .extra_labels import tag_pairs
 
 _ARN = re.compile(r"arn:(aws[a-z-]*):cloudwatch:([a-z0-9-]+):(\d{12}):alarm:.+", re.DOTALL)
 _IDENTITY = ("alertname", "account", "region", "alarm_contributor")
@@ -61,6 +64,7 @@ class _Alarm:
     annotations: dict[str, str]
     contributor: str = ""
     attributes: Mapping[str, str] = field(default_factory=dict)
+    tags: Mapping[str, str] = field(default_factory=dict)
 
 
 def read_alarm_messages(message: JsonValue, origin: Origin) -> Parsed:
@@ -116,6 +120,7 @@ def read_alarm_event(event: Mapping[str, JsonValue], origin: Origin) -> Parsed:
         ),
         contributor=_optional(contributor.get("id"), "detail.alarmContributor.id"),
         attributes=label_texts(contributor.get("attributes"), "detail.alarmContributor.attributes", MAX_LABELS),
+        tags=_tags(detail.get("alarmTags")),
     )
     return _parsed(alarm, "detail.state.value", origin)
 
@@ -144,6 +149,7 @@ def _message(message: JsonValue, field: str, origin: Origin) -> _Alarm:
         attributes=label_texts(
             fields.get("AlarmContributorAttributes"), f"{field}.AlarmContributorAttributes", MAX_LABELS
         ),
+        tags=_tags(fields.get("AlarmTags")),
     )
 
 
@@ -157,16 +163,19 @@ def _parsed(alarm: _Alarm, state_field: str, origin: Origin) -> Parsed:
     if alarm.state not in ("ALARM", "OK"):
         raise BadAlert(state_field, alarm.state, "this is not an alarm's state", "send ALARM, OK or INSUFFICIENT_DATA")
     labels = _labels(alarm)
+    identity = _fingerprint(alarm, labels)
+    labels |= _tag_labels(alarm.tags, labels)
+    tags = ", ".join(f"{name} = {text}" for name, text in alarm.tags.items())
     notes: list[str] = []
     note_unknown_severity(labels, f"alarm {alarm.name!r}", notes)
     alert = Alert(
-        fingerprint=_fingerprint(alarm, labels),
+        fingerprint=identity,
         name=alarm.name,
         service=service(labels),
         severity=severity(labels),
         status="firing" if alarm.state == "ALARM" else "resolved",
         labels=labels,
-        annotations=alarm.annotations,
+        annotations={**alarm.annotations, "tags": shorten(tags)} if tags else alarm.annotations,
         starts_at=alarm.at,
         ends_at=None if alarm.state == "ALARM" else alarm.at,
         source=origin.source,
@@ -204,6 +213,21 @@ def _labels(alarm: _Alarm) -> dict[str, str]:
         if value and labels.get(dimension) != value:
             labels[f"dimension_{dimension}" if dimension in labels else dimension] = value
     return read_labels({**labels}, "the alarm's labels", MAX_LABELS)
+
+
+def _tags(value: JsonValue) -> dict[str, str]:
+    """The tags of an alarm with tag propagation: an object from EventBridge, a list from SNS."""
+    return label_texts(dict(islice(tag_pairs(value), MAX_LABELS)), "the alarm's tags", MAX_LABELS)
+
+
+def _tag_labels(tags: Mapping[str, str], labels: Mapping[str, str]) -> dict[str, str]:
+    """The tags that state a service, an environment or a severity. A dimension of the same name takes precedence."""
+    taken = {usual_label(name) for name in labels}
+    return {
+        name: text
+        for name, text in tags.items()
+        if (says_where(name) or states_severity(name)) and usual_label(name) not in taken
+    }
 
 
 def _agreed(values: Iterable[str]) -> str:

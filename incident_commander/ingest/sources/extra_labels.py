@@ -17,7 +17,7 @@ def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
     """The values that name what is broken or where. A field takes precedence over a detail, and a detail over a tag."""
     details = [value for name in _DETAILS if isinstance(value := fields.get(name), dict)]
     found: dict[str, str] = {}
-    for told in (fields, *details, dict(_pairs(fields.get("tags")))):
+    for told in (fields, *details, dict(tag_pairs(fields.get("tags")))):
         for name, value in list(told.items())[:MAX_LABELS]:
             if isinstance(value, str) and says_where(name) and says_something(value):
                 found.setdefault(
@@ -26,7 +26,7 @@ def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
     return found
 
 
-def _pairs(tags: JsonValue) -> Iterator[tuple[str, JsonValue]]:
+def tag_pairs(tags: JsonValue) -> Iterator[tuple[str, JsonValue]]:
     """Tags such as `service:cart` and `env=prod`, from a list, a comma-separated text or an object."""
     if isinstance(tags, dict):
         yield from tags.items()
@@ -35,7 +35,8 @@ def _pairs(tags: JsonValue) -> Iterator[tuple[str, JsonValue]]:
         if isinstance(tag, list) and len(tag) == 2:
             yield as_text(tag[0]), tag[1]
         elif isinstance(tag, dict):
-            yield as_text(tag.get("name", tag.get("key", tag.get("tag")))), tag.get("value")
+            pair = {name.lower(): value for name, value in tag.items()}
+            yield as_text(pair.get("name", pair.get("key", pair.get("tag")))), pair.get("value")
         else:
             text = as_text(tag)
             name, separator, value = text.partition(":" if ":" in text else "=")

@@ -8,7 +8,7 @@ from pydantic import JsonValue
 
 from ...domain.alert import Alert, AlertStatus, Severity
 from ...domain.base import Fingerprint
-from ..bad_alert import BadAlert, Parsed, shown
+from ..bad_alert import BadAlert, Parsed
 from ..fields import (
     as_text,
     identifying,
@@ -26,7 +26,14 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
 from ..other_formats import recognise
-from ..words.severity import UNSTATED, severity_of, stated_severity
+from ..words.severity import (
+    UNSTATED,
+    first_severity,
+    note_severity,
+    note_unknown_severity,
+    severity_of,
+    stated_severity,
+)
 from ..words.status import read_status
 from .extra_labels import told_besides
 from .field_names import with_usual_names
@@ -178,9 +185,10 @@ def _read_severity(
     """The stated severity, or the one that a firing alert's status implies: `Warn`, `CRITICAL`."""
     word = as_text(fields.get("severity"))
     of_status = severity_of(as_text(fields.get("status")), source) if status == "firing" else None
-    level = severity_of(word, source) or stated_severity(labels) or of_status or UNSTATED
-    if word and severity_of(word, source) is None:
-        notes.append(f"{path}severity is {shown(word)}, an unknown severity, taken as {level}")
+    level = first_severity((word, stated_severity(labels) or "", of_status or ""), source) or UNSTATED
+    note_severity(word, f"{path}severity", level, notes, source)
+    if not word and level == UNSTATED:
+        note_unknown_severity(labels, path.removesuffix(".") or "body", notes)
     return level
 
 

@@ -14,11 +14,11 @@ from ...domain.base import Digest, Fingerprint, ServiceName
 from ...domain.change import ReportedChange
 from ...domain.telemetry import MOST_STARTED, Change, ChangeKind, ReleaseStep
 from ..alert_groups import AlertGroup, read_alert_group
-from ..bad_alert import BadAlert, shown
+from ..bad_alert import BadAlert
 from ..fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS
-from ..words.severity import UNSTATED, severity_of, stated_severity
+from ..words.severity import UNSTATED, note_severity, note_unknown_severity, severity_of, stated_severity
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
 
@@ -29,6 +29,7 @@ MAX_LINKS = 100
 """For one event, and the same number of images."""
 SEVERITY_WORDS = ("critical", "error", "warning", "info")
 
+_GRAFANA = "Grafana"
 _REQUIRED = ("summary", "source", "severity")
 _PLACES = ("source", "component", "group", "class")
 _CHANGE_REFERENCES = ("commit", "revision", "sha", "deployment", "deployment_id", "version", "build_number", "build")
@@ -81,7 +82,9 @@ def parse_pagerduty(
     identity = fingerprint({"pagerduty_integration": sender, "pagerduty_dedup_key": dedup_key})
     url = _read_url(event)
     notes: list[str] = []
-    said = _read_payload(event.get("payload"), received_at, notes, required=action == "trigger")
+    said = _read_payload(
+        event.get("payload"), as_text(event.get("client")), received_at, notes, required=action == "trigger"
+    )
     if action == "acknowledge":
         return PagerDutyEvent(action, dedup_key, identity, None, tuple(notes))
     alert = Alert(
@@ -157,14 +160,13 @@ class _Said:
     annotations: dict[str, str]
 
 
-def _read_payload(value: JsonValue, received_at: datetime, notes: list[str], *, required: bool) -> _Said:
+def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: list[str], *, required: bool) -> _Said:
     payload = read_object({} if value is None else value, "payload")
     summary = _read_summary(payload) if required else shorten(as_text(payload.get("summary")), MAX_SUMMARY_CHARACTERS)
     places = {name: _read_place(payload, name) for name in _PLACES}
     word = as_text(payload.get("severity"))
     stated = severity_of(word, places["source"]) or UNSTATED
-    if word and severity_of(word, places["source"]) is None:
-        notes.append(f"payload.severity is {shown(word)}, an unknown severity, taken as {stated}")
+    note_severity(word, "payload.severity", stated, notes, places["source"])
     at = starts_or_received(payload.get("timestamp"), "payload.timestamp", received_at, notes)
     custom = payload.get("custom_details")
     details = _read_details(custom, notes)
@@ -173,13 +175,17 @@ def _read_payload(value: JsonValue, received_at: datetime, notes: list[str], *, 
         return _Said(at, summary, None, stated, {}, {})
     annotations = {"summary": summary, **details}
     places = {name: text for name, text in places.items() if text}
+    if group is not None:
+        stated = _worst(group, stated, notes)
+    elif client == _GRAFANA and stated == "critical":
+        stated = stated_severity(details) or stated
     if group is not None and group.common:
         listed = {"labels of the event": ", ".join(f"{name} = {text}" for name, text in places.items())}
         return _Said(
             at=at,
             name=group.common.get("alertname", summary),
             service=next((named for labels in (group.common, *group.alerts) if (named := service(labels))), None),
-            severity=_worst(group) or stated,
+            severity=stated,
             labels=group.common,
             annotations={**annotations, **listed},
         )
@@ -187,10 +193,15 @@ def _read_payload(value: JsonValue, received_at: datetime, notes: list[str], *, 
     return _Said(at, summary, service(labels), stated, labels, annotations)
 
 
-def _worst(group: AlertGroup) -> Severity | None:
-    """The worst severity that an alert of the group states. Alertmanager's default for the event is always `error`."""
-    stated = [level for labels in group.alerts if (level := stated_severity(labels))]
-    return min(stated, key=SEVERITIES.index, default=None)
+def _worst(group: AlertGroup, of_event: Severity, notes: list[str]) -> Severity:
+    """The worst severity of the group's alerts. The event's own counts only for an alert that states none.
+
+    By default, it is always `error` from Alertmanager and `critical` from Grafana.
+    """
+    levels = [stated_severity(labels) for labels in group.alerts]
+    if UNSTATED in levels:
+        note_unknown_severity(group.alerts[levels.index(UNSTATED)], "payload.custom_details", notes)
+    return min((level or of_event for level in levels), key=SEVERITIES.index)
 
 
 def _read_group(custom: JsonValue, *, resolved: bool) -> AlertGroup | None:

@@ -23,13 +23,13 @@ class WordTable(Value, Generic[M]):
 
     @model_validator(mode="after")
     def _read(self) -> Self:
-        of_tools = {_plain(tool): _by_word(tool, words) for tool, words in self.tools.items()}
+        of_tools = {plain(tool): _by_word(tool, words) for tool, words in self.tools.items()}
         self._meanings = {**of_tools, "": _by_word("words", self.words)}  # every source contains ""
         return self
 
     def meaning(self, word: str, source: str) -> M | None:
         """What a word means in the alerts of a source; None for an unknown word."""
-        word, source = _plain(word), _plain(source)
+        word, source = plain(word), plain(source)
         tables = (meanings for tool, meanings in self._meanings.items() if tool in source)
         return next((meanings[word] for meanings in tables if word in meanings), None)
 
@@ -38,13 +38,13 @@ def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
     """The meaning of each word. Raises ValueError if one is listed under two meanings."""
     found: dict[str, M] = {}
     for meaning, listed in words.items():
-        own = {_plain(word) for word in listed}
+        own = {plain(word) for word in listed}
         if both := sorted(own & found.keys()):
             raise ValueError(f"{name}: {', '.join(both)} would mean two things")
         found |= dict.fromkeys(own, meaning)
     return found
 
 
-def _plain(word: str) -> str:
+def plain(word: str) -> str:
     """A word without spelling differences: in lower case, without spaces and punctuation."""
     return "".join(character for character in word.casefold() if character.isalnum())
