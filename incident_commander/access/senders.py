@@ -46,6 +46,7 @@ class Senders:
 def _tokens(request: HTTPConnection) -> list[bytes]:
     scheme, _, value = request.headers.get("authorization", "").partition(" ")
     found = [value.strip().encode("latin-1"), request.query_params.get("token", "").encode()]
+    found.append(request.headers.get("x-gitlab-token", "").encode("latin-1"))
     if scheme.lower() == "basic":
         with contextlib.suppress(ValueError):  # not base64, so it proves nothing
             found.append(base64.b64decode(value).partition(b":")[2])

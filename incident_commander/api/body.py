@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
 from types import TracebackType
 from typing import ClassVar, TypeVar
+from urllib.parse import unquote_to_bytes
 
 from fastapi import Request
 from pydantic import BaseModel, JsonValue, ValidationError
@@ -35,6 +36,9 @@ LARGE_BYTES = 128 * 1024
 
 _TURN_SECONDS = 0.001
 """How long values are counted before other requests get a turn."""
+
+_FORM_FIELD = b"payload="
+"""How a form begins that has the JSON in one field, which is the default of GitHub's webhooks."""
 
 _READ = "incident_commander.body"
 """The key in the ASGI scope of a body that the gate has read before the route."""
@@ -189,6 +193,8 @@ def _decode(raw: bytes | bytearray, request: Request) -> JsonValue:
     if compressed := _compression(request):
         remedy = "send the same JSON uncompressed, without this header"
         raise Refused(415, "Content-Encoding", compressed, "compressed bodies are not supported", remedy)
+    if raw.startswith(_FORM_FIELD):
+        raw = unquote_to_bytes(bytes(raw[len(_FORM_FIELD) :]).partition(b"&")[0].replace(b"+", b" "))
     text = _text(raw, request)
     try:
         return json.loads(text) if len(raw) < LARGE_BYTES else _load_large(text)

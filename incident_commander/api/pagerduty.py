@@ -1,15 +1,18 @@
 """Endpoints compatible with PagerDuty's Events API v2. Its senders only need another URL."""
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import Literal
 
 from fastapi import APIRouter, Request
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 
+from ..access.senders import UnknownSender
 from ..domain.base import JsonObject
 from ..domain.change import ReportedChange
 from ..ingest import BadAlert, parse_pagerduty, parse_pagerduty_change
+from ..ingest.deployments import Ignored, parse_deployment
 from ..ingest.sources.pagerduty import (
     MAX_DEDUP_KEY_CHARACTERS,
     MAX_LINKS,
@@ -19,6 +22,7 @@ from ..ingest.sources.pagerduty import (
     PagerDutyEvent,
 )
 from .alert_requests import any_body, read_alerts
+from .guards.gate import HAS_SECRET
 from .problems import Fault, Problem, Refused, fault_of
 from .services import ApiServices
 
@@ -37,6 +41,13 @@ class ChangeTaken(BaseModel):
 
     status: Literal["success"] = "success"
     message: Literal["Change event processed"] = "Change event processed"
+
+
+class ChangeIgnored(BaseModel):
+    """The response to a webhook of GitHub, GitLab or Argo CD that reports no deployment. `message` says why."""
+
+    status: Literal["ignored"] = "ignored"
+    message: str
 
 
 class EventRefused(Problem):
@@ -141,8 +152,15 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
     def parse_event(body: JsonValue) -> PagerDutyEvent:
         return parse_pagerduty(body, datetime.now(UTC), services.pagerduty_integrations)
 
-    def parse_change(body: JsonValue) -> ReportedChange:
-        return parse_pagerduty_change(body, datetime.now(UTC), services.pagerduty_integrations)
+    def parse_change(request: Request, body: JsonValue) -> ReportedChange | Ignored:
+        now = datetime.now(UTC)
+        deployment = parse_deployment(body, request.headers, now, request.query_params.get("service", ""))
+        if deployment is None:
+            return parse_pagerduty_change(body, now, services.pagerduty_integrations)
+        if services.pagerduty_integrations and not request.scope.get(HAS_SECRET):
+            remedy = "use one of IC_ALERT_SECRETS or IC_PAGERDUTY_ROUTING_KEYS as the secret of the webhook"
+            raise UnknownSender("Authorization", "deployments need the secret of their source", remedy)
+        return deployment
 
     @router.post(
         "/v2/enqueue",
@@ -166,16 +184,18 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/v2/change/enqueue",
         status_code=202,
-        response_model=ChangeTaken,
+        response_model=ChangeTaken | ChangeIgnored,
         responses=_ERRORS,
         summary="A change event in the format of PagerDuty's Events API v2, used as evidence for diagnosis",
-        openapi_extra=any_body("A change event; unknown keys are accepted.", _CHANGE),
+        openapi_extra=any_body("A change event, or a deployment webhook of GitHub, GitLab or Argo CD.", _CHANGE),
     )
     async def enqueue_change(request: Request) -> JSONResponse:
         try:
-            change = await read_alerts(request, services, parse_change)
+            change = await read_alerts(request, services, partial(parse_change, request))
         except (BadAlert, Refused) as error:
             return _refusal(error)
+        if isinstance(change, Ignored):
+            return JSONResponse(ChangeIgnored(message=change.reason).model_dump(), status_code=202)
         await services.intake.record_changes((change,))
         return JSONResponse(ChangeTaken().model_dump(), status_code=202)
 

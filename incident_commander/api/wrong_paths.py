@@ -12,7 +12,7 @@ ENDPOINTS = {endpoint.path: endpoint.takes for endpoint in sources.ENDPOINTS} | 
     "/api/alerts/sns": "CloudWatch alarms by SNS",
     "/api/v1/alerts": "alerts of older versions of Prometheus",
     "/v2/enqueue": "PagerDuty events",
-    "/v2/change/enqueue": "PagerDuty change events",
+    "/v2/change/enqueue": "PagerDuty change events and deployments",
 }
 """The paths of the alert endpoints, and what each accepts."""
 

@@ -233,6 +233,10 @@ class GitOps(Value):
     repository: str = ""
 
 
+PRODUCTION = "production"
+"""The stage of an alert or deployment that names no other."""
+
+
 class Change(Value):
     """Something a person or a pipeline changed.
 
@@ -243,6 +247,7 @@ class Change(Value):
         source: As in MetricSeries.
         failure: Set by a platform if all instances of this release fail and no older one does: that, in words.
         steps: When a deployment replaced which instances, if that is known.
+        environment: The stage that was changed, such as `staging`; empty if that is not known.
     """
 
     at: UtcDatetime
@@ -257,6 +262,11 @@ class Change(Value):
     failure: str = Field(default="", exclude_if=lambda text: not text)
     steps: tuple[ReleaseStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     gitops: GitOps | None = Field(default=None, exclude_if=lambda gitops: gitops is None)
+    environment: str = Field(default="", exclude_if=lambda text: not text)
+
+    def is_in(self, stage: str) -> bool:
+        """Whether the change may have affected a stage; an empty one means production."""
+        return self.environment in ("", stage or PRODUCTION)
 
 
 class Firing(Value):

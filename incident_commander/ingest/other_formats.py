@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from pydantic import JsonValue
 
 from .bad_alert import BadAlert
+from .deployments import deployment_tool
 from .sources.known_webhooks import in_our_form
 
 _BY_FIELD = (
@@ -32,6 +33,8 @@ def recognise(body: JsonValue) -> tuple[str, str]:
         return _recognise_list(body)
     if not isinstance(body, dict):
         return "not an object", ""
+    if tool := deployment_tool(body):
+        return f"a deployment webhook of {tool}, which reports changes", "send it to /v2/change/enqueue"
     if "Records" in body:
         return _records(body["Records"])
     if isinstance(kind := body.get("detail-type"), str):

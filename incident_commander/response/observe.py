@@ -13,6 +13,7 @@ from ..domain.ports import Environment, SourceUnavailable
 from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
+from ..ingest.stages import changes_for
 from ..telemetry.unconfigured import NoTelemetry
 from .alert_signals import alert_signals, firing_at
 from .details import with_details
@@ -73,6 +74,7 @@ async def observe(
 
     Args:
         alerts: Those of the incident; the ones that fire at `now` are read with the signals of their rules.
+            Changes in other stages than theirs are left out.
 
     Returns:
         The observations, whose `gaps` name each source that could not answer, and the current impact on customers.
@@ -108,6 +110,7 @@ async def observe(
     (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
         telemetry, asyncio.gather(*(read(each.cluster(), ()) for each in environment.clusters))
     )
+    changes = changes_for(alerts, changes)
     clusters = tuple(state for found in states for state in found)
     signals = await read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ())
     kind = "simulated" if environment.clock.kind == "simulated" else "live"

@@ -16,13 +16,17 @@ class Changes(Repository):
     """The reported changes within one transaction."""
 
     async def add(self, reported: ReportedChange) -> bool:
-        """Store a change. Returns False if one with the same source, account and key is stored already."""
-        query = select(col(ChangeRow.id)).where(
+        """Store a change. Returns False if one with the same source, account and key is stored; that is updated."""
+        query = select(ChangeRow).where(
             col(ChangeRow.source) == reported.source,
             col(ChangeRow.account) == reported.account,
             col(ChangeRow.key) == reported.key,
         )
-        if (await self._session.execute(query)).first() is not None:
+        if (row := (await self._session.scalars(query)).first()) is not None:
+            known = ReportedChange.model_validate_json(row.document)
+            if (merged := known.with_report(reported)) != known:
+                row.at, row.document = merged.change.at, merged.model_dump_json()
+                await self._session.flush()
             return False
         self._session.add(
             ChangeRow(

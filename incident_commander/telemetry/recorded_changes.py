@@ -36,13 +36,15 @@ class RecordedChanges:
             reported = await unit.changes.deploys(
                 service, Window(start=before - _REMEMBERED, end=before), _MOST_DEPLOYS
             )
-        return tuple(each.change for each in reported)
+        return tuple(each.change for each in reported if each.progress != "waiting")
 
 
 def _deployments_once(reported: tuple[ReportedChange, ...]) -> tuple[Change, ...]:
     """The changes in their order. Events of one deployment become one, with the first time and last status."""
     changes: dict[tuple[str | None, ...], Change] = {}
     for each in reported:
+        if each.progress == "waiting":
+            continue
         change = each.change
         deployment = each.source == "eventbridge" and change.kind == "deploy"
         key = each.source, each.account, *((change.service, change.reference) if deployment else (each.key,))

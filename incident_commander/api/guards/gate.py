@@ -14,12 +14,16 @@ from ...access.rules import Rule, rules
 from ...access.senders import Senders, UnknownSender
 from ...domain.base import Digest
 from ...ingest.sources import ENDPOINTS
+from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
 from ...response.people.permission import Fields, Permission
 from ..body import read_bytes, read_json
 from ..problems import Refused
 
 _IN_PROCESS = "incident_commander.in_process"
 """A key in the ASGI scope of requests that this process makes to itself. No request from outside can have it."""
+
+HAS_SECRET = "incident_commander.has_secret"
+"""A key in the ASGI scope of changes, if routing keys are checked: whether a sender without one has proved a secret."""
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
 _BY_ANY_NAME = frozenset((
@@ -43,6 +47,9 @@ class RequestGate:
             "/api/alerts/sns": bool(settings.sns_topics),
             **dict.fromkeys(("/v2/enqueue", "/v2/change/enqueue"), bool(settings.pagerduty_routing_keys)),
         }
+        keys = (key for key in settings.pagerduty_routing_keys if len(key.get_secret_value()) == ROUTING_KEY_CHARACTERS)
+        secrets = {f"sender {at}": key for at, key in enumerate((*keys, *settings.alert_secrets.values()))}
+        self._deployers = Senders(secrets) if secrets else None
 
     async def __call__(self, request: Request) -> None:
         """Return if the request may go on; else raise what `problems` turns into a refusal."""
@@ -91,7 +98,12 @@ class RequestGate:
             raise _unknown_host(request.headers["host"])
 
     async def _check_sender(self, request: Request, path: str) -> None:
-        if self._checks_its_senders.get(path) or await self._senders.admit(request, partial(read_bytes, request)):
+        body = partial(read_bytes, request)
+        if self._checks_its_senders.get(path):
+            if path == "/v2/change/enqueue" and self._deployers is not None:
+                request.scope[HAS_SECRET] = await self._deployers.admit(request, body)
+            return
+        if await self._senders.admit(request, body):
             return
         remedy = "send one of IC_ALERT_SECRETS as a bearer token or a password, or sign the body with it"
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)

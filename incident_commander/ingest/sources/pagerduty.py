@@ -18,6 +18,7 @@ from ..bad_alert import BadAlert
 from ..fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS
+from ..stages import stage_named
 from ..words.severity import UNSTATED, note_severity, note_unknown_severity, severity_of, stated_severity
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
@@ -140,6 +141,7 @@ def parse_pagerduty_change(
             author=texts.get("author", "")[:MAX_SUMMARY_CHARACTERS],
             detail=shorten("\n".join([f"source={source}", *listed] if source else listed)),
             steps=_read_steps(payload.get("custom_details")),
+            environment=stage_named(texts.get("environment") or texts.get("env", "")),
         ),
         source="pagerduty",
         key=hashlib.sha256(told.encode()).hexdigest(),

@@ -41,9 +41,7 @@ async def replaced_revisions(
         return ()
     window = [each for each in changes if each.kind == "deploy" and each.service == deploy.service]
     stored = await earlier(deploy.service, deploy.at) if earlier is not None else ()
-    before = sorted(
-        (each for each in (*window, *stored) if each.at < deploy.at), key=lambda each: each.at, reverse=True
-    )
+    before = [each for each in (*window, *stored) if each.at < deploy.at and each.is_in(deploy.environment)]
     found: list[Revision] = []
     for each in sorted(before, key=lambda each: each.at, reverse=True):
         revision = revision_of(each)

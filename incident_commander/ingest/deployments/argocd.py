@@ -1,0 +1,82 @@
+"""Reads the last sync of an Argo CD `Application`, which the template in docs/deployments.md sends whole."""
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from urllib.parse import quote
+
+from pydantic import JsonValue
+
+from ...domain.change import Progress
+from ..bad_alert import shown
+from ..stages import stage_named
+from .deployment import Deployment, Ignored, text_at, time_at, value_at
+
+NAME = "Argo CD"
+
+_PHASES: Mapping[str, Progress] = {
+    "Running": "running", "Succeeded": "succeeded", "Failed": "failed", "Error": "failed",
+}  # fmt: skip
+_WITH_LAST_WORD = re.compile(r"(.+)-([^-]+)")
+_MOST_IMAGES = 20
+
+
+def is_deployment(body: Mapping[str, JsonValue]) -> bool:
+    """Whether a body is an application, or has one under `application` or `app`."""
+    return _application(body) is not None
+
+
+def read(body: dict[str, JsonValue], _headers: Mapping[str, str], received_at: datetime) -> Deployment | Ignored | None:
+    """Read a notification; None if it has no application."""
+    if (application := _application(body)) is None:
+        return None
+    state = value_at(application, "status", "operationState")
+    if (progress := _PHASES.get(phase := text_at(state, "phase"))) is None:
+        return Ignored(f"The phase {shown(phase)} of the last sync does not say that something was deployed.")
+    if value_at(state, "operation", "sync", "dryRun") is True:
+        return Ignored("The sync was a dry run.")
+    name, labels = text_at(application, "metadata", "name"), value_at(application, "metadata", "labels")
+    destination = value_at(application, "spec", "destination")
+    environment = text_at(labels, "environment") or text_at(labels, "env")
+    places = (environment,) if environment else (text_at(destination, "namespace"), text_at(destination, "name"), name)
+    stage = next(filter(None, map(stage_named, places)), "")
+    revision = _revision(value_at(state, "syncResult")) or _revision(value_at(state, "operation", "sync"))
+    # While a sync runs, the images are still the old ones.
+    images = value_at(application, "status", "summary", "images") if progress != "running" else None
+    server = text_at(body, "argocd_url").rstrip("/")
+    return Deployment(
+        source="argocd",
+        project=text_at(application, "metadata", "uid") or f"{server} {name}",
+        id=text_at(state, "startedAt") or revision,
+        progress=progress,
+        at=time_at(state, "startedAt", received_at),
+        service=text_at(labels, "service") or text_at(labels, "app.kubernetes.io/name") or _without_stage(name),
+        environment=environment or stage,
+        stage=stage,
+        revision=revision,
+        author=text_at(state, "operation", "initiatedBy", "username") or NAME,
+        link=f"{server}/applications/{quote(name)}" if server.startswith(("https://", "http://")) else "",
+        details=(
+            ("application", name),
+            *(("image", text_at(each)) for each in (images[:_MOST_IMAGES] if isinstance(images, list) else ())),
+        ),
+    )
+
+
+def _application(body: Mapping[str, JsonValue]) -> JsonValue:
+    for candidate in (body.get("application"), body.get("app"), dict(body)):
+        if isinstance(value_at(candidate, "spec", "destination"), dict) and text_at(candidate, "metadata", "name"):
+            return candidate
+    return None
+
+
+def _revision(sync: JsonValue) -> str:
+    """The revision of the only source, or of the first of several."""
+    several = value_at(sync, "revisions")
+    return text_at(sync, "revision") or (text_at(several[0]) if isinstance(several, list) and several else "")
+
+
+def _without_stage(name: str) -> str:
+    """`cart` of `cart-staging`."""
+    parts = _WITH_LAST_WORD.fullmatch(name)
+    return parts[1] if parts and stage_named(parts[2]) else name

@@ -1,0 +1,98 @@
+"""One report about a deployment, whichever tool sent it, and the change that it becomes."""
+
+import hashlib
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+from pydantic import JsonValue
+
+from ...domain.base import ServiceName
+from ...domain.change import ChangeSource, Progress, ReportedChange
+from ...domain.telemetry import Change
+from ..bad_alert import BadAlert
+from ..fields import as_text, shorten, starts_or_received
+
+_MOST_CHARACTERS = 1024
+"""For one field of a deployment."""
+_OUTCOMES: Mapping[Progress, str] = {
+    "requested": "was requested", "waiting": "is waiting for approval", "running": "started",
+    "cancelled": "was cancelled", "failed": "failed", "succeeded": "succeeded",
+}  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True)
+class Ignored:
+    """A webhook that reports no deployment, with the reason as a sentence."""
+
+    reason: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Deployment:
+    """What one webhook says about a deployment.
+
+    Attributes:
+        project: The repository or application, within which `id` identifies the deployment.
+        environment: As the tool names it. stage: The same as `production`, `staging`, ...; empty if unknown.
+        revision: The commit or version that was deployed.
+        details: Further fields for the change's detail. `commit`, `version` and `image` are used to find its diff.
+    """
+
+    source: ChangeSource
+    project: str
+    id: str
+    progress: Progress
+    at: datetime
+    service: str
+    environment: str
+    stage: str
+    revision: str
+    author: str
+    link: str
+    details: tuple[tuple[str, str], ...]
+
+
+def as_change(deployment: Deployment, service: str, received_at: datetime) -> ReportedChange:
+    """The change for a deployment, of `service` if that is not empty. Raises BadAlert if no service is known."""
+    name = text_at(service) or deployment.service
+    if not name:
+        remedy = "add ?service=NAME to the address of the webhook"
+        raise BadAlert("body", deployment.project, "the deployment does not say what was deployed", remedy)
+    where = f" to {deployment.environment}" if deployment.environment else ""
+    outcome = f"Deployment {_OUTCOMES[deployment.progress]}"
+    fields = (*deployment.details, ("environment", deployment.environment), ("link", deployment.link))
+    return ReportedChange(
+        change=Change(
+            at=deployment.at,
+            service=ServiceName(name),
+            kind="deploy",
+            reference=deployment.revision or deployment.id,
+            summary=f"{outcome}: {name} {deployment.revision[:12]}".rstrip() + where,
+            author=deployment.author,
+            detail=shorten("\n".join(f"{field}={text}" for field, text in fields if text)),
+            environment=deployment.stage,
+        ),
+        source=deployment.source,
+        key=hashlib.sha256("\x00".join((deployment.project, deployment.id, name)).encode()).hexdigest(),
+        progress=deployment.progress,
+        received_at=received_at,
+    )
+
+
+def value_at(document: JsonValue, *path: str) -> JsonValue:
+    """The value at a path of keys; None if there is none."""
+    for key in path:
+        document = document.get(key) if isinstance(document, dict) else None
+    return document
+
+
+def text_at(document: JsonValue, *path: str) -> str:
+    """The text or number at a path of keys, as one line; empty if there is none."""
+    value = value_at(document, *path)
+    return "" if isinstance(value, dict | list) else " ".join(shorten(as_text(value), _MOST_CHARACTERS).split())
+
+
+def time_at(document: JsonValue, key: str, received_at: datetime) -> datetime:
+    """The time in a field; the time of receipt if it is missing or invalid."""
+    return starts_or_received(value_at(document, key), key, received_at, [])

@@ -1,0 +1,83 @@
+"""Reads GitHub's webhooks `deployment` and `deployment_status`."""
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+
+from pydantic import JsonValue
+
+from ...domain.change import Progress
+from ..bad_alert import shown
+from ..stages import PREVIEW, PRODUCTION, stage_named
+from .deployment import Deployment, Ignored, text_at, time_at, value_at
+
+NAME = "GitHub"
+
+_STATES: Mapping[str, Progress] = {
+    "": "requested", "pending": "requested", "queued": "requested", "waiting": "waiting", "in_progress": "running",
+    "success": "succeeded", "failure": "failed", "error": "failed",
+}  # fmt: skip
+_LONGEST_RUN = timedelta(minutes=30)
+"""A deployment that took longer from its creation to its end probably waited for an approval in between."""
+
+
+def is_deployment(body: Mapping[str, JsonValue]) -> bool:
+    """Whether a body is that of a deployment, or the ping that GitHub sends to a new webhook."""
+    return _has_deployment(body) or {"zen", "hook_id"} <= body.keys()
+
+
+def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: datetime) -> Deployment | Ignored | None:
+    """Read a webhook; None if it is not GitHub's."""
+    event = headers.get("x-github-event", "")
+    if not event and not is_deployment(body):
+        return None
+    if event == "ping" or "zen" in body:
+        return Ignored("The webhook works. It needs the events 'Deployments' and 'Deployment statuses'.")
+    # Other events, such as `workflow_job`, contain a deployment too.
+    if event not in ("", "deployment", "deployment_status") or not isinstance(body.get("deployment"), dict):
+        return Ignored(f"GitHub's event {shown(event)} does not report a deployment.")
+    deployment, status = body["deployment"], body.get("deployment_status")
+    if (progress := _STATES.get(state := text_at(status, "state"))) is None:
+        return Ignored(f"The state {shown(state)} does not say that something was deployed.")
+    environment = text_at(status, "environment") or text_at(deployment, "environment")
+    commit, ref = text_at(deployment, "sha"), text_at(deployment, "ref")
+    links = (text_at(status, "log_url"), text_at(status, "target_url"), text_at(body, "workflow_run", "html_url"))
+    repository = text_at(body, "repository", "html_url")
+    return Deployment(
+        source="github",
+        project=repository or text_at(body, "repository", "full_name"),
+        id=text_at(deployment, "id") or f"{environment} {commit}",
+        progress=progress,
+        at=_began(deployment, status, progress, received_at),
+        service=text_at(deployment, "payload", "service")
+        or text_at(body, "repository", "name")
+        or text_at(body, "repository", "full_name").rpartition("/")[2],
+        environment=environment,
+        stage=_stage(deployment, environment),
+        revision=commit or ref,
+        author=text_at(deployment, "creator", "login") or text_at(body, "sender", "login"),
+        link=next(filter(None, links), f"{repository}/commit/{commit}" if repository and commit else ""),
+        details=(
+            ("commit", commit),
+            ("version", text_at(deployment, "payload", "version")),
+            ("ref", ref),
+            ("description", text_at(deployment, "description")),
+        ),
+    )
+
+
+def _has_deployment(body: Mapping[str, JsonValue]) -> bool:
+    return isinstance(body.get("deployment"), dict) and isinstance(body.get("repository"), dict)
+
+
+def _began(deployment: JsonValue, status: JsonValue, progress: Progress, received_at: datetime) -> datetime:
+    """When the deployment began, as far as this one webhook tells."""
+    created = time_at(deployment, "created_at", received_at)
+    reported = time_at(status, "created_at", received_at) if status else created
+    return reported if progress == "running" or reported - created > _LONGEST_RUN else min(created, reported)
+
+
+def _stage(deployment: JsonValue, environment: str) -> str:
+    if value_at(deployment, "production_environment") is True:
+        return PRODUCTION
+    # `production_environment` is false by default for every name but `production`, so false says nothing.
+    return stage_named(environment) or (PREVIEW if value_at(deployment, "transient_environment") is True else "")

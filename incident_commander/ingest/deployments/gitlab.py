@@ -1,0 +1,52 @@
+"""Reads GitLab's `Deployment Hook`."""
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+
+from pydantic import JsonValue
+
+from ...domain.change import Progress
+from ..bad_alert import shown
+from ..stages import stage_named
+from .deployment import Deployment, Ignored, text_at, time_at
+
+NAME = "GitLab"
+
+_STATUSES: Mapping[str, Progress] = {
+    "running": "running", "success": "succeeded", "failed": "failed", "canceled": "cancelled",
+}  # fmt: skip
+_COMMIT = re.compile(r"/commit/([0-9a-f]{7,64})$")
+
+
+def is_deployment(body: Mapping[str, JsonValue]) -> bool:
+    """Whether a body is that of a deployment."""
+    return body.get("object_kind") == "deployment" and isinstance(body.get("project"), dict)
+
+
+def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: datetime) -> Deployment | Ignored | None:
+    """Read a webhook; None if it is not GitLab's."""
+    event = headers.get("x-gitlab-event") or text_at(body, "object_kind")
+    if not is_deployment(body):
+        return Ignored(f"GitLab's event {shown(event)} does not report a deployment.") if event else None
+    if (progress := _STATUSES.get(status := text_at(body, "status"))) is None:
+        return Ignored(f"The status {shown(status)} does not say that something was deployed.")
+    environment, path = text_at(body, "environment"), text_at(body, "project", "path_with_namespace")
+    # Only the link has the whole hash of the commit.
+    whole = _COMMIT.search(text_at(body, "commit_url"))
+    commit = whole[1] if whole else text_at(body, "short_sha")
+    return Deployment(
+        source="gitlab",
+        project=text_at(body, "project", "web_url") or path,
+        id=text_at(body, "deployment_id") or f"{text_at(body, 'deployable_id')} {environment} {commit}",
+        progress=progress,
+        at=time_at(body, "status_changed_at", received_at),
+        # A project's `name` is for display, such as "Menu API".
+        service=path.rpartition("/")[2] or text_at(body, "project", "name"),
+        environment=environment,
+        stage=stage_named(text_at(body, "environment_tier")) or stage_named(environment),
+        revision=commit,
+        author=text_at(body, "user", "username") or text_at(body, "user", "name"),
+        link=text_at(body, "deployable_url") or text_at(body, "commit_url"),
+        details=(("commit", commit), ("ref", text_at(body, "ref")), ("description", text_at(body, "commit_title"))),
+    )
