@@ -97,6 +97,8 @@ def _end(fields: Mapping[str, JsonValue], began: datetime, here: str, now: datet
     has_column = bool(fields.keys() & {"resolved_at", "seconds_to_resolve"})
     if status == "resolved" and has_column:
         raise BadAlert(f"{here}resolved_at", None, f"it is empty, although the status is {word[:40]!r}", "")
+    if not has_column and status is None and word:
+        raise BadAlert(f"{here}status", word, "it is not a known status; write open or closed", "")
     if not has_column and status in (None, "resolved"):
         problem = "the export has no such column, so the end is unknown; add it, or rename the one it has"
         raise BadAlert(f"{here}resolved_at", None, problem, "")

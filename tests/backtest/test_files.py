@@ -97,6 +97,7 @@ def test_every_form_of_export_gives_the_same_firing(tmp_path: Path, content: str
         (f"title,created_on,Fixed\nSlow,{START},{END}", "line 2: resolved_at: the export has no such column"),
         (f"title,created_on,status\nSlow,{START},closed", "line 2: resolved_at: the export has no such column"),
         (f"title,created,resolved,status\nSlow,{START},,closed", "it is empty, although the status is 'closed'"),
+        (f"title,created,updated,status\nSlow,{START},{END},erledigt", "line 2: status: it is not a known status"),
         (f"title,When,resolved_on\nSlow,{START},{END}", "line 1: the header has no column created_at"),
         ("title,created_on\nSlow,1.79551E+12", "was rounded by a spreadsheet"),
         ("title,Created (CST)\nSlow,2026-11-24 06:00", "the time zone 'CST' of the column created_at is ambiguous"),
