@@ -41,7 +41,7 @@ class AlertShortcut:
         request = Request(scope, receive)
         try:
             await self.gate(request)
-            response = await take(request, self.services, reader(_ENDPOINTS[scope["path"]], request))
+            response = await take(request, self.services, reader(_ENDPOINTS[scope["path"]], request, self.services))
         except Exception as error:
             kind = next(kind for kind in type(error).__mro__ if kind in self.api.exception_handlers)
             refusal = await cast(Awaitable[Response], self.api.exception_handlers[kind](request, error))

@@ -56,7 +56,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
     async def prometheus_v1(request: Request) -> Response:
         try:
             taken = await take_in(
-                request, services, await read_alerts(request, services, reader(prometheus.ENDPOINT, request))
+                request, services, await read_alerts(request, services, reader(prometheus.ENDPOINT, request, services))
             )
         except Refused as error:
             return _refuse_v1(error.status, error.fault)
@@ -71,14 +71,14 @@ def alerts_router(services: ApiServices) -> APIRouter:
 
 def _route(endpoint: Endpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:
     async def post_alerts(request: Request) -> Response:
-        return await take(request, services, reader(endpoint, request))
+        return await take(request, services, reader(endpoint, request, services))
 
     return post_alerts
 
 
-def reader(endpoint: Endpoint, request: Request) -> Callable[[JsonValue], Parsed]:
+def reader(endpoint: Endpoint, request: Request, services: ApiServices) -> Callable[[JsonValue], Parsed]:
     """The endpoint's parser for the body of a request."""
-    return lambda body: endpoint.read(Post(body, request.headers, datetime.now(UTC)))
+    return lambda body: endpoint.read(Post(body, request.headers, datetime.now(UTC), services.senders))
 
 
 def _body(endpoint: Endpoint) -> dict[str, object]:

@@ -7,6 +7,7 @@ from ..access import Authenticator
 from ..access.slack_signature import SlackSignatures
 from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
+from ..ingest.webhooks.sender_file import Sender
 from ..notify import Slack
 from ..response.manual import ManualControl
 from ..response.notifying.service import Notifications
@@ -49,6 +50,7 @@ class ApiServices:
         assistance: For the MCP endpoint; None: leave it out.
         notifications: For test pages and acknowledgement links; None: leave them out.
         overrides: For the routes of on-call schedules; None: leave them out.
+        senders: The installation's own sender files.
     """
 
     intake: Intake
@@ -66,3 +68,4 @@ class ApiServices:
     assistance: Assistance | None = None
     overrides: Overrides | None = None
     notifications: Notifications | None = None
+    senders: tuple[Sender, ...] = ()

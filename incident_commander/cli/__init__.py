@@ -16,6 +16,7 @@ COMMANDS = (
     "operator-token",
     "kill-switch",
     "people",
+    "alerts",
     "notify",
     "trust",
     "backtest",
@@ -108,6 +109,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from . import people
 
             app.add_typer(people.app, name=command, help="Accounts, invitations and roles.")
+        case "alerts":
+            from . import alerts
+
+            app.add_typer(alerts.app, name=command, help="See how an alert would be read, and check sender files.")
         case "notify":
             from . import notify
 
@@ -213,6 +218,7 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..actions.policy_file import PolicyError
     from ..domain.settings import BadSettings
     from ..ingest.queue_messages import BadQueue
+    from ..ingest.webhooks.sender_file import SenderFileError
     from ..kube.clusters_file import ClustersError
     from ..notify import BadChannel, BadSlack
     from ..notify.routing_file import RoutingError
@@ -226,6 +232,7 @@ def _mistakes() -> dict[type[Exception], str]:
         BadSettings: "the settings cannot be used: ",
         UnsupportedDatabase: "IC_DATABASE_URL or IC_WORKFLOW_DATABASE_URL cannot be used: ",
         BadQueue: "",
+        SenderFileError: "",
         BuildFailed: "",
         BadSlack: "",
         BadChannel: "",

@@ -48,6 +48,7 @@ from ..domain.settings import Settings
 from ..domain.telemetry import Signal
 from ..health import health
 from ..ingest import Intake, Sns, SnsOverHttps, SnsTrust, integration, merge
+from ..ingest.webhooks.examples import own_senders
 from ..notify import AppriseNotifier, Slack
 from ..notify.pagerduty import alert_keys
 from ..notify.trackers import tracker_of
@@ -277,6 +278,7 @@ def build(
             operations,
             access,
             sns=topics,
+            senders=own_senders(settings.alert_senders),
             pagerduty_integrations=integrations,
             pagerduty_webhooks=_pagerduty_webhooks(settings, database, manual),
             slack=_slack_app(settings, slack),

@@ -39,6 +39,7 @@ class Alert(Value):
         said_at: When the source reported this state, for sources that may deliver late, twice or out of order.
         resolves: Whether its sender will report its end; None if the sender does not say.
         expires_after_seconds: How long it fires after it was last received, for a sender that never resolves it.
+        earlier_fingerprints: Those under which it may be firing since before an upgrade. They are not stored.
     """
 
     fingerprint: Fingerprint
@@ -58,6 +59,7 @@ class Alert(Value):
     environment: str | None = None
     resolves: bool | None = Field(default=None, exclude_if=lambda stated: stated is None)
     expires_after_seconds: int | None = Field(default=None, exclude_if=lambda seconds: seconds is None)
+    earlier_fingerprints: tuple[Fingerprint, ...] = Field(default=(), exclude=True)
 
     @property
     def practice_run(self) -> RunId | None:

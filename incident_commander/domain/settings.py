@@ -1,16 +1,18 @@
 """All settings, read from `IC_...` environment variables or `.env` at startup and passed on as values."""
 
 import ipaddress
+import json
 import re
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, AliasChoices, DirectoryPath, Field, SecretStr, ValidationError
+from pydantic import AfterValidator, AliasChoices, BeforeValidator, DirectoryPath, Field, SecretStr, ValidationError
 from pydantic_settings import (
     BaseSettings,
     DotEnvSettingsSource,
+    NoDecode,
     PydanticBaseSettingsSource,
     SettingsConfigDict,
     SettingsError,
@@ -43,6 +45,13 @@ def _web_address(url: SecretStr) -> SecretStr:
     if not url.get_secret_value().lower().startswith(("http://", "https://")):
         raise ValueError("it must begin with https:// or http://")
     return url
+
+
+def _paths(given: object) -> object:
+    """One path, or a JSON list of them."""
+    if isinstance(given, str) and given.lstrip().startswith("["):
+        return json.loads(given)
+    return [given] if isinstance(given, str | Path) else given
 
 
 class Settings(BaseSettings):
@@ -130,6 +139,10 @@ class Settings(BaseSettings):
         default=[], description="signing secrets of PagerDuty's v3 webhook subscriptions; none: webhooks are refused"
     )
     recordings_dir: Path = Field(default=RECORDINGS, description="folder of the recordings on /transparency")
+    alert_senders: Annotated[list[Path], NoDecode, BeforeValidator(_paths)] = Field(
+        default=[],
+        description="folder or file that describes your own webhooks, or a JSON list of them; docs/sender-files.md",
+    )
     sns_topics: list[str] = Field(
         default=[], description="SNS topic ARNs or account ids to accept messages from; none: all that SNS signed"
     )

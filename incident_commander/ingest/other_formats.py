@@ -6,7 +6,8 @@ from pydantic import JsonValue
 
 from .bad_alert import BadAlert
 from .deployments import deployment_tool
-from .sources.known_webhooks import in_our_form
+from .webhooks.conversion import recognise_sender
+from .webhooks.sender_file import built_in_senders
 
 _BY_FIELD = (
     ("TopicArn", "an envelope of SNS", "/api/alerts/sns"),
@@ -50,8 +51,8 @@ def recognise(body: JsonValue) -> tuple[str, str]:
         if alerts and isinstance(alerts[0], dict) and "name" in alerts[0]:
             return "a list of alerts", "send it to /api/alerts/generic"
         return "the webhook of Alertmanager or Grafana", "send it to /api/alerts/alertmanager"
-    if (known := in_our_form(body)) is not body:
-        return f"a webhook of {known.get('source', 'a monitoring tool')}", "send it to /api/alerts/generic"
+    if known := recognise_sender(body, built_in_senders()):
+        return f"a webhook of {known.sender.name}", "send it to /api/alerts/generic"
     if _has_labels(body):
         return (
             "a single alert",

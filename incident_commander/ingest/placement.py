@@ -96,6 +96,9 @@ class Placement:
 
     async def _known(self, alert: Alert) -> Sequence[StoredAlert]:
         """The stored copies of an alert, also under the fingerprint that earlier versions used."""
+        for before in alert.earlier_fingerprints:
+            if await firing_alert(self._unit, before):
+                return await self._unit.alerts.by_fingerprint(before)
         known = await self._unit.alerts.by_fingerprint(alert.fingerprint)
         earlier = earlier_fingerprint(alert.labels)
         if known or alert.fingerprint == earlier or alert.fingerprint != fingerprint(alert.labels):

@@ -14,6 +14,7 @@ from ..business.cost_file import load_costs
 from ..domain.settings import BadSettings, Settings
 from ..domain.texts.env_file import env_values, unread_lines
 from ..ingest.queue_messages import Queue
+from ..ingest.webhooks.sender_file import load_senders
 from ..reasoning.models import load_models
 from ..store.url import sqlite_file
 from .keys import LEDGER_FILE, given_ledger_key
@@ -159,6 +160,7 @@ CHECKS: dict[str, Callable[[Settings], object]] = {
     "status page": _status_page,
     "actions": _actions,
     "telemetry": _telemetry,
+    "sender files": lambda settings: load_senders(settings.alert_senders),
     "queues": lambda settings: [Queue.at(url) for url in settings.sqs_queue_urls],
     "models": lambda settings: load_models().with_ids(settings.model_ids),
     "access": _people,

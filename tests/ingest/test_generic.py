@@ -19,7 +19,6 @@ from incident_commander.ingest import (
     parse_cloud_events,
     parse_generic,
 )
-from incident_commander.ingest.heartbeats import is_trial
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 ALERT: JsonObject = {"name": "DiskAlmostFull", "service": "checkout", "severity": "high", "summary": "97 % used"}
@@ -376,84 +375,6 @@ def test_tags_do_not_tell_an_alert_from_its_end() -> None:
     begins = only(parse_generic({"name": "Lift stands", "tags": ["host:hall-7"]}, NOW))
     ends = only(parse_generic({"name": "Lift stands", "status": "ok"}, NOW))
     assert ends.fingerprint == begins.fingerprint
-
-
-def azure(condition: str, **more: JsonValue) -> JsonObject:
-    essentials: JsonObject = {
-        "alertId": "/subscriptions/3/alerts/51", "alertRule": "tickets-vm busy", "severity": "Sev1",
-        "monitorCondition": condition, "configurationItems": ["tickets-vm"], "description": "98 % busy",
-        "firedDateTime": "2026-03-01T11:58:00Z", **more,
-    }  # fmt: skip
-    return {"schemaId": "azureMonitorCommonAlertSchema", "data": {"essentials": essentials, "alertContext": {}}}
-
-
-def kuma(status: int) -> JsonObject:
-    monitor: JsonObject = {"id": 4, "name": "Ticket shop", "url": "https://tickets.example.net/", "hostname": None}
-    return {"heartbeat": {"status": status, "msg": "timeout"}, "monitor": monitor, "msg": "[Ticket shop] timeout"}
-
-
-def sentry(action: str, kind: str) -> JsonObject:
-    if kind == "event":
-        event: JsonObject = {"issue_id": "88", "title": "KeyError: row", "level": "error", "project": 7}
-        return {"action": action, "data": {"event": event, "triggered_rule": "Many errors"}}
-    status = "resolved" if action == "resolved" else "unresolved"
-    issue: JsonObject = {
-        "id": "88", "title": "KeyError: row", "level": "error", "status": status, "project": {"slug": "seats"},
-    }  # fmt: skip
-    return {"action": action, "data": {"issue": issue}}
-
-
-def opsgenie(action: str) -> JsonObject:
-    alert: JsonObject = {"alertId": "a-3", "message": "Lift stands", "priority": "P1", "tags": ["service:lifts"]}
-    return {"action": action, "alert": alert, "integrationName": "hook"}
-
-
-def better_stack(resolved_at: str | None) -> JsonObject:
-    told: JsonObject = {"name": "Ticket shop", "url": "https://tickets.example.net", "cause": "503"}
-    return {"data": {"id": "9", "type": "incident", "attributes": {**told, "resolved_at": resolved_at}}}
-
-
-def pingdom(state: str) -> JsonObject:
-    where: JsonObject = {"hostname": "tickets.example.net"}
-    told: JsonObject = {"check_id": 4, "check_name": "Ticket shop", "check_params": where, "importance_level": "HIGH"}
-    return {**told, "current_state": state}
-
-
-@pytest.mark.parametrize(
-    ("begins", "ends", "name", "service", "severity"),
-    [
-        (
-            azure("Fired"), azure("Resolved", resolvedDateTime="2026-03-01T11:59:00Z"),
-            "tickets-vm busy", "tickets-vm", "high",
-        ),
-        (kuma(0), kuma(1), "Ticket shop", "tickets.example.net", "medium"),
-        (opsgenie("Create"), opsgenie("Close"), "Lift stands", "lifts", "critical"),
-        (
-            better_stack(None), better_stack("2026-03-01T11:59:00Z"),
-            "Ticket shop", "tickets.example.net", "medium",
-        ),
-        (pingdom("DOWN"), pingdom("UP"), "Ticket shop", "tickets.example.net", "high"),
-        (sentry("triggered", "event"), sentry("resolved", "issue"), "KeyError: row", None, "high"),
-    ],
-)  # fmt: skip
-def test_webhooks_whose_body_is_fixed_are_taken(
-    begins: JsonObject, ends: JsonObject, name: str, service: str | None, severity: str
-) -> None:
-    alert, end = only(parse_generic(begins, NOW)), only(parse_generic(ends, NOW))
-    assert (alert.name, alert.service, alert.severity, alert.status) == (name, service, severity, "firing")
-    assert (end.fingerprint, end.status) == (alert.fingerprint, "resolved")
-
-
-def test_the_button_by_which_uptime_kuma_is_tried_works() -> None:
-    alert = only(parse_generic({"heartbeat": None, "monitor": None, "msg": "Testing"}, NOW))
-    assert (alert.name, alert.status) == ("TestAlert", "firing")
-    assert is_trial(alert)
-
-
-def test_a_fixed_body_at_another_endpoint_is_sent_to_this_one() -> None:
-    with pytest.raises(BadAlert, match="azure") as refused:
-        parse_alertmanager(azure("Fired"), NOW)
-    assert "/api/alerts/generic" in refused.value.remedy
 
 
 def test_of_a_status_that_tells_a_change_the_last_word_counts() -> None:

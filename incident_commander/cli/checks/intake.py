@@ -10,15 +10,32 @@ from ...domain.health import HealthRow
 from ...domain.settings import Settings
 from ...domain.texts.wording import counted
 from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from ...ingest.webhooks.examples import every_example_problem
+from ...ingest.webhooks.sender_file import SenderFileError, load_senders
 from .machine import running_server
 
 
 def intake_rows(settings: Settings) -> tuple[HealthRow, ...]:
-    """The rows for the senders' secrets and for PagerDuty's routing keys."""
+    """The rows for the senders' secrets, PagerDuty's routing keys and the installation's sender files."""
     row = intake_row(settings)
     if row.state == "ok" and (server := running_server(settings)):
         row = _tested(row, server)
-    return (row, _pagerduty(settings.pagerduty_routing_keys))
+    return (row, _pagerduty(settings.pagerduty_routing_keys), *_sender_files(settings))
+
+
+def _sender_files(settings: Settings) -> tuple[HealthRow, ...]:
+    name = "sender files"
+    if not settings.alert_senders:
+        return ()
+    try:
+        senders = load_senders(settings.alert_senders)
+    except SenderFileError as error:
+        return (HealthRow(name=name, state="down", detail=str(error)),)
+    problems = every_example_problem(senders) if senders else ["IC_ALERT_SENDERS names a folder without .toml files"]
+    if problems:
+        return tuple(HealthRow(name=name, state="degraded", detail=problem) for problem in problems)
+    names = ", ".join(sender.name for sender in senders)
+    return (HealthRow.valid(name, f"the examples of {names} are read as expected"),)
 
 
 def _tested(row: HealthRow, server: httpx.URL) -> HealthRow:

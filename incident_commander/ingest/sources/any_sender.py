@@ -1,13 +1,16 @@
 """Reads alerts of any tool: a small JSON format, the common field names of other tools, and CloudEvents."""
 
+from dataclasses import replace
+
 from pydantic import JsonValue
 
 from ...domain.alert import SEVERITIES
 from ...domain.base import JsonObject
-from ..bad_alert import Parsed, WrongContentType
+from ..bad_alert import BadAlert, Parsed, TooManyAlerts, WrongContentType
+from ..webhooks.conversion import recognise_sender
 from .cloud_events import BATCH, HEADER, STRUCTURED, parse_binary_cloud_event, parse_cloud_event, parse_cloud_events
 from .endpoint import Endpoint, Post
-from .generic import parse_generic
+from .generic import parse_generic, read_webhook
 
 _TEXT: JsonObject = {"type": ["string", "null"]}
 _TIME: JsonObject = {"type": ["string", "null"], "format": "date-time"}
@@ -19,6 +22,7 @@ _ALERT: JsonValue = {
         "source": {**_TEXT, "description": "The system that the ID belongs to; IDs must be unique within it."},
         "name": {**_TEXT, "description": "The rule or check; required unless a resolved alert has an ID."},
         "service": _TEXT,
+        "environment": {**_TEXT, "description": "The stage, such as `production`."},
         "severity": {**_TEXT, "description": f"One of {', '.join(SEVERITIES)}, or what monitoring tools call these."},
         "status": {**_TEXT, "description": "`firing`, `resolved` or a tool's own word for these; default: firing."},
         "labels": _TEXTS,
@@ -66,6 +70,22 @@ _CLOUD_EVENT: JsonValue = {
 
 
 def _read(post: Post) -> Parsed:
+    own = recognise_sender(post.body, post.senders)
+    if own is None:
+        return _read_built_in(post)
+    if own.doubt:
+        # A condition that fails must neither take the alerts of other senders nor lose those of its own.
+        try:
+            parsed = _read_built_in(post)
+        except TooManyAlerts:
+            raise
+        except BadAlert:
+            parsed = read_webhook(own.sender, post.body, post.received_at)
+        return replace(parsed, notes=(own.doubt, *parsed.notes))
+    return read_webhook(own.sender, post.body, post.received_at)
+
+
+def _read_built_in(post: Post) -> Parsed:
     body, headers, now = post.body, post.headers, post.received_at
     kind = headers.get("content-type", "").partition(";")[0].strip().lower()
     # Many senders use `application/json` for all JSON.

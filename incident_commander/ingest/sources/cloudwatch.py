@@ -21,8 +21,8 @@ from ..fields import as_text, label_texts, read_labels, read_object, read_starts
 from ..identity import says_where, usual_label
 from ..labels import fingerprint, service
 from ..limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
+from ..tags import tag_pairs
 from ..words.severity import note_unknown_severity, severity, states_severity
-from .extra_labels import tag_pairs
 
 _ARN = re.compile(r"arn:(aws[a-z-]*):cloudwatch:([a-z0-9-]+):(\d{12}):alarm:.+", re.DOTALL)
 _IDENTITY = ("alertname", "account", "region", "alarm_contributor")

@@ -1,12 +1,13 @@
 """An endpoint for alerts: its path, its parser, and the format of its requests."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from pydantic import JsonValue
 
 from ..bad_alert import Parsed
+from ..webhooks.sender_file import Sender
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,11 +16,13 @@ class Post:
 
     Attributes:
         headers: Names in lower case.
+        senders: The installation's own sender files, which take precedence over the built-in ones.
     """
 
     body: JsonValue
     headers: Mapping[str, str]
     received_at: datetime
+    senders: Sequence[Sender] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

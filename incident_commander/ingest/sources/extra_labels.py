@@ -1,16 +1,15 @@
 """Finds an alert's service, host and environment in its tags, details and other fields."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
 from pydantic import JsonValue
 
-from ..fields import as_text, identifying
+from ..fields import identifying
 from ..identity import says_something, says_where
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..tags import tag_pairs
 
 _DETAILS = ("details", "custom_details", "customdetails", "custom_properties", "result")
-_MOST_TAGS = 10 * MAX_LABELS
-"""How many tags of a text are searched; a huge text of commas would otherwise take seconds."""
 
 
 def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
@@ -24,21 +23,3 @@ def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
                     identifying(name, MAX_NAME_CHARACTERS), identifying(value.strip(), MAX_LABEL_CHARACTERS)
                 )
     return found
-
-
-def tag_pairs(tags: JsonValue) -> Iterator[tuple[str, JsonValue]]:
-    """Tags such as `service:cart` and `env=prod`, from a list, a comma-separated text or an object."""
-    if isinstance(tags, dict):
-        yield from tags.items()
-        return
-    for tag in tags if isinstance(tags, list) else as_text(tags).split(",", _MOST_TAGS)[:_MOST_TAGS]:
-        if isinstance(tag, list) and len(tag) == 2:
-            yield as_text(tag[0]), tag[1]
-        elif isinstance(tag, dict):
-            pair = {name.lower(): value for name, value in tag.items()}
-            yield as_text(pair.get("name", pair.get("key", pair.get("tag")))), pair.get("value")
-        else:
-            text = as_text(tag)
-            name, separator, value = text.partition(":" if ":" in text else "=")
-            if separator:
-                yield name.strip(), value

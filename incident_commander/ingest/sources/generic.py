@@ -26,6 +26,8 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
 from ..other_formats import recognise
+from ..webhooks.conversion import convert, recognise_sender
+from ..webhooks.sender_file import Sender, built_in_senders
 from ..words.severity import (
     UNSTATED,
     first_severity,
@@ -37,11 +39,10 @@ from ..words.severity import (
 from ..words.status import read_status
 from .extra_labels import told_besides
 from .field_names import with_usual_names
-from .known_webhooks import in_our_form
 
 GENERIC_FIELDS = (
     "id", "source", "name", "service", "severity", "status", "labels", "annotations", "summary", "starts_at", "ends_at",
-    "url", "expires_after", "resolves",
+    "url", "expires_after", "resolves", "environment", "tags", "details", "earlier_id",
 )  # fmt: skip
 """The fields of an alert. Any other field is stored as an annotation."""
 
@@ -74,7 +75,9 @@ def read_generic(document: JsonValue, whole: str, path: str, carrier: Carrier, r
     Raises:
         BadAlert: it is neither an alert nor a list of them.
     """
-    fields = in_our_form(read_object(document, whole))
+    if known := recognise_sender(document, built_in_senders()):
+        return read_webhook(known.sender, document, received_at, carrier)
+    fields = read_object(document, whole)
     if "name" not in fields:
         _refuse_other_formats(fields, whole)
     if "alerts" in fields:
@@ -83,6 +86,18 @@ def read_generic(document: JsonValue, whole: str, path: str, carrier: Carrier, r
     notes: list[str] = []
     alert = _read(fields, path, carrier, received_at, notes)
     return Parsed((alert,) if alert else (), notes=tuple(notes))
+
+
+def read_webhook(sender: Sender, body: JsonValue, received_at: datetime, carrier: Carrier | None = None) -> Parsed:
+    """Read a body as its sender's file describes it.
+
+    Raises:
+        TooManyAlerts: it has more alerts than a request may have.
+    """
+    notes: list[str] = []
+    converted = convert(sender, body, notes)
+    read = (_read(fields, "", carrier or Carrier(), received_at, notes) for fields in converted)
+    return Parsed(tuple(alert for alert in read if alert), notes=tuple(dict.fromkeys(notes)))
 
 
 def _refuse_other_formats(fields: dict[str, JsonValue], whole: str) -> None:
@@ -118,6 +133,7 @@ def _read(
     otherwise = carrier.name or (id and (as_text(fields.get("summary")) or id))
     if not only_over and not labels.setdefault("alertname", shorten(otherwise, MAX_NAME_CHARACTERS)):
         raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), "send the rule's or check's name")
+    earlier_id = as_text(fields.get("earlier_id")).strip()
     said_at = carrier.at or received_at
     identity = _identity(id, source, labels)
     labels = told_besides(fields) | labels
@@ -136,6 +152,7 @@ def _read(
         source="generic",
         generator_url=read_url(fields.get("url"), f"{path}url", notes),
         received_at=received_at,
+        earlier_fingerprints=(_identity(earlier_id, source, labels),) if earlier_id else (),
         resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )
@@ -196,5 +213,6 @@ def _read_annotations(fields: dict[str, JsonValue], path: str, source: str, note
     others = {name: value for name, value in fields.items() if name not in GENERIC_FIELDS}
     for name in others:
         notes.append(f"{path}{ascii(name[:40])[1:-1]} is not a field of an alert, and was kept as an annotation")
-    own: dict[str, JsonValue] = {**others, "summary": fields.get("summary"), "source": source}
+    kept = {name: fields.get(name) for name in ("tags", "details")}
+    own: dict[str, JsonValue] = {**others, **kept, "summary": fields.get("summary"), "source": source}
     return read_annotations(fields.get("annotations"), f"{path}annotations", notes) | read_annotations(own, path, notes)

@@ -1,0 +1,165 @@
+"""Reads a request's body as an alert endpoint would, and returns the result instead of storing it."""
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+
+from fastapi import Request
+from pydantic import BaseModel, JsonValue
+from starlette.types import Message
+
+from ..domain.alert import Alert, AlertStatus, Severity
+from ..domain.change import Change
+from ..ingest import BadAlert, Parsed
+from ..ingest.heartbeats import is_trial, meant_for_alerting
+from ..ingest.identity import identify
+from ..ingest.other_formats import recognise
+from ..ingest.sources import ENDPOINTS, Post, any_sender, prometheus
+from ..ingest.sources.pagerduty import parse_pagerduty, parse_pagerduty_change
+from ..ingest.sources.sns import parse_sns
+from ..ingest.webhooks.conversion import missing_fields, recognise_sender
+from ..ingest.webhooks.sender_file import Sender, built_in_senders
+from .body import read_parsed
+from .problems import Fault, Refused, fault_of
+
+_GENERIC = any_sender.ENDPOINT.path
+
+
+class AlertPreview(BaseModel):
+    """An alert as it would be stored, with what its labels say about it."""
+
+    title: str
+    status: AlertStatus
+    severity: Severity
+    service: str | None
+    environment: str | None
+    namespace: str | None
+    host: str | None
+    url: str
+    starts_at: datetime
+    ends_at: datetime | None
+    resolves: bool | None
+    expires_after_seconds: int | None
+    fingerprint: str
+    labels: dict[str, str]
+    annotations: dict[str, str]
+
+
+class Preview(BaseModel):
+    """How a body would be read.
+
+    Attributes:
+        sender: The name in the sender file that reads it; empty if none does.
+    """
+
+    endpoint: str
+    sender: str = ""
+    sender_file: str = ""
+    alerts: list[AlertPreview] = []
+    changes: list[Change] = []
+    notes: list[str] = []
+    rejected: list[Fault] = []
+
+
+def preview(raw: bytes, headers: Mapping[str, str], senders: Sequence[Sender], endpoint: str = "") -> Preview:
+    """Read a body. Secrets and signatures are not checked.
+
+    Args:
+        headers: Names in lower case.
+        senders: The installation's own sender files.
+        endpoint: One of READERS; empty: the one for the body's format.
+    """
+
+    async def receive() -> Message:
+        return {"type": "http.request", "body": raw}
+
+    def read(body: JsonValue) -> Preview:
+        post = Post(body, headers, datetime.now(UTC), senders)
+        return _preview(post, endpoint or _endpoint_for(post))
+
+    encoded = [(name.encode(), text.encode()) for name, text in headers.items()]
+    try:
+        return asyncio.run(read_parsed(Request({"type": "http", "headers": encoded}, receive), read))
+    except Refused as error:
+        return Preview(endpoint=endpoint or _GENERIC, rejected=[error.fault])
+
+
+def _endpoint_for(post: Post) -> str:
+    """The endpoint that the others would name in their refusal."""
+    remedy = "" if recognise_sender(post.body, post.senders) else recognise(post.body)[1]
+    named = remedy.removeprefix("send it to ").partition(" ")[0]
+    return named if named in READERS else _GENERIC
+
+
+def _preview(post: Post, endpoint: str) -> Preview:
+    try:
+        parsed = READERS[endpoint](post)
+    except BadAlert as error:
+        parsed = Parsed((), (error,))
+    own = post.senders if endpoint == _GENERIC else ()
+    found = recognise_sender(post.body, (*own, *built_in_senders())) if endpoint == _GENERIC else None
+    sender = found.sender if found and not found.doubt else None
+    return Preview(
+        endpoint=endpoint,
+        sender=sender.name if sender else "",
+        sender_file=str(sender.file.path) if sender else "",
+        alerts=[_shown(alert) for alert in parsed.alerts],
+        changes=[reported.change for reported in parsed.changes],
+        notes=[
+            *parsed.notes,
+            *filter(None, map(_special_handling, parsed.alerts)),
+            *(_why_not(each, post.body) for each in own if found is None),
+        ],
+        rejected=[fault_of(bad) for bad in parsed.bad],
+    )
+
+
+def _shown(alert: Alert) -> AlertPreview:
+    about = identify(alert.labels)
+    return AlertPreview(
+        **alert.model_dump(include=AlertPreview.model_fields.keys() - {"environment", "namespace"})
+        | {"resolves": alert.resolves, "expires_after_seconds": alert.expires_after_seconds},
+        title=alert.name,
+        environment=about.environment,
+        namespace=about.namespace,
+        host=about.node,
+        url=alert.generator_url,
+    )
+
+
+def _special_handling(alert: Alert) -> str:
+    if is_trial(alert):
+        return "This is a test alert, which ends by itself."
+    return (
+        f"{alert.name} only monitors or controls alerting and opens no incident." if meant_for_alerting(alert) else ""
+    )
+
+
+def _why_not(sender: Sender, body: JsonValue) -> str:
+    missing = ", ".join(missing_fields(sender, body))
+    return (
+        f"{sender.file.path} does not apply, because {f'the body has no {missing}' if missing else '`when` is false'}."
+    )
+
+
+def _sns(post: Post) -> Parsed:
+    parsed = parse_sns(post.body, post.received_at)
+    return replace(parsed, notes=(*parsed.notes, "The signature was not checked."))
+
+
+def _pagerduty(post: Post) -> Parsed:
+    event = parse_pagerduty(post.body, post.received_at)
+    if event.alert is None:
+        return Parsed((), notes=(*event.notes, f"This acknowledges the alert {event.fingerprint}."))
+    return Parsed((event.alert,), notes=event.notes)
+
+
+READERS: dict[str, Callable[[Post], Parsed]] = {
+    **{endpoint.path: endpoint.read for endpoint in ENDPOINTS},
+    "/api/v1/alerts": prometheus.ENDPOINT.read,
+    "/api/alerts/sns": _sns,
+    "/v2/enqueue": _pagerduty,
+    "/v2/change/enqueue": lambda post: Parsed((), changes=(parse_pagerduty_change(post.body, post.received_at),)),
+}
+"""The parser of each alert endpoint, by its path."""

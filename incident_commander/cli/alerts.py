@@ -1,0 +1,110 @@
+"""`incident-commander alerts try`: shows how a body would be read, without a server and without storing anything."""
+
+import json
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from ..api.preview import READERS, Preview, preview
+from ..domain.settings import read_settings
+from ..domain.texts.wording import counted, duration
+from ..ingest import MAX_BODY_BYTES
+from ..ingest.webhooks.examples import example_problems
+from ..ingest.webhooks.sender_file import Sender, load_senders
+
+app = typer.Typer(no_args_is_help=True)
+
+
+@app.command("try")
+def try_(
+    file: Annotated[
+        Path, typer.Argument(help="A JSON body, or - for standard input; or a sender file or a folder of them.")
+    ] = Path("-"),
+    sender: Annotated[
+        list[Path] | None, typer.Option("--sender", help="A sender file to try before those of IC_ALERT_SENDERS.")
+    ] = None,
+    endpoint: Annotated[
+        str, typer.Option("--endpoint", help="The path that the body is sent to. [default: the one for its format]")
+    ] = "",
+    header: Annotated[list[str] | None, typer.Option("--header", "-H", help="A header, as 'Name: value'.")] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+) -> None:
+    """Show how a body would be read, or check the examples of a sender file. Nothing is stored.
+
+    Exits with 1 if an alert would be refused or an example is wrong.
+    """
+    if file.suffix.lower() == ".toml" or file.is_dir():
+        raise typer.Exit(0 if _check_examples(file, as_json=as_json) else 1)
+    path = next((path for path in READERS if endpoint and path.endswith(f"/{endpoint.strip('/')}")), "")
+    if endpoint and not path:
+        raise typer.BadParameter(f"{endpoint!r} is not one of {', '.join(READERS)}", param_hint="--endpoint")
+    senders = load_senders([*(sender or ()), *read_settings().alert_senders])
+    headers = {name.strip().lower(): text.strip() for name, _, text in (each.partition(":") for each in header or ())}
+    read = preview(_body(file), headers, senders, path)
+    if as_json:
+        typer.echo(read.model_dump_json())
+    else:
+        _print(read)
+    raise typer.Exit(1 if read.rejected else 0)
+
+
+def _body(file: Path) -> bytes:
+    if file == Path("-"):
+        if sys.stdin.isatty():
+            raise typer.BadParameter("name a file, or pipe the body into this command", param_hint="FILE")
+        return sys.stdin.buffer.read(MAX_BODY_BYTES + 1)
+    try:
+        with file.open("rb") as opened:
+            return opened.read(MAX_BODY_BYTES + 1)
+    except OSError as error:
+        raise typer.BadParameter(f"{file} cannot be read: {error.strerror}", param_hint="FILE") from error
+
+
+def _check_examples(path: Path, *, as_json: bool) -> bool:
+    senders: Sequence[Sender] = load_senders([path])
+    if not senders:
+        raise typer.BadParameter(f"{path} has no .toml files", param_hint="FILE")
+    checked = [(sender, example_problems(sender, senders[:at])) for at, sender in enumerate(senders)]
+    if as_json:
+        rows = [
+            {"name": sender.name, "file": str(sender.file.path), "examples": len(sender.examples), "problems": problems}
+            for sender, problems in checked
+        ]
+        typer.echo(json.dumps({"senders": rows}))
+    else:
+        for sender, problems in checked:
+            passed = f"{sender.file.path}: {counted(len(sender.examples), 'example')} of {sender.name} passed."
+            typer.echo("\n".join(problems) or passed)
+    return not any(problems for _, problems in checked)
+
+
+def _print(read: Preview) -> None:
+    _print_fields({"endpoint": read.endpoint, "sender": read.sender and f"{read.sender} ({read.sender_file})"})
+    for alert in read.alerts:
+        fields = alert.model_dump(mode="json", exclude={"expires_after_seconds", "resolves"})
+        if alert.status == "firing" and alert.expires_after_seconds:
+            fields["expires_after"] = duration(alert.expires_after_seconds)
+        typer.echo()
+        _print_fields(fields)
+    for change in read.changes:
+        typer.echo("\nThis is a change, which opens no incident.")
+        _print_fields(change.model_dump(mode="json"))
+    remarks = [f"Note: {note}" for note in read.notes]
+    remarks += [f"Refused: {each.field}: {each.problem} (it is {each.value}); {each.remedy}" for each in read.rejected]
+    for remark in ("", *remarks) if remarks else ():
+        typer.echo("\n".join(map(_printable, remark.split("\n"))))
+
+
+def _print_fields(fields: dict[str, Any]) -> None:
+    for name, value in fields.items():
+        lines = [f"{key} = {text}" for key, text in value.items()] if isinstance(value, dict) else [value]
+        for at, line in enumerate(line for line in lines if line):
+            typer.echo(f"{'' if at else name:14} {_printable(str(line))}")
+
+
+def _printable(text: str) -> str:
+    """A text whose control characters are written out, so that a body cannot control the terminal."""
+    return "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)

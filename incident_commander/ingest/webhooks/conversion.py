@@ -1,0 +1,193 @@
+"""Converts the body of a webhook to alerts in the `generic` format, as the sender's file describes it.
+
+An expression that fails only leaves its field out, with a note, so that no alert is lost because of it.
+"""
+
+import hashlib
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from itertools import islice
+
+from pydantic import JsonValue
+
+from ...domain.alert import SEVERITIES
+from ..fields import as_text
+from ..limits import MAX_LABELS
+from ..lists import read_list
+from .expressions import Expression, ExpressionFailed
+from .sender_file import AlertFields, Sender, Variant
+
+Fields = dict[str, JsonValue]
+
+TEST_LABELS = {"alertname": "TestAlert", "origin": "test button"}
+"""The labels by which `heartbeats.toml` recognises a test alert, which ends by itself."""
+
+_SAME_NAME = ("service", "environment", "summary", "url", "starts_at", "ends_at", "tags", "details")
+"""The keys of `[alert]` that give the generic field of the same name, unchanged."""
+
+
+@dataclass(frozen=True, slots=True)
+class Recognition:
+    """Which sender a body is from.
+
+    Attributes:
+        doubt: Why the sender's condition could not be evaluated; empty if the body is certainly from it.
+    """
+
+    sender: Sender
+    doubt: str = ""
+
+
+def recognise_sender(body: JsonValue, senders: Iterable[Sender]) -> Recognition | None:
+    """The first sender that recognises a body; otherwise one whose condition failed on it, if there is one."""
+    doubtful = None
+    for sender in senders:
+        if next(missing_fields(sender, body), None) is None:
+            try:
+                if sender.when is None or _holds(sender.when.value(body, body)):
+                    return Recognition(sender)
+            except ExpressionFailed as error:
+                doubtful = doubtful or Recognition(
+                    sender, f"{sender.file.path.name}: `when` failed on this body: {error}"
+                )
+    return doubtful
+
+
+def missing_fields(sender: Sender, body: JsonValue) -> Iterator[str]:
+    """The fields of the sender's `recognise` that a body lacks. A field that is null counts as present."""
+    for field in sender.recognise:
+        inside = body
+        for name in (field,) if isinstance(body, dict) and field in body else field.split("."):
+            if not isinstance(inside, dict) or name not in inside:
+                yield field
+                break
+            inside = inside[name]
+
+
+def convert(sender: Sender, body: JsonValue, notes: list[str]) -> list[Fields]:
+    """The alerts of a body in the generic format. An ignored one only adds a note.
+
+    Raises:
+        TooManyAlerts: the body has more alerts than a request may have.
+    """
+    entries = [body]
+    if sender.each is not None:
+        listed = _Entry(sender, body, body, notes).value("each", sender.each)
+        if isinstance(listed, list):
+            entries = read_list(listed, "body")
+        elif isinstance(listed, dict):
+            entries = [listed]
+        else:
+            notes.append(f"{sender.file.path.name}: `each` found no list, so the whole body was read as one alert")
+    converted = (_Entry(sender, entry, body, notes).converted() for entry in entries)
+    return [fields for fields in converted if fields is not None]
+
+
+@dataclass(frozen=True, slots=True)
+class _Entry:
+    """One alert of a body; `data` is the whole body if it has only one."""
+
+    sender: Sender
+    data: JsonValue
+    body: JsonValue
+    notes: list[str]
+
+    def converted(self) -> Fields | None:
+        sender, variant = self.sender, self._variant()
+        if variant is not None and variant.ignore:
+            self.notes.append(f"This message from {sender.name} was ignored. {variant.ignore}")
+            return None
+        alert = sender.alert if variant is None else _overridden(sender.alert, variant.alert)
+        source = sender.name.lower() if sender.source is None else sender.source
+        if variant is not None and variant.test:
+            summary = self.value("variants.alert.summary", variant.alert.summary) or f"A test from {sender.name}"
+            return {"labels": {**TEST_LABELS, "instance": sender.name}, "summary": summary, "source": source}
+        expires_after = (variant and variant.expires_after) or sender.expires_after
+        status = self._word(self.value("alert.status", alert.status), ("firing", "resolved", "unchanged"))
+        if status == "unchanged":
+            self.notes.append(f"This message from {sender.name} does not say whether the alert is firing.")
+            return None
+        links = {f"{name}_url": link for name, link in self._table("links", alert.links).items()}
+        fields: Fields = {
+            **{key: self._field(key, getattr(alert, key)) for key in _SAME_NAME},
+            "source": source,
+            "id": _as_id(self._field("id", alert.id)),
+            "earlier_id": _as_id(self._field("earlier_id", alert.earlier_id)),
+            "name": as_text(self._field("title", alert.title)).strip(),
+            "status": status,
+            "severity": self._word(self._field("severity", alert.severity), SEVERITIES),
+            "labels": self._labels(alert),
+            "annotations": {**self._table("annotations", alert.annotations), **links, "source": sender.name.lower()},
+            **({"expires_after": expires_after} if expires_after else {"resolves": True}),
+        }
+        if not fields["id"] and (alert.id is not None or not fields["name"]):
+            fields |= self._without_identity(bool(fields["name"]))
+        return {name: value for name, value in fields.items() if value not in (None, "", [], {})}
+
+    def value(self, key: str, expression: Expression | None) -> JsonValue:
+        try:
+            return None if expression is None else expression.value(self.data, self.body)
+        except ExpressionFailed as error:
+            self.notes.append(f"{self.sender.file.path.name}: `{key}` failed on this body and was left out: {error}")
+            return None
+
+    def _field(self, key: str, expression: Expression | None) -> JsonValue:
+        """The value of a key of `[alert]`. False, which `condition && value` gives, counts as missing."""
+        value = self.value(f"alert.{key}", expression)
+        return None if value is False else value
+
+    def _variant(self) -> Variant | None:
+        for number, variant in enumerate(self.sender.variants):
+            if _holds(self.value(f"variants.{number}.when", variant.when)):
+                return variant
+        return None
+
+    def _table(self, key: str, expressions: Mapping[str, Expression]) -> Fields:
+        values = {name: self._field(f"{key}.{name}", each) for name, each in expressions.items()}
+        return {name: value for name, value in values.items() if value not in (None, "", [], {})}
+
+    def _labels(self, alert: AlertFields) -> Fields:
+        named, every = self._table("labels", alert.labels), self.value("alert.all_labels", alert.all_labels)
+        others = islice(every.items(), MAX_LABELS // 2) if isinstance(every, dict) else ()
+        return {**dict(others), **named}
+
+    def _word(self, value: JsonValue, meanings: Iterable[str]) -> str:
+        """The meaning of one of the sender's own words; any other word is left to the common tables."""
+        word = as_text(value)
+        for meaning, words in self.sender.words.items():
+            if meaning in meanings and word.casefold() in (as_text(each).casefold() for each in words):
+                return meaning
+        return word
+
+    def _without_identity(self, has_title: bool) -> Fields:
+        """What identifies an alert without an ID. Without a title too, different bodies must stay different alerts."""
+        if has_title:
+            self.notes.append(
+                f"{self.sender.file.path.name}: `alert.id` found nothing, so the title identifies the alert"
+            )
+            return {}
+        self.notes.append(f"{self.sender.file.path.name}: `alert.id` and `alert.title` found nothing in this body")
+        text = as_text(self.data)
+        digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()
+        return {"id": digest, "name": f"Alert from {self.sender.name}", "annotations": {"body": text}}
+
+
+def _overridden(alert: AlertFields, changes: AlertFields) -> AlertFields:
+    return alert.model_copy(update={key: getattr(changes, key) for key in changes.model_fields_set})
+
+
+def _as_id(value: JsonValue) -> str:
+    """An ID as text. A list of several fields is an ID if at least one of them is present."""
+    if not isinstance(value, list | dict):
+        return as_text(value).strip()
+    parts = value if isinstance(value, list) else value.values()
+    try:
+        return json.dumps(value, sort_keys=True) if any(part not in (None, "", [], {}) for part in parts) else ""
+    except RecursionError:
+        return ""
+
+
+def _holds(value: JsonValue) -> bool:
+    """Whether a value is true in JMESPath, where the number 0 is true too."""
+    return value is not False and value not in (None, "", [], {})

@@ -1,0 +1,127 @@
+"""Checks that the examples of a sender file are read as the file expects."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+import structlog
+from pydantic import JsonValue
+
+from ...domain.alert import Alert
+from ...domain.base import Fingerprint
+from ...domain.files.toml import Location
+from ..bad_alert import BadAlert
+from ..fields import read_seconds
+from ..heartbeats import is_trial
+from ..identity import identify
+from ..sources import Post, any_sender
+from .conversion import missing_fields, recognise_sender
+from .sender_file import Expected, Sender, built_in_senders, load_senders
+
+_log = structlog.get_logger(__name__)
+
+
+def own_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
+    """Load an installation's sender files for a server, and log what is wrong with their examples.
+
+    A wrong example does not stop the server, because the file can still read alerts.
+
+    Raises:
+        SenderFileError: a file is missing or not valid.
+    """
+    built_in_senders()  # now, so that the first alert does not wait for it
+    senders = load_senders(paths)
+    for problem in every_example_problem(senders):
+        _log.warning(problem)
+    return senders
+
+
+def every_example_problem(senders: Sequence[Sender]) -> list[str]:
+    """What is wrong with the examples of these senders, which are tried in this order."""
+    return [problem for at, sender in enumerate(senders) for problem in example_problems(sender, senders[:at])]
+
+
+def example_problems(sender: Sender, others: Sequence[Sender] = ()) -> list[str]:
+    """What is wrong with a sender's examples, each with the file, the key and the remedy.
+
+    Args:
+        others: The senders that are tried before it.
+    """
+    return [str(sender.file.mistake(*problem)) for problem in _problems(sender, others)]
+
+
+def example_bodies(sender: Sender) -> Iterator[JsonValue]:
+    """The body of each example, with its changes."""
+    body: JsonValue = None
+    for example in sender.examples:
+        body = body if example.body is None else example.body
+        body = _changed(body, example.change) if example.change else body
+        yield body
+
+
+def _problems(sender: Sender, others: Sequence[Sender]) -> Iterator[tuple[Location, str]]:
+    firing: set[Fingerprint] = set()
+    for number, (example, body) in enumerate(zip(sender.examples, example_bodies(sender), strict=True)):
+        key = ("examples", number)
+        if problem := _not_recognised(sender, body, others):
+            yield key, problem
+            continue
+        try:
+            parsed = any_sender.ENDPOINT.read(Post(body, {}, datetime.now(UTC), (sender,)))
+        except BadAlert as error:
+            yield key, str(error)
+            continue
+        own = f"{sender.file.path.name}: "
+        yield from ((key, note.removeprefix(own)) for note in parsed.notes if note.startswith(own))
+        yield from (((*key, "expect", name), problem) for name, problem in _differences(example.expect, parsed.alerts))
+        firing |= {alert.fingerprint for alert in parsed.alerts if alert.status == "firing"}
+        if example.expect.status == "resolved" and not firing & {alert.fingerprint for alert in parsed.alerts}:
+            yield key, "it ends no firing example before it, so give `alert.id` only fields that stay the same"
+    expected = {example.expect.status for example in sender.examples}
+    for status in ("firing", "resolved") if sender.resolves else ("firing",):
+        if status not in expected:
+            yield ("examples",), f'there is no {status} example, so add one with `expect.status = "{status}"`'
+
+
+def _changed(value: JsonValue, change: JsonValue) -> JsonValue:
+    if isinstance(value, dict) and isinstance(change, dict):
+        return value | {name: _changed(value.get(name), each) for name, each in change.items()}
+    return change
+
+
+def _not_recognised(sender: Sender, body: JsonValue, others: Sequence[Sender]) -> str:
+    if missing := list(missing_fields(sender, body)):
+        return f"it has no {', '.join(missing)}, so list only fields that every body has in `recognise`"
+    found = recognise_sender(body, (*others, sender))
+    if found is None or found.doubt:
+        return f"{found.doubt if found else '`when` is false for it'}, so correct the condition"
+    if found.sender is not sender:
+        return f"{found.sender.file.path} recognises it first, so add a field to `recognise` in that file"
+    return ""
+
+
+def _differences(expected: Expected, alerts: Sequence[Alert]) -> Iterator[tuple[str, str]]:
+    read: dict[str, object] = {"alerts": len(alerts), "status": "ignored", **(_reading(alerts[0]) if alerts else {})}
+    wanted = expected.model_dump(exclude_none=True, exclude={"labels"})
+    wanted |= {f"labels.{name}": text for name, text in expected.labels.items()}
+    if expected.expires_after is not None:
+        wanted["expires_after"] = f"{read_seconds(expected.expires_after, '', [])}s"
+    for key, value in wanted.items():
+        if (found := read.get(key) or type(value)()) != value:
+            yield key, f"the body gives {found!r} and not {value!r}, so correct the expression or the example"
+
+
+def _reading(alert: Alert) -> dict[str, object]:
+    about = identify(alert.labels)
+    return {
+        "status": "test" if is_trial(alert) else alert.status,
+        "title": alert.name,
+        "severity": alert.severity,
+        "service": alert.service,
+        "environment": about.environment,
+        "host": about.node,
+        "summary": alert.annotations.get("summary"),
+        "url": alert.generator_url,
+        "expires_after": alert.expires_after_seconds and f"{alert.expires_after_seconds}s",
+        **{f"labels.{name}": text for name, text in alert.labels.items()},
+    }

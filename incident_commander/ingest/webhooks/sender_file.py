@@ -1,0 +1,205 @@
+"""Loads and validates sender files, each of which describes one JSON webhook. docs/sender-files.md has the format."""
+
+import json
+from collections.abc import Iterable, Iterator
+from functools import cache
+from pathlib import Path
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, Field, JsonValue, PlainValidator, PrivateAttr
+
+from ...domain.alert import Severity
+from ...domain.base import Value
+from ...domain.files.toml import Location, TomlFile
+from ..fields import read_seconds
+from .expressions import Expression
+
+BUILT_IN = Path(__file__).with_name("senders")
+"""The folder of the sender files that are part of the product."""
+
+
+class SenderFileError(ValueError):
+    """A sender file cannot be used; the message names the file, the key and the remedy."""
+
+
+def _duration(text: str) -> str:
+    if not read_seconds(text, "expires_after", []):
+        raise ValueError(f'{text!r} is not a duration; write one such as "30m", "4h" or "2d"')
+    return text
+
+
+def _json(text: object) -> JsonValue:
+    if not isinstance(text, str):
+        raise ValueError("this must be a text; paste the JSON between ''' and '''")
+    try:
+        body: JsonValue = json.loads(text)
+    except json.JSONDecodeError as error:
+        raise ValueError(f"this is not JSON ({error.msg} in its line {error.lineno}); correct it") from error
+    return body
+
+
+Expr = Annotated[Expression, PlainValidator(Expression)]
+Duration = Annotated[str, AfterValidator(_duration)]
+Word = Literal["firing", "resolved", "unchanged", "critical", "high", "medium", "low"]
+
+
+class AlertFields(Value):
+    """Where each field of an alert is in the body.
+
+    Attributes:
+        earlier_id: The ID under which an alert may be firing since before `id` was changed.
+        tags, details: Searched for a service, a host and an environment.
+        all_labels: An object whose entries all become labels.
+    """
+
+    id: Expr | None = None
+    earlier_id: Expr | None = None
+    title: Expr | None = None
+    status: Expr | None = None
+    severity: Expr | None = None
+    service: Expr | None = None
+    environment: Expr | None = None
+    summary: Expr | None = None
+    url: Expr | None = None
+    starts_at: Expr | None = None
+    ends_at: Expr | None = None
+    tags: Expr | None = None
+    details: Expr | None = None
+    all_labels: Expr | None = None
+    labels: dict[str, Expr] = Field(default={}, max_length=50)
+    links: dict[str, Expr] = {}
+    annotations: dict[str, Expr] = {}
+
+
+class Variant(Value):
+    """How some of a sender's bodies differ from the others.
+
+    Attributes:
+        ignore: Why these bodies are not alerts.
+        test: These bodies come from the sender's test button.
+        alert: Fields that replace those of the sender.
+    """
+
+    when: Expr
+    ignore: str = ""
+    test: bool = False
+    expires_after: Duration | None = None
+    alert: AlertFields = AlertFields()
+
+
+class Expected(Value):
+    """How an example must be read. Only the keys that are given are compared; an empty text means none.
+
+    Attributes:
+        alerts: How many alerts the body has. The other keys describe the first one.
+    """
+
+    alerts: int | None = None
+    status: Literal["firing", "resolved", "ignored", "test"] | None = None
+    title: str | None = None
+    severity: Severity | None = None
+    service: str | None = None
+    environment: str | None = None
+    host: str | None = None
+    summary: str | None = None
+    url: str | None = None
+    expires_after: Duration | None = None
+    labels: dict[str, str] = {}
+
+
+class Example(Value):
+    """A body and its reading.
+
+    Attributes:
+        body: None: that of the example before it.
+        change: Values that replace those in the body.
+    """
+
+    body: Annotated[JsonValue, PlainValidator(_json)] = None
+    change: dict[str, JsonValue] = {}
+    expect: Expected
+
+
+class Sender(Value):
+    """The content of a sender file.
+
+    Attributes:
+        source: Separates this sender's IDs from those of others; None: its name in lower case.
+        recognise: Fields that all its bodies have, with dots between the levels.
+        when: A further condition for its bodies.
+        each: The list of alerts, if a body has several.
+        words: The sender's own words for each status and severity.
+    """
+
+    name: str = Field(min_length=1, max_length=100)
+    source: str | None = None
+    recognise: list[str] = []
+    when: Expr | None = None
+    each: Expr | None = None
+    resolves: bool = False
+    expires_after: Duration | None = None
+    alert: AlertFields
+    words: dict[Word, list[str | int | bool]] = {}
+    variants: list[Variant] = []
+    examples: list[Example] = []
+    _file: TomlFile = PrivateAttr()
+
+    def model_post_init(self, context: TomlFile, /) -> None:
+        """Keep the file that is being validated."""
+        self._file = context
+
+    @property
+    def file(self) -> TomlFile:
+        """The file that describes the sender."""
+        return self._file
+
+
+@cache
+def built_in_senders() -> tuple[Sender, ...]:
+    """The senders that are part of the product, in the order of their files' names."""
+    return load_senders([BUILT_IN])
+
+
+def load_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
+    """Load these files, and the `.toml` files in these folders in the order of their names.
+
+    Raises:
+        SenderFileError: one of them is missing or not valid.
+    """
+    return tuple(_load(file) for path in paths for file in _files(path.expanduser()))
+
+
+def _files(path: Path) -> Iterator[Path]:
+    try:
+        if path.is_dir():
+            # Editors and Kubernetes keep hidden files next to the real ones.
+            visible = (each for each in sorted(path.iterdir()) if not each.name.startswith("."))
+            yield from (each for each in visible if each.suffix.lower() == ".toml")
+        else:
+            yield path
+    except OSError as error:
+        raise SenderFileError(f"{path} cannot be read: {error.strerror}; give this user access to it") from error
+
+
+def _load(path: Path) -> Sender:
+    file = TomlFile.read(path, SenderFileError, docs="docs/sender-files.md")
+    sender = file.validated(Sender, context=file)
+    if lacking := _lacking(sender):
+        raise file.mistake(*lacking)
+    return sender
+
+
+def _lacking(sender: Sender) -> tuple[Location, str] | None:
+    """The first key that a sender needs because of its other keys, and what to write there."""
+    if not sender.recognise and sender.when is None:
+        return ("recognise",), 'it is missing, so list fields that every body has, such as ["check.id"]'
+    if sender.resolves == (sender.expires_after is not None):
+        choice = 'set either `resolves = true`, if the tool reports the end of an alert, or `expires_after = "4h"`'
+        return ("resolves",), choice
+    if sender.alert.title is None:
+        return ("alert", "title"), "it is missing, so give the field with the name of the rule or check"
+    if sender.resolves and sender.alert.status is None:
+        return ("alert", "status"), "it is missing, so give the field that says whether the alert is over"
+    if sender.examples and sender.examples[0].body is None:
+        return ("examples", 0, "body"), "it is missing, so paste a body that the tool has sent"
+    return None
