@@ -1,8 +1,11 @@
 """The state that every telemetry source reports, for `doctor` and /health."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal, Protocol
+
+from ..domain.telemetry import Gap
 
 State = Literal["ok", "degraded", "down", "off"]
 NOT_ASKED = "not asked yet"
@@ -29,7 +32,7 @@ class Source(Protocol):
         ...
 
     async def check(self) -> SourceState:
-        """Query it now, with one or two cheap calls."""
+        """Query it now. It is ok only if a real query succeeded."""
         ...
 
     async def close(self) -> None:
@@ -47,6 +50,11 @@ class SourceGroup(Protocol):
     async def check(self) -> tuple[SourceState, ...]:
         """Query each now."""
         ...
+
+
+def told(gaps: Sequence[Gap]) -> str:
+    """The first gaps with their remedies, as the detail of a state."""
+    return "; also, ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps[:3])
 
 
 class LastSeen:

@@ -11,7 +11,7 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
+from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
@@ -30,6 +30,8 @@ KEPT_SECONDS = 60.0
 """How long the data of a window is cached: the stages of a response follow each other within seconds."""
 READ_SECONDS = 20.0
 """How long reading a window may take; metrics without an answer by then are gaps."""
+CHECK_SECONDS = 1800.0
+"""What a check reads: the metrics of AWS arrive up to 20 minutes late."""
 
 _STEPS = (60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400, 43200, 86400)
 _NAMED = 3
@@ -68,6 +70,7 @@ class DatadogMetrics:
         self._now = now
         self._choice = TtlCache[None, Choice](KNOWN_SECONDS)
         self._cache = TtlCache[Span, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
+        self._recent = TtlCache[None, tuple[MetricSeries, ...]](KNOWN_SECONDS, lacking=lambda found: not found)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """See MetricsPort. Failed queries are gaps of an incomplete result.
@@ -78,20 +81,20 @@ class DatadogMetrics:
         span = Span.of(window, self._now())
         return await self._cache.get(span, lambda: self._read(span))
 
-    async def found(self) -> tuple[int, int]:
-        """The number of metrics that are available, and the number that are defined.
+    async def recent(self) -> tuple[MetricSeries, ...]:
+        """The metrics of the last half hour, for a check. Datadog limits requests, so they are kept for some minutes.
 
         Raises:
-            ApiError: the request failed.
+            SourceUnavailable: nothing could be read.
         """
-        choice = await self._choice.get(None, self._choose)
-        every = {reading.metric for reading in self._readings.readings}
-        return len({reading.metric for reading in choice.readings}), len(every)
+        window = Window(start=from_epoch(self._now() - CHECK_SECONDS), end=from_epoch(self._now()))
+        return await self._recent.get(None, lambda: self.metrics(window))
 
     def close(self) -> None:
         """Cancel running reads."""
         self._choice.close()
         self._cache.close()
+        self._recent.close()
 
     async def _choose(self) -> Choice:
         names = await self._client.active_metrics(int(self._now()) - 3600)

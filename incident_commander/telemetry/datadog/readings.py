@@ -72,10 +72,12 @@ class Readings(Value):
 
     Attributes:
         operations: Patterns for the names of traced operations; the first that a service has counts for it.
+        outgoing: Patterns for calls to other services, which are read only if `operations` has their exact name.
         readings: If several define a metric of a service, the first with data counts.
     """
 
     operations: tuple[str, ...] = ()
+    outgoing: tuple[str, ...] = ()
     readings: tuple[Reading, ...] = ()
 
     @model_validator(mode="after")
@@ -103,12 +105,14 @@ class Choice:
 def chosen(readings: Readings, names: Collection[str]) -> Choice:
     """Choose what to read from the names of the metrics that exist."""
     traced = {name[len("trace.") : -len(".hits")] for name in names if name.startswith("trace.")}
+    outgoing = {name for name in traced if any(fnmatchcase(name, pattern) for pattern in readings.outgoing)}
     operations = [
         *dict.fromkeys(
             operation
             for pattern in readings.operations
             for operation in sorted(traced)
-            if f"trace.{operation}.hits" in names and fnmatchcase(operation, pattern)
+            if f"trace.{operation}.hits" in names
+            and (operation == pattern if operation in outgoing else fnmatchcase(operation, pattern))
         )
     ]
     found = tuple(_existing(readings, frozenset(names), operations[:MOST_OPERATIONS]))
@@ -137,6 +141,10 @@ def load_readings(path: Path | None = None) -> Readings:
     file = TomlFile.read(path, ReadingsError, setting="IC_DATADOG_METRICS", docs="docs/telemetry.md")
     own = file.validated(Readings)
     try:
-        return Readings(operations=own.operations or shipped.operations, readings=(*own.readings, *shipped.readings))
+        return Readings(
+            operations=own.operations or shipped.operations,
+            outgoing=own.outgoing or shipped.outgoing,
+            readings=(*own.readings, *shipped.readings),
+        )
     except ValidationError as error:
         raise file.mistake(*explained(error, Readings, file.content)) from None

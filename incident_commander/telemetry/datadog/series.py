@@ -12,6 +12,10 @@ from .readings import Reading
 Points = tuple[FloatArray, FloatArray, float]
 """The ends of the intervals in seconds since the epoch, the values, and the length of an interval in seconds."""
 
+_REGULAR = 5
+"""The fewest distances between times that can show a longer interval."""
+_LONGEST_STEPS = 5
+"""The longest interval in steps: AWS metrics come every five minutes. Anything rarer is a sparse metric."""
 _OF_AWS = re.compile(r"^(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]+$")
 """The name in the identifier of a load balancer or target group."""
 
@@ -23,9 +27,9 @@ def by_service(readings: Sequence[Reading], answer: Answer, step: int) -> dict[s
 
     Args:
         readings: The definitions whose queries were asked, in their order.
-        step: The length of an interval in seconds, if the answer has only one.
+        step: The length of an interval that was asked for, in seconds.
     """
-    interval = float(np.min(np.diff(answer.times))) if answer.times.size > 1 else float(step)
+    interval = _interval(answer.times, step)
     found: dict[str, list[FloatArray]] = {}
     first = 0
     for reading in readings:
@@ -33,6 +37,19 @@ def by_service(readings: Sequence[Reading], answer: Answer, step: int) -> dict[s
             found.setdefault(service, []).append(values)
         first += 2 if reading.of else 1
     return {service: (answer.times + interval, _preferred(several), interval) for service, several in found.items()}
+
+
+def _interval(times: FloatArray, step: int) -> float:
+    """The length of an interval. Datadog leaves out those without data, and may use longer ones than were asked for.
+
+    It is longer only if the times show that: many of them, most at the same distance.
+    """
+    distances = np.diff(times)
+    if not distances.size:
+        return float(step)
+    shortest = float(distances.min())
+    is_regular = distances.size >= _REGULAR and 2 * np.count_nonzero(distances == shortest) > distances.size
+    return shortest if shortest <= step or (is_regular and shortest <= _LONGEST_STEPS * step) else float(step)
 
 
 def _of_reading(reading: Reading, answer: Answer, first: int) -> Iterator[tuple[str, FloatArray]]:

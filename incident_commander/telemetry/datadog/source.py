@@ -12,8 +12,9 @@ from urllib.parse import urlsplit
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window
+from ...domain.texts.wording import counted
 from ..json_api import REQUEST_SECONDS, ApiError, JsonApi, checked_secret, checked_url
-from ..source import LastSeen, SourceMisconfigured, SourceState, State
+from ..source import LastSeen, SourceMisconfigured, SourceState, State, told
 from .client import REACH, DatadogClient, refusal
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
@@ -57,7 +58,8 @@ class DatadogSource:
     def __init__(self, at: DatadogAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
         if not at.api_key or not at.app_key:
             raise SourceMisconfigured("Datadog needs both IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY; set the other too")
-        if at.env and not _ENV.match(at.env):
+        self._env = env = at.env.strip().strip("\"'").removeprefix("env:")
+        if at.env and not _ENV.match(env):
             raise SourceMisconfigured(f"IC_DATADOG_ENV is {at.env!r}; give one value of the tag env, such as prod")
         url = checked_url("IC_DATADOG_URL", at.url, "https://api.datadoghq.eu") if at.url else address_of(at.site)
         name = f"Datadog {urlsplit(url).netloc.removeprefix('api.')}"
@@ -76,8 +78,8 @@ class DatadogSource:
             breaker=breaker,
         )
         self._client = DatadogClient(api)
-        self._metrics = DatadogMetrics(self._client, load_readings(at.metrics), f"env:{at.env}" if at.env else "*")
-        self._logs = DatadogLogs(self._client, at.env)
+        self._metrics = DatadogMetrics(self._client, load_readings(at.metrics), f"env:{env}" if env else "*")
+        self._logs = DatadogLogs(self._client, env)
         self._last = LastSeen(name)
         self._missing: dict[Signal, Sequence[Gap]] = {}
         self._down: set[Signal] = set()
@@ -95,20 +97,28 @@ class DatadogSource:
         return self._last.state
 
     async def check(self) -> SourceState:
-        """See Source."""
-        try:
-            there, every = await self._metrics.found()
-        except ApiError as error:
-            return self._last.note("down", f"{error.reason}; {error.remedy}")
-        now = int(time.time() * 1000)
+        """See Source. It runs the metric queries of an investigation, and a search for logs."""
+        now, trouble = int(time.time() * 1000), ""
         try:
             await self._client.logs("*", now - 900_000, now, 1)
         except ApiError as error:
-            return self._last.note("degraded", f"metrics can be read, logs cannot: {error.reason}; {error.remedy}")
-        if not there:
-            detail = f"it has none of the {every} expected metrics; add yours with IC_DATADOG_METRICS"
-            return self._last.note("degraded", detail)
-        return self._last.note("ok", f"it has {there} of the {every} expected metrics; logs can be read")
+            trouble = f"{error.reason}; {error.remedy}"
+        try:
+            series = await self._metrics.recent()
+        except SourceUnavailable as error:
+            if trouble:
+                return self._last.note("down", told(error.gaps))
+            return self._last.note("degraded", f"logs can be read, metrics cannot: {told(error.gaps)}")
+        if trouble:
+            return self._last.note("degraded", f"metrics can be read, logs cannot: {trouble}")
+        if isinstance(series, Incomplete):
+            return self._last.note("degraded", told(series.gaps))
+        if not series:
+            remedy = "check the tag in IC_DATADOG_ENV" if self._env else "add yours with IC_DATADOG_METRICS"
+            return self._last.note("degraded", f"its queries returned no metrics for the last half hour; {remedy}")
+        services, metrics = {each.service for each in series}, {each.metric for each in series}
+        found = f"queries for {counted(len(services), 'service')} returned {counted(len(metrics), 'metric')}"
+        return self._last.note("ok", f"{found}; logs can be read")
 
     async def close(self) -> None:
         """See Source."""

@@ -10,6 +10,9 @@ import pytest
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Incomplete, MetricSeries, Window
 from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
+from incident_commander.telemetry.datadog.client import Answer, Group
+from incident_commander.telemetry.datadog.readings import Reading
+from incident_commander.telemetry.datadog.series import by_service
 
 from ..json_server import JsonServer, Reply
 from .organisation import NANOSECOND, SECOND, Organisation, Reported
@@ -122,6 +125,37 @@ async def test_samples_have_the_end_of_their_interval_and_missing_ones_are_left_
     assert np.all(series.timestamps % 60 == 0)
     assert asked.start.timestamp() < series.timestamps[0] <= asked.start.timestamp() + 60
     assert series.timestamps[-1] < time.time() - 30
+
+
+@pytest.mark.parametrize(("minutes", "reach"), [((0, 40), 60), ((0, 7, 31), 60), (range(0, 45, 5), 300)])
+def test_intervals_without_data_do_not_move_the_samples(minutes: list[int], reach: float) -> None:
+    reading = Reading(metric="queue_depth", unit="count", by="max", name="waiting")
+    times = 60.0 * np.array(minutes)
+    answer = Answer(times, (Group(0, {"service": "mail"}, np.ones(times.size)),))
+    ends, _, interval = by_service([reading], answer, 60)["mail"]
+    assert (ends.tolist(), interval) == ((times + reach).tolist(), reach)
+
+
+async def test_a_service_is_measured_by_what_it_answers_and_not_by_its_calls(
+    organisation: Organisation, source: DatadogSource
+) -> None:
+    rates = {
+        "gate": {"netty.request": 1, "netty.client.request": 9, "http.request": 9},
+        "stock": {"undertow_http.request": 2, "okhttp.request": 9, "http.request": 9},
+        "mailer": {"kafka.consume": 3, "http.request": 9, "requests.request": 9},
+        "search": {"tornado.request": 4, "aiohttp_client.request": 9},
+        "in-go": {"http.request": 5},
+        "script": {f"library{number}.client.request": 9 for number in range(12)},
+    }
+    organisation.metrics = {}
+    for service, operations in rates.items():
+        for operation, rate in operations.items():
+            reported = Reported((f"service:{service}",), float(rate))
+            organisation.metrics.setdefault(f"sum:trace.{operation}.hits", []).append(reported)
+    found = await source.metrics(window())
+    read = {each.service: each.values[0] for each in found if each.metric == "request_rate"}
+    assert read == {"gate": 1, "stock": 2, "mailer": 3, "search": 4, "in-go": 5}
+    assert not isinstance(found, Incomplete)
 
 
 async def test_restarts_are_counted_from_a_total_that_begins_again_with_each_pod(

@@ -1,5 +1,6 @@
 """Datadog that is down, slow, full, limited or refuses the keys: a gap says so, with its remedy."""
 
+import re
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -121,13 +122,45 @@ async def test_the_check_says_what_can_be_read(
     organisation.events = [event("x")]
     state = await source.check()
     assert state.state == "ok"
-    assert "it has 2 of the" in state.detail
+    assert "queries for 1 service returned 2 metrics" in state.detail
     server.answer = lambda request: (
         Reply({"errors": ["Forbidden"]}, status=403) if "logs" in request.path else organisation.answer(request)
     )
     state = await source.check()
     assert state.state == "degraded"
     assert "logs_read_data" in state.detail
+
+
+@pytest.mark.parametrize(
+    ("reply", "said"),
+    [
+        (Reply({"errors": ["Forbidden"]}, status=403), "timeseries_query"),
+        (Reply({"data": {"attributes": {}}}), "returned no metrics"),
+    ],
+)
+async def test_the_check_is_not_ok_if_metrics_are_listed_but_queries_return_none(
+    organisation: Organisation, server: JsonServer, source: DatadogSource, reply: Reply, said: str
+) -> None:
+    server.answer = lambda request: reply if "timeseries" in request.path else organisation.answer(request)
+    state = await source.check()
+    assert (state.state, said in state.detail) == ("degraded", True)
+
+
+@pytest.mark.parametrize("env", ["env:prod", '"prod"', "prod "])
+async def test_the_environment_may_be_written_as_a_tag(
+    organisation: Organisation, server: JsonServer, env: str
+) -> None:
+    scopes = []
+
+    def answer(request):
+        scopes.extend(re.findall(r"\{(env:[^}]*)\}", str(request.body)))
+        return organisation.answer(request)
+
+    server.answer = answer
+    source = DatadogSource(DatadogAt("key", "key", url=server.url, env=env))
+    await source.check()
+    await source.close()
+    assert set(scopes) == {"env:prod"}
 
 
 @pytest.mark.parametrize(
