@@ -31,6 +31,7 @@ _JAVA_ROOTS = ("com", "org", "net", "io", "de", "eu")
 """The first parts of Java package names, in which the last part is the most specific."""
 _NUMBERED_SERVER = re.compile(r"srv\d+")
 """What Caddy calls its own listeners."""
+_SCRAPED = re.compile(r"(?<=.)-(?:metrics(?:-service|-svc)?|headless)$")
 _EXPORTER = re.compile(r"(.+?)[-_]?exporter(?:[-_].*)?", re.IGNORECASE)
 
 # Random parts of Kubernetes names have no vowels and no 0, 1 or 3; other tools use any letters.
@@ -163,8 +164,23 @@ def _read(labels: Iterable[tuple[str, str]]) -> dict[str, str]:
         reading = identity_reading()
         for name in ("service", *reading.pod, *reading.container):
             read.pop(name, None)  # these name the controller or exporter, not what it reports on
+    elif "exported_job" in read:
+        for name in _of_forwarder(read):
+            del read[name]
     # Prometheus adds `exported_` to an exporter's label if the scrape has one of the same name.
     return read | {name.removeprefix(_EXPORTED): text for name, text in read.items() if name.startswith(_EXPORTED)}
+
+
+def _of_forwarder(read: Mapping[str, str]) -> list[str]:
+    """The labels that name the collector or gateway through which a series came."""
+    reading, is_collected = identity_reading(), "collector" in read.get("job", "")
+    found = [
+        name
+        for name in (*reading.service, *reading.pod)
+        if name in read and (_is(read[name], "tools") or (is_collected and "collector" in read[name]))
+    ]
+    is_its_pod = any(name in reading.pod for name in found)
+    return [*found, *(name for name in reading.container if is_its_pod and name in read)]
 
 
 @lru_cache(maxsize=4096)
@@ -310,7 +326,7 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
 
 def _unscraped(name: str) -> str:
     """`orders` of `orders-metrics`, the Kubernetes service or job that exists only to scrape it."""
-    return name.removesuffix("-metrics") or name
+    return _SCRAPED.sub("", name)
 
 
 def _named_otherwise(read: Mapping[str, str]) -> list[str]:

@@ -12,6 +12,7 @@ from ...domain.settings import Settings
 from ...domain.telemetry import Observations
 from ...onboarding.saved import Saved
 from ...response.observe import observe
+from ...telemetry.prometheus import PrometheusSource
 from ...telemetry.unconfigured import NoTelemetry
 from ...views.coverage import coverage_of, coverage_text
 from ..installed import saved_settings
@@ -28,7 +29,8 @@ async def _last_hour(settings: Settings, saved: Saved) -> Observations:
     sources, now = sources_of(settings, NoTelemetry(), None, saved), datetime.now(UTC)
     try:
         seen, _ = await observe(sources.live(DenyAll()), now, now)
+        advice = [gap for each in sources.every if isinstance(each, PrometheusSource) for gap in await each.advice()]
     finally:
         await sources.close()
     # Reported changes are in the server's database, which is not opened here.
-    return replace(seen, gaps=tuple(gap for gap in seen.gaps if gap.signal not in ("changes", "impact")))
+    return replace(seen, gaps=tuple(gap for gap in (*seen.gaps, *advice) if gap.signal not in ("changes", "impact")))

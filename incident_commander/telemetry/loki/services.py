@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from ...domain.alert import PRACTICE_RUN_LABEL
 from ...domain.base import ServiceName
 from ..case_folder.fields import service
-from ..prometheus.readings import Label
+from ..prometheus.naming import Label
 from ..ttl_cache import TtlCache
 from .client import LokiClient
 

@@ -4,8 +4,9 @@ https://prometheus.io/docs/prometheus/latest/querying/api/
 """
 
 import asyncio
+import re
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import Literal, NamedTuple, NoReturn, Self, TypeVar
@@ -16,12 +17,14 @@ import numpy as np
 from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validator
 
 from ...domain.breaker import Breaker, BreakerOpen
-from ...domain.telemetry import FloatArray
+from ...domain.telemetry import FloatArray, Gap, Signal
 from ...domain.texts.messages import first_mistake
 from ..http_answers import TooLarge, answer_to, no_answer
 
 A = TypeVar("A", bound=BaseModel)
 Parameters = Mapping[str, str | Sequence[str]]
+Warnings = tuple[str, ...]
+"""Why an answer is incomplete, each as the reason of a gap."""
 
 MOST_BYTES = 16 * 1024 * 1024
 """The largest answer: 2,000 series of 240 points."""
@@ -29,6 +32,11 @@ LONGEST_ADDRESS = 6000
 """The most characters for the parameters of an address, once encoded: proxies refuse 8 KiB."""
 AT_ONCE = 4
 """The most concurrent requests: a Prometheus runs 20 queries at a time for all its users."""
+PARTIAL_REMEDY = "check that all stores behind this server are up, and that no limit on results is reached"
+
+_LIMIT = re.compile(r"too many|exceed|-search\.max|err-mimir-max", re.IGNORECASE)
+"""How Prometheus, Thanos, VictoriaMetrics and Mimir refuse a query that needs too much."""
+_NO_TENANT = re.compile(rb"no org id|no tenant id", re.IGNORECASE)
 
 
 class PrometheusError(Exception):
@@ -64,7 +72,7 @@ class RangeAnswer:
     """The series, and the server's warnings, which mean that its data is incomplete."""
 
     series: tuple[RangeSeries, ...]
-    warnings: tuple[str, ...]
+    warnings: Warnings
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +95,11 @@ class Metadata(BaseModel):
     type: str = "unknown"
     help: str = ""
     unit: str = ""
+
+
+def partial_gaps(signal: Signal, warnings: Iterable[str]) -> tuple[Gap, ...]:
+    """A gap for each different warning."""
+    return tuple(Gap(signal=signal, reason=each, remedy=PARTIAL_REMEDY) for each in dict.fromkeys(warnings))
 
 
 class PrometheusClient:
@@ -132,7 +145,7 @@ class PrometheusClient:
         at, value = answer.data.result
         return Moment(value=_number(value), at=at, ahead=at - (asked + time.time()) / 2)
 
-    async def vector(self, query: str) -> tuple[Mapping[str, str], ...]:
+    async def vector(self, query: str) -> tuple[list[dict[str, str]], Warnings]:
         """The current label sets of an expression.
 
         Raises:
@@ -140,7 +153,7 @@ class PrometheusClient:
         """
         document = await self._ask("query", {"query": query, **self._patience()})
         answer = await asyncio.to_thread(self._read, _VectorAnswer, document)
-        return tuple(sample.metric for sample in answer.data.result)
+        return [sample.metric for sample in answer.data.result], self._warnings(answer)
 
     async def range(
         self, query: str, start: float, end: float, step: float, seconds: float | None = None
@@ -170,20 +183,25 @@ class PrometheusClient:
         """
         return await asyncio.to_thread(self._read, kind, await self._ask(path, {}, method="GET"))
 
-    async def names(self, selectors: Sequence[str], start: float, end: float) -> frozenset[str]:
+    async def names(self, selectors: Sequence[str], start: float, end: float) -> tuple[frozenset[str], Warnings]:
         """The names of the selected metrics that have samples in a time span, by the server's clock.
 
         Raises:
             PrometheusError: a request failed.
         """
         found: set[str] = set()
+        warnings: Warnings = ()
         for some in _short(selectors):
             asked = {"match[]": some, "start": f"{start:.3f}", "end": f"{end:.3f}"}
             document = await self._ask("label/__name__/values", asked, method="GET")
-            found.update((await asyncio.to_thread(self._read, _NamesAnswer, document)).data)
-        return frozenset(found)
+            answer = await asyncio.to_thread(self._read, _NamesAnswer, document)
+            found.update(answer.data)
+            warnings = warnings or self._warnings(answer)
+        return frozenset(found), warnings
 
-    async def series(self, selectors: Sequence[str], start: float, end: float, most: int) -> list[dict[str, str]]:
+    async def series(
+        self, selectors: Sequence[str], start: float, end: float, most: int
+    ) -> tuple[list[dict[str, str]], Warnings]:
         """The labels of at most `most` selected series that have samples in a time span, by the server's clock.
 
         Raises:
@@ -191,7 +209,8 @@ class PrometheusClient:
         """
         asked = {"match[]": selectors, "start": f"{start:.3f}", "end": f"{end:.3f}", "limit": str(most)}
         answer = await asyncio.to_thread(self._read, _SeriesAnswer, await self._ask("series", asked))
-        return [labels for labels in answer.data[:most] if "__name__" in labels]  # older servers ignore the limit
+        listed = [labels for labels in answer.data[:most] if "__name__" in labels]  # older servers ignore the limit
+        return listed, self._warnings(answer)
 
     async def metadata(self) -> dict[str, Metadata]:
         """The type, help text and unit of each metric; a histogram or summary is listed without `_sum` or `_count`.
@@ -210,7 +229,15 @@ class PrometheusClient:
             times, values = np.fromiter(chain.from_iterable(series.values), dtype=np.float64).reshape(-1, 2).T
             finite = np.isfinite(values)
             found.append(RangeSeries(series.metric, times[finite], values[finite]))
-        return RangeAnswer(tuple(found), answer.warnings)
+        return RangeAnswer(tuple(found), self._warnings(answer))
+
+    def _warnings(self, answer: "_Answer") -> Warnings:
+        # Some versions of Prometheus and Thanos put remarks on a query there, such as "metric might not be a counter".
+        told = [each for each in answer.warnings or () if "PromQL info:" not in each]
+        if answer.is_partial and not told:
+            told = ["some of its storage nodes did not answer (isPartial)"]
+        more = f" (and {len(told) - 1} more)" if len(told) > 1 else ""
+        return (f"{self.name} gave a partial answer: {min(told)[:300]}{more}",) if told else ()
 
     async def _ask(self, path: str, parameters: Parameters, method: Literal["GET", "POST"] = "POST") -> bytes:
         asked, form = (parameters, None) if method == "GET" else (None, parameters)
@@ -237,6 +264,8 @@ class PrometheusClient:
         return answer.body
 
     def _refuse(self, status: int, body: bytes) -> NoReturn:
+        if _NO_TENANT.search(body[:300]):
+            raise PrometheusError(f"{self.name} needs a tenant (status {status})", self._remedies.tenant, down=True)
         if status in (401, 403):
             raise PrometheusError(
                 f"{self.name} refused the credentials with {status}",
@@ -250,7 +279,9 @@ class PrometheusClient:
         except ValidationError:
             raise PrometheusError(f"{self.name} answered with status {status}", self._remedies.url) from None
         remedy = "correct the query in IC_PROMETHEUS_QUERIES" if status in (400, 422) else self._remedies.reach
-        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {told.error[:300]}"
+        if _LIMIT.search(told.error) and "deadline" not in told.error:
+            remedy = "restrict what is read with IC_PROMETHEUS_MATCH, or raise the server's limit"
+        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {_shortened(told.error)}"
         raise PrometheusError(f"{self.name} answered {answer}", remedy)
 
     def _read(self, kind: type[A], document: bytes) -> A:
@@ -270,17 +301,20 @@ class _Remedies(NamedTuple):
     reach: str
     credentials: str
     url: str
+    tenant: str
 
 
 _CONFIGURED = _Remedies(
     "check the server, the network and IC_PROMETHEUS_URL",
     "set IC_PROMETHEUS_TOKEN, IC_PROMETHEUS_BASIC_AUTH or IC_PROMETHEUS_HEADERS",
-    "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus",
+    "set IC_PROMETHEUS_URL to the HTTP API of a Prometheus, with its path prefix, such as Mimir's /prometheus",
+    'name it in IC_PROMETHEUS_HEADERS, such as {"X-Scope-OrgID": "shop"}',
 )
 _SAVED = _Remedies(
     "check the URL, and that Incident Commander can reach it",
     "enter a valid token, or a user and password",
     "check that the URL is that of Prometheus, without a path such as /graph",
+    'set IC_PROMETHEUS_URL, and name the tenant in IC_PROMETHEUS_HEADERS, such as {"X-Scope-OrgID": "shop"}',
 )
 
 
@@ -317,7 +351,8 @@ class _Matrix(BaseModel):
 
 class _Answer(BaseModel):
     status: Literal["success"]
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[str, ...] | None = None
+    is_partial: bool = Field(default=False, alias="isPartial")
 
 
 class _ScalarAnswer(_Answer):
@@ -347,6 +382,11 @@ class _MetadataAnswer(_Answer):
 class _Refusal(BaseModel):
     kind: str = Field(alias="errorType")
     error: str
+
+
+def _shortened(error: str) -> str:
+    """The beginning and the end of an error: VictoriaMetrics quotes the whole query before the cause."""
+    return error if len(error) <= 300 else f"{error[:100]} ... {error[-200:]}"
 
 
 def _number(text: str) -> float:

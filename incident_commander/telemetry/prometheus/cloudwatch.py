@@ -7,8 +7,8 @@ import json
 import re
 from collections.abc import Iterable
 
+from .naming import Label
 from .queries import Queries
-from .readings import Label
 
 _BY_PATTERN = re.compile(r'\{\$match,__name__=~"([^"\\]+)"\}')
 _SERVICE_NAME = Label(label="@resource.service.name", take="(?:.*/)?(.+)")

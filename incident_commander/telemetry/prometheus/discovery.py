@@ -10,7 +10,7 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import Details, Gap, Suspect
 from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
-from .client import Metadata, PrometheusClient, PrometheusError, RangeAnswer
+from .client import Metadata, PrometheusClient, PrometheusError, RangeAnswer, partial_gaps
 from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
 from .instances import read_instances
 from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
@@ -92,7 +92,7 @@ class Discovery:
             names = frozenset(name for service in several for name in listings[service].names)
             reading = self._instances.get(
                 (several, grid),
-                lambda: read_instances(self._client, self._queries.labels, self._match, server, grid, several, names),
+                lambda: read_instances(self._client, self._queries.naming, self._match, server, grid, several, names),
             )
             found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", reading))
         return Details.of(found)
@@ -117,10 +117,12 @@ class Discovery:
         selectors = [
             f"{{{self._match},{claim.matchers},{kind}}}" for claim in owner.claims for kind in (_WANTED, _EXPORTERS)
         ]
-        listed = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
-        return await asyncio.to_thread(self._planned, suspect.service, owner, listed)
+        listed, warnings = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
+        return await asyncio.to_thread(self._planned, suspect.service, owner, listed, warnings)
 
-    def _planned(self, service: ServiceName, owner: Owner, listed: Sequence[Labels]) -> _Listing:
+    def _planned(
+        self, service: ServiceName, owner: Owner, listed: Sequence[Labels], warnings: Sequence[str]
+    ) -> _Listing:
         """Choose the metrics with the fewest series first, as many as the limits allow."""
         exporters = frozenset(target_of(each) for each in listed if each["__name__"].endswith("_exporter_build_info"))
         own = [each for each in listed if owner.owns(each) and not _of_exporter(each, exporters)]
@@ -133,7 +135,7 @@ class Discovery:
         is_whole = len(listed) <= MOST_SERIES
         batches = list(islice(_batches(owner.claims, own, chosen, is_whole), MOST_QUERIES))
         left = sorted(names.difference(*(read for _, read in batches)))
-        gaps = []
+        gaps = list(partial_gaps("details", warnings)) if len(listed) < MOST_LISTED else []
         if left or len(listed) >= MOST_LISTED:
             which = f", so {some_of(left, _NAMED)} were not read" if left else ""
             reason = f"{service} has {len(listed):,} series or more, and at most {MOST_SERIES:,} are read{which}"
@@ -164,7 +166,8 @@ class Discovery:
         catalogued = frozenset(name for reading in server.readings for name in reading.names)
         scraped = Scraped(service, self._client.name, metadata, listing.common, catalogued, server.pace.ahead)
         found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
-        return Details(discovered=found, gaps=listing.gaps)
+        partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
+        return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
 
     async def _read_metadata(self) -> Mapping[str, Metadata]:
         try:

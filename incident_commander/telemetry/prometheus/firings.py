@@ -8,7 +8,7 @@ import numpy as np
 
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Firing, Gap, Window, from_epoch
-from .client import MOST_BYTES, PrometheusClient, PrometheusError, RangeSeries
+from .client import MOST_BYTES, PrometheusClient, PrometheusError, RangeSeries, partial_gaps
 
 STEP_SECONDS = 15
 """The precision of starts and ends. A day has 5,760 such steps, and a Prometheus answers with up to 11,000."""
@@ -34,6 +34,8 @@ async def read_firings(client: PrometheusClient, match: str, window: Window) -> 
         middle = window.start + (window.end - window.start) / 2
         earlier = await read_firings(client, match, Window(start=window.start, end=middle))
         return earlier + await read_firings(client, match, Window(start=middle, end=window.end))
+    if answer.warnings:  # a firing that is missing would count as an alert that never fired
+        raise SourceUnavailable(*partial_gaps("alerts", answer.warnings))
     return tuple(firing for series in answer.series for firing in _firings(series))
 
 

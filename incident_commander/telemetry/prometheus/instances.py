@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence, Set
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Details, Gap, MetricSeries
-from .client import PrometheusClient, RangeSeries
+from .client import PrometheusClient, RangeSeries, partial_gaps
 from .metrics import Server, joined
+from .naming import SERVICE, Naming
 from .pace import Grid
-from .readings import INSTANCE, RANK, SERVICE, VERSION, Label, Reading
+from .readings import INSTANCE, RANK, VERSION, Reading
 
 MOST_INSTANCES = 50
 """The most instances of a service that are compared: with 20 metrics each, that is 1,000 series."""
@@ -19,7 +20,7 @@ MOST_QUERIES = 16
 
 async def read_instances(
     client: PrometheusClient,
-    labels: Sequence[Label],
+    naming: Naming,
     match: str,
     server: Server,
     grid: Grid,
@@ -29,14 +30,14 @@ async def read_instances(
     """The metrics that at least two instances of a service have, each from the first definition with data.
 
     Args:
-        labels: Those that name a service; names: the metrics that these services have.
+        names: The metrics that these services have.
 
     Raises:
         PrometheusError: a query failed.
     """
     readings = [each for each in server.readings if not each.query and _is_among(each, names)]
     ranked = (
-        f'label_replace({each.promql(labels, by_instance=True)}, "{RANK}", "{rank}", "", "")'
+        f'label_replace({each.promql(naming, by_instance=True)}, "{RANK}", "{rank}", "", "")'
         for rank, each in enumerate(readings)
     )
     filled = (each.replace("$match", match).replace("$range", f"{grid.reach:g}s") for each in ranked)
@@ -68,7 +69,8 @@ async def read_instances(
         )
     reason = f"not all instances were compared: at most {MOST_INSTANCES} of a service are, in {MOST_QUERIES} queries"
     gap = Gap(signal="details", reason=reason, remedy="restrict what is read with IC_PROMETHEUS_MATCH")
-    return Details(instances=tuple(found), gaps=(gap,) if is_cut else ())
+    partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
+    return Details(instances=tuple(found), gaps=(*partial, gap) if is_cut else partial)
 
 
 def _oldest_and_newest(several: list[RangeSeries]) -> list[RangeSeries]:

@@ -1,6 +1,7 @@
 """Reads a window's metrics from a Prometheus: one range query for each metric, with times by our clock."""
 
 import asyncio
+import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -11,11 +12,12 @@ from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
 from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
-from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries
+from .client import PARTIAL_REMEDY, PrometheusClient, PrometheusError, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
+from .naming import SERVICE
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
-from .readings import RANK, SERVICE, Reading, named
+from .readings import RANK, Reading
 
 MOST_SERVICES = 2000
 """The most services for which a metric is read."""
@@ -39,13 +41,14 @@ class Server:
     Attributes:
         recorded: The metrics that it has under our own names.
         readings: How to read the others that it has, the best first.
-        names: The metric names that it has listed.
+        names: The metric names that it has listed; warnings: why that list is incomplete.
     """
 
     pace: Pace
     recorded: tuple[str, ...]
     readings: tuple[Reading, ...]
     names: frozenset[str]
+    warnings: Warnings = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +101,7 @@ class PrometheusMetrics:
         self._queries = queries
         self._match = match
         self._now = now
-        self._server = TtlCache[None, Server](KNOWN_SECONDS)
+        self._server = TtlCache[None, Server](KNOWN_SECONDS, lacking=lambda each: bool(each.warnings) or not each.names)
         self._earlier = TtlCache[float, Server](KNOWN_SECONDS, most=2)
         self._readings = TtlCache[Grid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
 
@@ -128,15 +131,22 @@ class PrometheusMetrics:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
         return server
 
-    async def found(self, *, anew: bool = False) -> tuple[int, int, float]:
-        """The number of metrics that are available, the number that are defined, and the scrape interval in seconds.
+    async def forwarders(self, server: Server) -> list[str]:
+        """The scrape jobs and collectors under whose names the requests of other services are read.
 
         Raises:
-            PrometheusError: the server does not answer.
+            PrometheusError: the query failed.
         """
-        server = await (self._ask_server() if anew else self._server.get(None, self._ask_server))
-        there = {*server.recorded, *(reading.metric for reading in server.readings)}
-        return len(there), len(self._queries.metrics), server.pace.interval
+        naming = self._queries.naming
+        counted = (each for each in server.readings if each.metric == "request_rate" and not each.named_by)
+        names = {name for each in counted for name in each.names} & server.names
+        # A scraper's own metrics begin with its name, as in pushgateway_http_requests_total.
+        others = sorted(name for name in names if not re.fullmatch(naming.scrapers.pattern, name))[:NAMES_AT_ONCE]
+        if not others or self._client.cloudwatch:
+            return []
+        series = f'count by ({",".join(naming.written)}) ({{{self._match},__name__=~"{"|".join(others)}"}})'
+        found, _ = await self._client.vector(f"count by ({SERVICE}) ({naming.named(series)})")
+        return sorted(filter(naming.scrapers.is_forwarder, (labels.get(SERVICE, "") for labels in found)))
 
     def close(self) -> None:
         """Cancel running reads."""
@@ -153,13 +163,13 @@ class PrometheusMetrics:
         )
         try:
             here = [selector.replace("$match", self._match) for selector in selectors]
-            names = await self._client.names(here, moment.at - 3600, moment.at)
+            names, warnings = await self._client.names(here, moment.at - 3600, moment.at)
         except PrometheusError as error:
             if error.down:
                 raise
-            names = None  # some servers with this API do not list names; then all metrics are queried
+            names, warnings = None, ()  # some servers with this API do not list names; then all are queried
         recorded = tuple(name for name in self._queries.recorded if names is None or name in names)
-        return Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded))
+        return Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded), warnings)
 
     async def _read(self, grid: Grid, server: Server) -> tuple[MetricSeries, ...]:
         if grid.empty:
@@ -177,6 +187,8 @@ class PrometheusMetrics:
                 late = f"{self._client.name} did not answer within {READ_SECONDS:g} s"
                 answers.append(_Answer((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True))
         gaps = tuple(_gaps([trouble for answer in answers for trouble in answer.troubles]))
+        if not any(gap.remedy == PARTIAL_REMEDY for gap in gaps):
+            gaps = (*gaps, *partial_gaps("metrics", server.warnings))
         if server.pace.ahead:
             gaps = (*gaps, self._skewed(server.pace.ahead))
         series = tuple(_once(each for answer in answers for each in answer.series))
@@ -185,10 +197,10 @@ class PrometheusMetrics:
         return Incomplete(series, gaps) if gaps else series
 
     def _asked(self, grid: Grid, server: Server) -> Iterator[_Query]:
-        labels = self._queries.labels
+        naming = self._queries.naming
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
-            selected = named(f'{{$match,__name__=~"{pattern}"}}', labels)
+            selected = naming.named(f'{{$match,__name__=~"{pattern}"}}')
             yield _Query("recorded", "", self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server), True)
         readings: dict[str, list[Reading]] = {}
         for reading in server.readings:
@@ -198,7 +210,7 @@ class PrometheusMetrics:
                 grid.reach if any("$range" in each for reading in of_metric for each in reading.expressions) else 0.0
             )
             ranked = (
-                self._filled(f'label_replace({reading.promql(labels)}, "{RANK}", "{rank}", "", "")', grid, server)
+                self._filled(f'label_replace({reading.promql(naming)}, "{RANK}", "{rank}", "", "")', grid, server)
                 for rank, reading in enumerate(of_metric)
             )
             for promql in joined(ranked):
@@ -214,14 +226,7 @@ class PrometheusMetrics:
             answer = await self._client.range(query.promql, grid.first, grid.last, grid.step)
         except PrometheusError as error:
             return _Answer((), (_Trouble(query.metric, error.reason, error.remedy),), True)
-        troubles = [
-            _Trouble(
-                query.metric,
-                f"{self._client.name} warns: {warning[:300]}",
-                ("check the data sources of this Prometheus"),
-            )
-            for warning in answer.warnings
-        ]
+        troubles = [_Trouble(query.metric, warning, PARTIAL_REMEDY) for warning in answer.warnings]
         found = _preferred(answer, query)
         if len(found) > MOST_SERVICES:
             reason = (
@@ -310,4 +315,4 @@ def _gaps(troubles: Sequence[_Trouble]) -> Iterator[Gap]:
     for trouble in troubles:
         metrics.setdefault((trouble.reason, trouble.remedy), []).append(trouble.metric)
     for (reason, remedy), names in metrics.items():
-        yield Gap(signal="metrics", reason=f"{some_of(names, _NAMED)}: {reason}", remedy=remedy)
+        yield Gap(signal="metrics", reason=f"{some_of(list(dict.fromkeys(names)), _NAMED)}: {reason}", remedy=remedy)

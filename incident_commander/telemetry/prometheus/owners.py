@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from itertools import islice
 
 from ...domain.telemetry import Suspect
+from .naming import POD_WORKLOAD, Label
 from .queries import Queries
-from .readings import POD_WORKLOAD, Label
 
 _PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
 """The series about a pod belong to its workload, whoever reports them."""
@@ -57,23 +57,30 @@ class Owner:
 
     def __init__(self, suspect: Suspect, queries: Queries) -> None:
         self._service = suspect.service
-        self._general = [label for label in queries.labels if label.label.isidentifier()]
+        self._naming = queries.naming
         general = [
-            _claim(Label(label=name, take=each.take), self._service)
-            for each in self._general
+            _claim(Label(label=name, take=each.take), self._service, ending=self._naming.ending)
+            for each in queries.labels
             for name in (each.label, *each.otherwise)
+            if name.isidentifier()
         ]
+        unconditional = {each.label for each in queries.labels if each.when is None}
         self._specific = (
             *(_claim(label, self._service) for label in _PODS),
             *(_claim(label, self._service, prefixes) for label, prefixes in _of_exporters(queries)),
-            *islice(_of_alerts(suspect, {claim.label for claim in general}), _MOST_ALERT_LABELS),
+            *islice(_of_alerts(suspect, unconditional), _MOST_ALERT_LABELS),
         )
         self.claims = tuple(dict.fromkeys((*general, *self._specific)))
 
     def owns(self, labels: Mapping[str, str]) -> bool:
         """Whether a series belongs to the service: not if only a label with less precedence than another names it."""
-        named = next(filter(None, (each.name_in(labels) for each in self._general)), "")
-        return named == self._service or any(each.selects(labels) for each in self._specific)
+        if self._naming.service_of(labels) == self._service or any(each.selects(labels) for each in self._specific):
+            return True
+        # A service's own metric may have a label `job` or `service`, which Prometheus renames.
+        scraped = {name: value for name, value in labels.items() if not name.startswith("exported_")}
+        return self._naming.service_of(scraped) == self._service and not self._naming.scrapers.is_forwarder(
+            self._service
+        )
 
 
 def _of_alerts(suspect: Suspect, general: Set[str]) -> Iterator[Claim]:
@@ -100,10 +107,10 @@ def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
             yield label, usable
 
 
-def _claim(label: Label, service: str, prefixes: tuple[str, ...] = ()) -> Claim:
+def _claim(label: Label, service: str, prefixes: tuple[str, ...] = (), ending: str = "") -> Claim:
     """The label's values from which `take` takes the service; for an unusual `take`, those that contain its name."""
     name = escaped(service)
-    pattern, replaced = _GROUP.subn(lambda _: name, label.take)
+    pattern, replaced = _GROUP.subn(lambda _: name + ending, label.take)
     return Claim(label.label, pattern if replaced else f".*{name}.*", prefixes)
 
 

@@ -14,7 +14,8 @@ from ...domain.base import Value
 from ...domain.files.toml import TomlFile, explained, load_toml
 from ...domain.telemetry import ServiceKind
 from ..source import SourceMisconfigured
-from .readings import Label, Reading, Unit, check_selectors, selected_names
+from .naming import Label, Naming, Scrapers
+from .readings import Reading, Unit, check_selectors, selected_names
 from .server_requests import Requests
 
 _FILE = Path(__file__).with_name("queries.toml")
@@ -61,6 +62,7 @@ class Queries(Value):
     Attributes:
         replace: In a user's file: do not use the shipped definitions.
         labels: The labels that may name a service; the first one present counts.
+        scrapers: The names that count only if no label has another.
         recorded: Metrics that may already exist under these exact names, with their units and one series for each
             service: those of the practice company and of your own recording rules.
         readings: If several define a metric for a service, the first with data counts.
@@ -71,6 +73,7 @@ class Queries(Value):
 
     replace: bool = False
     labels: tuple[Label, ...] = ()
+    scrapers: Scrapers = Scrapers()
     recorded: dict[str, Unit] = {}
     readings: tuple[Reading, ...] = ()
     requests: tuple[Requests, ...] = ()
@@ -85,6 +88,11 @@ class Queries(Value):
             if unit != reading.unit:
                 raise ValueError(f"{reading.metric} is in {unit} and in {reading.unit}; give it one unit")
         return self
+
+    @property
+    def naming(self) -> Naming:
+        """How the service of a series is named."""
+        return Naming(self.labels, self.scrapers)
 
     @property
     def metrics(self) -> frozenset[str]:
@@ -104,7 +112,7 @@ class Queries(Value):
             names: The names that it has; None: it does not list them.
         """
         found = [each for each in self.readings if names is None or not names.isdisjoint(each.names)]
-        return (*found, *(reading for each in self.requests for reading in each.readings(names, self.labels)))
+        return (*found, *(reading for each in self.requests for reading in each.readings(names, self.naming)))
 
     def before(self, other: "Queries") -> "Queries":
         """Combine with other definitions; these take precedence.
@@ -114,6 +122,7 @@ class Queries(Value):
         """
         return Queries(
             labels=self.labels or other.labels,
+            scrapers=self.scrapers,
             recorded={**other.recorded, **self.recorded},
             readings=(*self.readings, *other.readings),
             requests=(*self.requests, *other.requests),
@@ -133,8 +142,11 @@ def load_queries(path: Path | None = None) -> Queries:
         return shipped
     file = TomlFile.read(path, QueriesError, setting="IC_PROMETHEUS_QUERIES", docs="docs/telemetry.md")
     own = file.validated(Queries)
+    if not own.labels:  # labels of one's own count as they are written, unless the file also names scrapers
+        scrapers = own.scrapers if "scrapers" in own.model_fields_set else shipped.scrapers
+        own = own.model_copy(update={"labels": shipped.labels, "scrapers": scrapers})
     if own.replace:
-        return own if own.labels else own.model_copy(update={"labels": shipped.labels})
+        return own
     try:
         return own.before(shipped)
     except ValidationError as error:

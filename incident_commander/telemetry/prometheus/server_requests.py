@@ -1,13 +1,14 @@
 """Derives request rate, errors and latency from the names of a server's counters and histograms."""
 
 import re
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterator, Set
 from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
 from ...domain.base import Value
-from .readings import Label, Reading
+from .naming import Label, Naming
+from .readings import Reading
 
 QUANTILES = {"latency_p50_ms": 0.5, "latency_p99_ms": 0.99}
 
@@ -75,12 +76,12 @@ class Requests(Value):
         names = f'__name__=~"{"|".join((*counters, *histograms))}"'
         return tuple(_selector("", "$match", names, _NATIVE, where) for where in self.where or ("",))
 
-    def readings(self, names: Set[str] | None, labels: Sequence[Label]) -> Iterator[Reading]:
+    def readings(self, names: Set[str] | None, naming: Naming) -> Iterator[Reading]:
         """How to read each metric, the best first.
 
         Args:
             names: The names that the server has for `selectors`; None: it does not list them.
-            labels: Those that name a service, unless `named_by` does.
+            naming: How a service is named, unless `named_by` says it.
         """
         for where in self.where or ("",):
             for name in _matching(self.counters, names):
@@ -94,7 +95,7 @@ class Requests(Value):
             for name in _matching(self.histograms, names) if names is not None else ():
                 yield from self._counted("histogram_count(rate({}[$range]))", name, _NATIVE, where)
                 # Prometheus 2.42 loses a native histogram whose labels are replaced, so its quantiles come first.
-                by = ", ".join(written for label in self.named_by or labels for written in label.written)
+                by = ",".join((Naming(self.named_by) if self.named_by else naming).written)
                 buckets = f"sum by ({by}) (rate({_selector(name, '$match', _NATIVE, where)}[$range]))"
                 for metric, quantile in QUANTILES.items():
                     highest = f"histogram_quantile({quantile}, {buckets})"

@@ -16,7 +16,7 @@ from ...domain.telemetry import AlertSignal, FloatArray, Gap, Incomplete, Metric
 from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .alert_series import COMPARISONS, crossed, own_series, value_at, with_zeros
-from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries
+from .client import PrometheusClient, PrometheusError, RangeAnswer, RangeSeries, partial_gaps
 from .conditions import Condition, conditions_of
 from .expressions import Refused, expression_in, parsed, parsed_from_outside, reach_of, restricted, selectors_of
 from .pace import MOST_POINTS, Grid, Pace
@@ -51,7 +51,7 @@ class _Reading:
 
     Attributes:
         scraped: The times of the grid between the first and the last sample that the server has of anything.
-        asked: The queries so far.
+        asked: The queries so far; warnings: those of their answers.
     """
 
     rules: Rules
@@ -59,6 +59,7 @@ class _Reading:
     grid: Grid
     scraped: FloatArray
     asked: set[str] = field(default_factory=set)
+    warnings: list[str] = field(default_factory=list)
 
     def spend(self, query: str) -> None:
         if query not in self.asked and len(self.asked) >= MOST_QUERIES:
@@ -89,7 +90,8 @@ class PrometheusSignals:
         rules = await self._rules.get(None, lambda: read_rules(self._client))
         reading = _Reading(rules, pace, grid, self._scraped(grid, pace, metrics))
         read = [await self._signal(alert, reading, deadline) for alert in alerts]
-        return Incomplete((signal for signal, _ in read), _gaps(alerts, [why for _, why in read]))
+        gaps = (*_gaps(alerts, [why for _, why in read]), *partial_gaps("alerts", reading.warnings))
+        return Incomplete((signal for signal, _ in read), gaps)
 
     def close(self) -> None:
         """Cancel running reads."""
@@ -177,6 +179,7 @@ class PrometheusSignals:
         answer = await self._ranges.get(
             (query, grid), lambda: self._client.range(query, grid.first, grid.last, grid.step, seconds)
         )
+        reading.warnings += answer.warnings
         return answer.series
 
     async def _check_size(self, expression: promql.Expr, reading: _Reading) -> None:

@@ -3,28 +3,30 @@
 import json
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
-from urllib.parse import urlsplit
 
 import httpx
 
 from ...domain.alert import PRACTICE_RUN_LABEL, Alert
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import AlertSignal, Details, Firing, Incomplete, MetricSeries, Suspect, Topology, Window
-from ..json_api import checked_secret
-from ..source import LastSeen, SourceMisconfigured, SourceState
+from ...domain.telemetry import AlertSignal, Details, Firing, Gap, Incomplete, MetricSeries, Suspect, Topology, Window
+from ..source import LastSeen, SourceMisconfigured, SourceState, told
+from ..ttl_cache import TtlCache
 from .client import PrometheusClient, PrometheusError
 from .cloudwatch import with_resource_names
+from .connection import address_of, headers_of, matchers_of
 from .discovery import Discovery
 from .firings import read_firings
-from .metrics import PrometheusMetrics
-from .pace import Grid
+from .metrics import KEPT_SECONDS, PrometheusMetrics
+from .pace import INTERVAL, Grid
 from .queries import load_queries
 from .signals import PrometheusSignals
 from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
+from .trial import Trial, run_trial
 
 REQUEST_SECONDS = 10.0
 
@@ -65,48 +67,45 @@ class PrometheusSource:
     """
 
     def __init__(self, at: PrometheusAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
-        place = urlsplit(at.url)
-        if place.scheme not in ("http", "https") or not place.hostname or place.query or place.fragment:
-            raise SourceMisconfigured(
-                f"IC_PROMETHEUS_URL is {at.url!r}; give the address of a Prometheus, such as http://127.0.0.1:9090"
-            )
-        if place.username is not None:
-            raise SourceMisconfigured("IC_PROMETHEUS_URL holds a user; put user:password into IC_PROMETHEUS_BASIC_AUTH")
+        url = address_of(at.url)
         if at.token and at.basic_auth:
             raise SourceMisconfigured("IC_PROMETHEUS_TOKEN and IC_PROMETHEUS_BASIC_AUTH are both set; keep one")
         user, colon, password = at.basic_auth.partition(":")
         if at.basic_auth and not colon:
             raise SourceMisconfigured("IC_PROMETHEUS_BASIC_AUTH is not user:password")
-        headers = {name: checked_secret("IC_PROMETHEUS_HEADERS", value) for name, value in at.headers}
-        if at.token:
-            headers["Authorization"] = f"Bearer {checked_secret('IC_PROMETHEUS_TOKEN', at.token)}"
-        signing = Signing.of(at.url, at.sigv4)
+        headers = headers_of(at.headers, at.token)
+        signing = Signing.of(url, at.sigv4)
         if signing and (at.token or at.basic_auth):
             raise SourceMisconfigured(
                 "queries to AWS are signed; remove IC_PROMETHEUS_TOKEN and IC_PROMETHEUS_BASIC_AUTH"
             )
         cloudwatch = signing is not None and signing.service == "monitoring"
         queries = with_resource_names(load_queries(at.queries)) if cloudwatch else load_queries(at.queries)
-        world = f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}" + (f",{at.match}" if at.match else "")
+        world = ",".join((f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}", *matchers_of(at.match)))
         self._signer = SigV4(signing) if signing else None
         auth = (user, password) if at.basic_auth else self._signer
         self._http = httpx.AsyncClient(headers=headers, auth=auth, timeout=None)
-        self._client = PrometheusClient(at.url, self._http, seconds, breaker, cloudwatch, is_saved=at.is_saved)
+        self._client = PrometheusClient(url, self._http, seconds, breaker, cloudwatch, is_saved=at.is_saved)
         self._match = world
         self._metrics = PrometheusMetrics(self._client, queries, world)
         self._discovery = Discovery(self._client, queries, world)
         self._signals = PrometheusSignals(self._client, world)
         self._topology = PrometheusTopology(self._client, queries, world)
         self._last = LastSeen(self._client.name)
+        self._try = partial(run_trial, self._metrics, self._discovery, len(queries.metrics), _remedy_if_empty(at))
+        self._trials = TtlCache[int, Trial](KEPT_SECONDS, most=1)
+        self._failures = 0  # a trial from before a failed read proves nothing
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """See MetricsPort."""
         try:
             found = await self._metrics.metrics(window)
         except SourceUnavailable as error:
+            self._failures += 1
             self._last.note("down", f"{error.gap.reason}; {error.gap.remedy}")
             raise
         if isinstance(found, Incomplete):
+            self._failures += 1
             self._last.note("degraded", f"{found.gaps[0].reason}; {found.gaps[0].remedy}")
         else:
             self._last.note("ok", f"{len(found)} series read")
@@ -138,21 +137,35 @@ class PrometheusSource:
         return self._last.state
 
     async def check(self, *, anew: bool = False) -> SourceState:
-        """See Source. `anew`: do not use an answer of the last minutes."""
+        """See Source. It runs the queries of an investigation, and uses their result for a minute.
+
+        Args:
+            anew: Also make sure that the server still answers.
+        """
         try:
-            there, every, interval = await self._metrics.found(anew=anew)
+            if anew:
+                await self._client.scalar(INTERVAL)
+            trial = await self._trials.get(self._failures, self._try)
         except PrometheusError as error:
             return self._last.note("down", f"{error.reason}; {error.remedy}")
-        if not there:
-            return self._last.note(
-                "degraded",
-                f"it has none of the {every} expected metrics; correct IC_PROMETHEUS_MATCH, if it is set, or add yours "
-                "with IC_PROMETHEUS_QUERIES",
-            )
-        return self._last.note("ok", f"it has {there} of the {every} expected metrics, scraped every {interval:g} s")
+        except SourceUnavailable as error:
+            return self._last.note("down", told(error.gaps))
+        if not trial.found:
+            return self._last.note("degraded", told(trial.gaps or trial.advice))
+        # Advice is not stored: incidents that wait for this source go on when its stored state is ok.
+        state = self._last.note("ok", trial.found)
+        return replace(state, state="degraded", detail=told(trial.advice)) if trial.advice else state
+
+    async def advice(self) -> tuple[Gap, ...]:
+        """What a check finds that reading the metrics does not report; nothing if they cannot be read."""
+        try:
+            return (await self._trials.get(self._failures, self._try)).advice
+        except SourceUnavailable:
+            return ()
 
     async def close(self) -> None:
         """See Source."""
+        self._trials.close()
         self._metrics.close()
         self._discovery.close()
         self._signals.close()
@@ -160,3 +173,13 @@ class PrometheusSource:
         if self._signer is not None:
             self._signer.close()
         await self._http.aclose()
+
+
+def _remedy_if_empty(at: PrometheusAt) -> str:
+    """What to do if all queries succeed without a series, by the settings that can cause that."""
+    causes = (
+        *(["check that stored series have the labels in IC_PROMETHEUS_MATCH"] if at.match else []),
+        *(["check the tenant in IC_PROMETHEUS_HEADERS"] if at.headers else []),
+    )
+    checks = ", ".join(causes or ["check that it scrapes your services"])
+    return f"{checks}, or describe your metrics with IC_PROMETHEUS_QUERIES"

@@ -6,9 +6,9 @@ from ...domain.base import ServiceName
 from ...domain.ports import NotConfigured, SourceUnavailable
 from ...domain.telemetry import Gap, Service, ServiceKind, Topology
 from ..ttl_cache import TtlCache
-from .client import PrometheusClient, PrometheusError
+from .client import PrometheusClient, PrometheusError, partial_gaps
+from .naming import relabelled
 from .queries import Calls, Queries
-from .readings import relabelled
 
 KNOWN_SECONDS = 300.0
 """How long the topology is cached: it changes rarely."""
@@ -51,12 +51,13 @@ class PrometheusTopology:
         gaps: list[Gap] = []
         for each in self._queries.calls:
             try:
-                found = await self._client.vector(_promql(each).replace("$match", self._match))
+                found, warnings = await self._client.vector(_promql(each).replace("$match", self._match))
             except PrometheusError as error:
                 gaps.append(Gap(signal="topology", reason=error.reason, remedy=error.remedy))
                 if error.down:
                     break
                 continue
+            gaps += [gap for gap in partial_gaps("topology", warnings) if gap not in gaps]
             for labels in found:
                 caller, callee = ServiceName(labels.get(_CALLER, "")), ServiceName(labels.get(_CALLEE, ""))
                 if caller and callee and caller != callee and len(calls) < MOST_CALLS:

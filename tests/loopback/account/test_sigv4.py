@@ -106,7 +106,7 @@ async def test_bad_credentials_are_a_gap_without_the_session_token(front, server
 def test_a_reading_can_use_names_with_dots():
     reading = Reading(metric="active", unit="count", exporter="otel", sum='{$match,__name__="http.server.active"}')
     assert reading.names == {"http.server.active"}
-    assert '"@resource.service.name"' in reading.promql(with_resource_names(load_queries(None)).labels)
+    assert '"@resource.service.name"' in reading.promql(with_resource_names(load_queries(None)).naming)
 
 
 def test_the_endpoints_that_botocore_knows_are_recognised_and_no_others():

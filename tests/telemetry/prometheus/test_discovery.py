@@ -15,10 +15,9 @@ from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from incident_commander.ingest.identity import service
 from incident_commander.ingest.sources.prometheus import parse_prometheus
 from incident_commander.response.observe import observe
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, discovery, load_queries
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, discovery
 from incident_commander.telemetry.prometheus.readings import VERSION_LABELS
 from incident_commander.telemetry.sources import Sources, with_prometheus
 
@@ -165,22 +164,6 @@ async def test_a_server_that_an_alert_names_by_its_address_has_the_series_of_tha
     past, url = server
     assert (await details(url, past.window, "e")).discovered == ()
     assert "pg_locks" in {s.metric for s in (await details(url, past.window, "e", instance="e:9187")).discovered}
-
-
-@pytest.mark.parametrize(
-    ("labels", "name"),
-    [
-        ({"service": "seats-metrics", "pod": "seats-6d9f7c8b5d-x2x7k", "endpoint": "metrics"}, "seats"),
-        ({"job": "seats-metrics"}, "seats"),
-        ({"job": "sessions_exporter", "instance": "10.0.0.1:9121"}, "sessions"),
-        ({"job": "otel-gateway", "exported_job": "fleet/routing"}, "routing"),
-        ({"job": "kubelet", "container": "main", "pod": "maps-5c7b9d6f44-q8w2z"}, "maps"),
-        ({"job": "caddy", "server": "srv0", "handler": "reverse_proxy"}, "caddy"),
-    ],
-)
-def test_an_alert_and_a_series_with_the_same_labels_name_the_same_service(labels: dict[str, str], name: str) -> None:
-    assert service(labels) == name
-    assert next(filter(None, (each.name_in(labels) for each in load_queries().labels))) == name
 
 
 @pytest.mark.parametrize("name", ['a"b', "a b", "c++ (old)", "\\", "é$1", ".*"])

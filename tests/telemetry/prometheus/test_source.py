@@ -10,7 +10,7 @@ import pytest
 
 from incident_commander.domain.breaker import Breaker
 from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Window
+from incident_commander.domain.telemetry import Gap, Incomplete, Suspect, Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.prometheus.client import AT_ONCE
 from incident_commander.telemetry.source import SourceMisconfigured
@@ -44,11 +44,17 @@ def matrix(service: str = "cart", values: object = None, **more: object) -> Repl
 
 
 def behaving(asked: Asked, ahead: float = 0.0) -> Reply:
+    if asked.query.startswith("count by"):
+        return Reply('{"status":"success","data":{"resultType":"vector","result":[]}}')
     if asked.path.endswith("/query"):
         return scalar("15", time.time() + ahead)
     if asked.path.endswith("/values"):
         return Reply('{"status":"success","data":["a_total","depth"]}')
-    return matrix()
+    return Reply('{"status":"success","data":[]}') if asked.path.endswith("/series") else matrix()
+
+
+def adding(reply: Reply, more: dict[str, object]) -> Reply:
+    return Reply(json.dumps(json.loads(reply.body) | more))
 
 
 def but(trouble: Callable[[], Reply], where: str = "query_range", about: str = "") -> Callable[[Asked], Reply]:
@@ -162,6 +168,78 @@ async def test_a_warning_of_the_server_is_a_gap(server: Impostor, source: Promet
     assert "store 3 did not answer" in found.gaps[0].reason
 
 
+@pytest.mark.parametrize("where", ["query_range", "values"])
+@pytest.mark.parametrize(
+    ("more", "said"),
+    [
+        ({"isPartial": True}, "storage nodes did not answer"),
+        ({"warnings": ["results truncated due to limit"]}, "results truncated"),
+        ({"warnings": [f"receive series from store {number}: timeout" for number in range(40)]}, "and 39 more"),
+    ],
+)
+async def test_a_partial_answer_is_one_gap_and_the_check_is_not_ok(
+    server: Impostor, source: PrometheusSource, where: str, more: dict[str, object], said: str
+) -> None:
+    server.answer = lambda asked: adding(behaving(asked), more if asked.path.endswith(where) else {})
+    [gap] = (await source.metrics(window())).gaps
+    assert "partial answer" in gap.reason
+    assert said in gap.reason
+    state = await source.check()
+    assert (state.state, gap.remedy in state.detail) == ("degraded", True)
+
+
+async def test_a_partial_answer_is_a_gap_of_everything_else_that_is_read(
+    server: Impostor, source: PrometheusSource
+) -> None:
+    server.answer = lambda asked: adding(behaving(asked), {"isPartial": True})
+    details = await source.details([Suspect("cart", ())], window())
+    assert ["partial answer" in gap.reason for gap in details.gaps] == [True]
+    with pytest.raises(SourceUnavailable, match="partial answer"):
+        await source.firings(window())
+
+
+@pytest.mark.parametrize(
+    "more", [{"isPartial": False}, {"warnings": None}, {"warnings": ["PromQL info: metric might not be a counter"]}]
+)
+async def test_a_remark_on_a_query_is_no_gap(
+    server: Impostor, source: PrometheusSource, more: dict[str, object]
+) -> None:
+    server.answer = lambda asked: adding(behaving(asked), more)
+    assert not isinstance(await source.metrics(window()), Incomplete)
+    assert (await source.check()).state == "ok"
+
+
+@pytest.mark.parametrize(
+    ("where", "reply", "state", "said"),
+    [
+        ("query_range", Reply("forbidden", status=403), "down", "IC_PROMETHEUS_TOKEN"),
+        ("query_range", Reply('{"errorType":"execution","error":"too many samples"}', 422), "down", "server's limit"),
+        (
+            "query_range",
+            Reply('{"status":"success","data":{"resultType":"matrix","result":[]}}'),
+            "degraded",
+            "none of",
+        ),
+        ("series", Reply("no such route", status=404), "degraded", "the other metrics of cart were not read"),
+        ("", Reply("no org id\n", status=401), "down", "X-Scope-OrgID"),
+    ],
+)
+async def test_the_check_is_ok_only_if_the_queries_of_an_investigation_succeed(
+    server: Impostor, source: PrometheusSource, where: str, reply: Reply, state: str, said: str
+) -> None:
+    server.answer = but(lambda: reply, where)
+    found = await source.check()
+    assert (found.state, said in found.detail) == (state, True)
+
+
+async def test_a_check_from_before_a_failure_is_not_used_again(server: Impostor, source: PrometheusSource) -> None:
+    assert (await source.check()).state == "ok"
+    server.answer = lambda asked: Reply("", status=502)
+    await gap_of(source)
+    await source.check(anew=True)
+    assert source.seen().state == "down"
+
+
 @pytest.mark.parametrize("ahead", [-240.0, 240.0])
 async def test_a_clock_that_is_wrong_moves_no_sample_and_is_told(
     server: Impostor, source: PrometheusSource, ahead: float
@@ -204,6 +282,8 @@ async def test_the_same_moments_are_read_once_for_stages_that_follow_each_other(
     ("at", "header", "value"),
     [
         ({"token": "t0ken"}, "authorization", "Bearer t0ken"),
+        ({"token": '"Bearer t0ken"'}, "authorization", "Bearer t0ken"),
+        ({"headers": (("X-Scope-OrgID:", " shop"),)}, "x-scope-orgid", "shop"),
         ({"basic_auth": "ada:se:cret"}, "authorization", "Basic YWRhOnNlOmNyZXQ="),
         ({"headers": (("X-Scope-OrgID", "shop"),)}, "x-scope-orgid", "shop"),
     ],
@@ -221,6 +301,8 @@ async def test_credentials_go_with_every_request(server: Impostor, at: dict[str,
         (PrometheusAt("prometheus:9090"), "such as http"),
         (PrometheusAt("http://x/?a=b"), "such as http"),
         (PrometheusAt("http://ada:secret@x"), "IC_PROMETHEUS_BASIC_AUTH"),
+        (PrometheusAt("http://x:port"), "IC_PROMETHEUS_URL"),
+        (PrometheusAt("http://x", headers=(("X-Key: secret", ""),)), "IC_PROMETHEUS_HEADERS"),
         (PrometheusAt("http://x", token="a", basic_auth="b:c"), "keep one"),
         (PrometheusAt("http://x", basic_auth="b"), "not user:password"),
     ],

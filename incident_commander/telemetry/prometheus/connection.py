@@ -1,0 +1,92 @@
+"""Reads the settings of a Prometheus as people write them, or refuses one by its name."""
+
+import json
+import re
+from collections.abc import Iterable
+
+from ..json_api import checked_secret, checked_url
+from ..source import SourceMisconfigured
+from .expressions import Refused, parsed
+
+_MATCHER = re.compile(
+    r"""\s*(?P<name>[a-zA-Z_][a-zA-Z0-9_]*|"[^"\\]+")\s*(?P<operator>=~|!~|!=|==?)\s*
+    (?:(?P<quoted>"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`)|(?P<bare>[^\s,;"'`{}\\=~]+))
+    (?:\s*,|\s+(?i:and)\s|\s|$)\s*""",
+    re.VERBOSE,
+)
+_TYPOGRAPHIC_QUOTES = str.maketrans("\u201c\u201d\u201e\u2018\u2019", '"""\'\'')
+_AFTER_THE_PREFIX = re.compile(
+    r"(?<!/)/(?:api/v1(?:/(?:query|query_range|read|write|remote_write))?|(?:classic/)?graph|vmui)/?(?:[?#].*)?$"
+    r"|(?<!/)/(?:query|alerts|targets)/?[?#].*$"
+)
+"""What follows the server's address in that of an endpoint or a page. A bare /query may be a proxy's prefix."""
+_VICTORIA_TENANT = re.compile(r"/select/[0-9:]+$")
+_HEADER_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)
+
+
+def address_of(url: str) -> str:
+    """The address of the server, also from that of one of its pages or endpoints.
+
+    Raises:
+        SourceMisconfigured: it is not an HTTP address, or it contains a user.
+    """
+    written = _unquoted(url)
+    if re.match(r"(?:\w+://)?[^/]*@", written):
+        raise SourceMisconfigured("IC_PROMETHEUS_URL holds a user; put user:password into IC_PROMETHEUS_BASIC_AUTH")
+    address = _AFTER_THE_PREFIX.sub("", written)
+    if "/vmui" in written and _VICTORIA_TENANT.search(address):
+        address += "/prometheus"
+    return checked_url("IC_PROMETHEUS_URL", address, "http://127.0.0.1:9090")
+
+
+def matchers_of(match: str) -> list[str]:
+    """The label matchers in IC_PROMETHEUS_MATCH. Braces around them and quotes around their values are optional.
+
+    Raises:
+        SourceMisconfigured: it is something else, or has an invalid regular expression.
+    """
+    rest = _unquoted(match if '"' in match else match.translate(_TYPOGRAPHIC_QUOTES))
+    if rest.startswith("{") and rest.endswith("}"):
+        rest = rest[1:-1].strip()
+    matchers = []
+    while (found := _MATCHER.match(rest)) and found["name"] != "__name__":
+        value = found["quoted"] or json.dumps(found["bare"], ensure_ascii=False)
+        matchers.append(f"{found['name']}{found['operator'].replace('==', '=')}{value}")
+        rest = rest[found.end() :]
+    if rest:
+        raise SourceMisconfigured(
+            f'IC_PROMETHEUS_MATCH is {match!r}; give label matchers, such as cluster="prod",namespace=~"shop|billing"'
+        )
+    for matcher in matchers:
+        try:
+            parsed(f"up{{{matcher}}}")
+        except Refused:
+            raise SourceMisconfigured(
+                f"IC_PROMETHEUS_MATCH contains {matcher}, which is not valid in PromQL; check its regular expression, "
+                "and write each backslash twice"
+            ) from None
+    return matchers
+
+
+def headers_of(headers: Iterable[tuple[str, str]], token: str) -> dict[str, str]:
+    """The headers of every request. A token may begin with `Bearer`.
+
+    Raises:
+        SourceMisconfigured: a name or a value cannot be sent. The message contains neither.
+    """
+    found = {name.strip().removesuffix(":"): checked_secret("IC_PROMETHEUS_HEADERS", value) for name, value in headers}
+    if not all(map(_HEADER_NAME.fullmatch, found)):
+        raise SourceMisconfigured(
+            'IC_PROMETHEUS_HEADERS has a name that no header can have; write it as {"X-Scope-OrgID": "shop"}'
+        )
+    if token:
+        bare = re.sub(r"(?i)^bearer\s+", "", _unquoted(token))
+        found["Authorization"] = f"Bearer {checked_secret('IC_PROMETHEUS_TOKEN', bare)}"
+    return found
+
+
+def _unquoted(text: str) -> str:
+    """A value without the quotes around it, which Docker's --env-file and Windows' `set` keep."""
+    text = text.strip()
+    is_quoted = len(text) > 1 and text[0] == text[-1] and text[0] in "\"'" and not re.match(r'"[^"=]+"\s*[=!]', text)
+    return text[1:-1].strip() if is_quoted else text

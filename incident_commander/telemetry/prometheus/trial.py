@@ -1,0 +1,78 @@
+"""Tests a Prometheus with the queries of an investigation, for `doctor` and the Setup page."""
+
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+
+from ...domain.base import utc_now
+from ...domain.telemetry import Gap, Incomplete, Suspect, Window
+from ...domain.texts.messages import some_of
+from ...domain.texts.wording import counted
+from .client import PrometheusError
+from .discovery import Discovery
+from .metrics import PrometheusMetrics
+from .pace import Grid
+
+MINUTES = 10
+"""What a trial reads: enough for every query to have samples, at a fraction of the cost of an investigation."""
+
+_NAMED = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """The result of a trial.
+
+    Attributes:
+        found: What was read. gaps: What could not be read.
+        advice: What should be corrected although all metrics were read.
+    """
+
+    found: str = ""
+    gaps: tuple[Gap, ...] = ()
+    advice: tuple[Gap, ...] = ()
+
+
+async def run_trial(metrics: PrometheusMetrics, discovery: Discovery, expected: int, if_empty: str) -> Trial:
+    """Read the metrics of all services, and all series of one.
+
+    Args:
+        expected: How many metrics are defined.
+        if_empty: What to do if all queries succeed without a series.
+
+    Raises:
+        SourceUnavailable: no query succeeded.
+    """
+    now = utc_now()
+    window = Window(start=now - timedelta(minutes=MINUTES), end=now)
+    series = await metrics.metrics(window)
+    if isinstance(series, Incomplete) and series.gaps:
+        return Trial(gaps=series.gaps)
+    if not series:
+        reason = f"Prometheus has none of the {expected} expected metrics for the last {MINUTES} minutes"
+        return Trial(advice=(Gap(signal="metrics", reason=reason, remedy=if_empty),))
+    server, services = await metrics.server(window), sorted({each.service for each in series})
+    details = await discovery.details(
+        [Suspect(services[0], ())], Grid.of_details(window, server.pace, time.time()), server
+    )
+    try:
+        naming = tuple(_misnamed(await metrics.forwarders(server)))
+    except PrometheusError as error:
+        naming = (Gap(signal="metrics", reason=error.reason, remedy=error.remedy),)
+    found = (
+        f"queries for {counted(len(services), 'service')} returned {len({each.metric for each in series})} of the "
+        f"{expected} expected metrics, scraped every {server.pace.interval:g} s"
+    )
+    return Trial(found, advice=(*naming, *details.gaps))
+
+
+def _misnamed(forwarders: Sequence[str]) -> Iterator[Gap]:
+    if forwarders:
+        yield Gap(
+            signal="metrics",
+            reason=f"requests are attributed to the scraper {some_of(forwarders, _NAMED)}, because no label names "
+            "their service",
+            remedy="add a label `service` to these series, or list your own label under `labels` in the file of "
+            "IC_PROMETHEUS_QUERIES",
+        )
