@@ -78,7 +78,7 @@ def as_alertmanager(fields: Mapping[str, JsonValue], here: str, now: datetime) -
     return {
         "labels": {name: value for name, value in labels.items() if value},
         "startsAt": began.isoformat(),
-        "endsAt": ended and ended.isoformat(),
+        "endsAt": ended.isoformat() if ended else None,
     }
 
 

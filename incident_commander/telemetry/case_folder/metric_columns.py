@@ -57,7 +57,7 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
         times = [notation.time(text) for text in clocks]
     except ValueError:
         return None
-    services = [named for text in owners if (named := service(text)) is not None]
+    services = [each for text in owners if (each := service(text)) is not None]
     metrics = [metric for text in names if (metric := metric_name(text)) is not None]
     if len(services) + len(metrics) < len(owners) + len(names):
         return None
