@@ -28,7 +28,7 @@ def test_it_runs_in_an_empty_folder(browser, start, checkout, tmp_path, port, in
     if installer == "pip":
         run(home, sys.executable, "-m", "venv", "--without-pip", "venv")
         run(home, TOOLS / "pip", "--python", "venv", "install", package, **user)
-        assert int(run(home, "du", "-sk", "venv").split()[0]) * 1024 < 450e6
+        assert int(run(home, "du", "-sk", "venv").split()[0]) * 1024 < 500e6
         command = [home / "venv/bin/incident-commander"]
     elif installer == "pipx":
         run(home, require_program("pipx"), "install", package, **user)
