@@ -12,6 +12,7 @@ from starlette.types import Message
 from ..domain.alert import Alert, AlertStatus, Severity
 from ..domain.change import Change
 from ..ingest import BadAlert, Parsed
+from ..ingest.deployments import Ignored, parse_deployment
 from ..ingest.heartbeats import is_trial, meant_for_alerting
 from ..ingest.identity import identify
 from ..ingest.other_formats import recognise
@@ -155,11 +156,18 @@ def _pagerduty(post: Post) -> Parsed:
     return Parsed((event.alert,), notes=event.notes)
 
 
+def _change(post: Post) -> Parsed:
+    change = parse_deployment(post.body, post.headers, post.received_at)
+    if isinstance(change, Ignored):
+        return Parsed((), notes=(change.reason,))
+    return Parsed((), changes=(change or parse_pagerduty_change(post.body, post.received_at),))
+
+
 READERS: dict[str, Callable[[Post], Parsed]] = {
     **{endpoint.path: endpoint.read for endpoint in ENDPOINTS},
     "/api/v1/alerts": prometheus.ENDPOINT.read,
     "/api/alerts/sns": _sns,
     "/v2/enqueue": _pagerduty,
-    "/v2/change/enqueue": lambda post: Parsed((), changes=(parse_pagerduty_change(post.body, post.received_at),)),
+    "/v2/change/enqueue": _change,
 }
 """The parser of each alert endpoint, by its path."""

@@ -51,7 +51,7 @@ def recognise(body: JsonValue) -> tuple[str, str]:
         if alerts and isinstance(alerts[0], dict) and "name" in alerts[0]:
             return "a list of alerts", "send it to /api/alerts/generic"
         return "the webhook of Alertmanager or Grafana", "send it to /api/alerts/alertmanager"
-    if known := recognise_sender(body, built_in_senders()):
+    if (known := recognise_sender(body, built_in_senders())) and not known.doubt:
         return f"a webhook of {known.sender.name}", "send it to /api/alerts/generic"
     if _has_labels(body):
         return (

@@ -63,6 +63,12 @@ def test_a_change_is_shown_as_one() -> None:
     assert "lifts 4.2 is live" in shown
 
 
+def test_a_deployment_webhook_is_read_as_a_change() -> None:
+    deployment = {"id": 5, "sha": "4f2a91c", "environment": "production", "created_at": "2026-03-01T11:58:00Z"}
+    body = {"deployment": deployment, "deployment_status": {"state": "success"}, "repository": {"name": "lifts"}}
+    assert [change["service"] for change in json.loads(tried("--json", body=body).stdout)["changes"]] == ["lifts"]
+
+
 def test_a_file_is_shown_with_its_sender_and_nothing_is_stored(tmp_path: Path) -> None:
     body = example("sentry-webhook-plugin")
     body["event"]["title"] = "OSError\x1b[2J"

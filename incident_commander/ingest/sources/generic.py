@@ -75,7 +75,7 @@ def read_generic(document: JsonValue, whole: str, path: str, carrier: Carrier, r
     Raises:
         BadAlert: it is neither an alert nor a list of them.
     """
-    if known := recognise_sender(document, built_in_senders()):
+    if (known := recognise_sender(document, built_in_senders())) and not known.doubt:
         return read_webhook(known.sender, document, received_at, carrier)
     fields = read_object(document, whole)
     if "name" not in fields:
