@@ -173,7 +173,9 @@ def build(
 
     ladder = installed_ladder(catalogue)
     trust = Trust(database, ladder)
-    intake = Intake(database, environments, opened, service_names(settings))
+    intake = Intake(
+        database, environments, opened, service_names(settings), timedelta(hours=settings.alert_expiry_hours)
+    )
     queues = consumers(settings, intake)
     faults = Faults(database)
     quarantine = Quarantine(database, load_rules())

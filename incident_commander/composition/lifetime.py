@@ -15,6 +15,7 @@ from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
 from ..operating.traces import tracing
 from ..process import installation_id
+from ..response import expiry
 from ..response.notifying.heartbeat import Heartbeat
 from ..response.on_call import notices
 from ..response.on_call.overrides import LOAD_SECONDS
@@ -87,6 +88,7 @@ async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
     lifecycle, follow_up, intake = commander.lifecycle, commander.follow_up, commander.intake
     jobs: list[Job] = [
         every(TIDY_SECONDS, intake.expire, lifecycle.take_up),
+        every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
         partial(follow_up.fill, lifecycle.queue),
         partial(lifecycle.queue.run, follow_up.follow),
         every(RESUME_SECONDS, lifecycle.engine.resume_idle),

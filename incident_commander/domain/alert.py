@@ -24,6 +24,21 @@ PRACTICE_RUN_LABEL = "practice_run"
 _NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
 
+class Recognition(Value):
+    """How the messages about one alert are recognised, if its sender writes its own bodies.
+
+    Attributes:
+        family: The fingerprint from its ID, or else from its name and labels. Several hosts may share it.
+        place: What tells the alerts of a family apart, such as `host`, `device` and `environment`.
+        likeness: What its messages have in common even if their IDs or names differ; empty if those are reliable.
+    """
+
+    family: Fingerprint
+    place: dict[str, str]
+    by_id: bool
+    likeness: str
+
+
 class Alert(Value):
     """One alert as an endpoint parsed it.
 
@@ -40,6 +55,7 @@ class Alert(Value):
         resolves: Whether its sender will report its end; None if the sender does not say.
         expires_after_seconds: How long it fires after it was last received, for a sender that never resolves it.
         earlier_fingerprints: Those under which it may be firing since before an upgrade. They are not stored.
+        expires_at: When it expires because nobody resolves it. Unlike `ends_at`, this waits for an acknowledgement.
     """
 
     fingerprint: Fingerprint
@@ -60,6 +76,8 @@ class Alert(Value):
     resolves: bool | None = Field(default=None, exclude_if=lambda stated: stated is None)
     expires_after_seconds: int | None = Field(default=None, exclude_if=lambda seconds: seconds is None)
     earlier_fingerprints: tuple[Fingerprint, ...] = Field(default=(), exclude=True)
+    expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
+    recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
 
     @property
     def practice_run(self) -> RunId | None:

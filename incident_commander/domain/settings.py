@@ -118,6 +118,12 @@ class Settings(BaseSettings):
     notify_file: Path | None = Field(
         default=None, description="file with notification routes; none: notify_urls get everything"
     )
+    alert_expiry_hours: float = Field(
+        default=24,
+        ge=0,
+        le=24 * 366,
+        description="how long a generic alert fires without a repeat if its sender never resolves alerts; 0: no limit",
+    )
     close_silence_minutes: float = Field(
         default=240, gt=0, le=7 * 24 * 60, description="how long closing an incident silences alerts that still fire"
     )

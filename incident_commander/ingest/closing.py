@@ -1,5 +1,6 @@
 """Decides which alerts still count as firing when a person closes their incident."""
 
+from collections.abc import Sequence
 from datetime import datetime
 
 from ..domain.alert import Alert
@@ -8,7 +9,7 @@ from ..domain.event import NewEvent
 from ..store import StoredAlert, Unit
 from .events import alert_payload
 from .merging import deliveries
-from .senders import sender_of
+from .senders import resolving_sender_of
 
 _ENDPOINTS_THAT_RESOLVE = frozenset({"alertmanager", "prometheus", "sns", "eventbridge"})
 _TOOLS_THAT_RESOLVE = frozenset({"azure", "opsgenie", "better stack", "pingdom", "uptime-kuma"})
@@ -24,9 +25,11 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
         every: End all its alerts, because the person knows that they no longer fire.
     """
     firing = await unit.alerts.firing_of(incident_id)
-    doubtful = [stored for stored in firing if every or not _will_be_resolved(stored)]
-    resolving = set() if every else await _resolving_senders(unit, {stored.alert.source for stored in doubtful})
-    ending = [stored for stored in doubtful if _is_stated(stored.alert) or _sender(stored.alert) not in resolving]
+    doubtful = [stored for stored in firing if every or not will_be_resolved(stored)]
+    resolving = set() if every else await resolving_senders(unit, [stored.alert for stored in doubtful])
+    ending = [
+        stored for stored in doubtful if _is_stated(stored.alert) or resolving_sender_of(stored.alert) not in resolving
+    ]
     reason = (
         f"{by} closed the incident and marked its alerts as resolved."
         if every
@@ -50,7 +53,8 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
     return len(ending) < len(firing)
 
 
-def _will_be_resolved(stored: StoredAlert) -> bool:
+def will_be_resolved(stored: StoredAlert) -> bool:
+    """Whether an alert is known to end without anybody's help."""
     alert = stored.alert
     if alert.ends_at is not None or any(report.source in _ENDPOINTS_THAT_RESOLVE for report in stored.doors):
         return True
@@ -62,18 +66,16 @@ def _is_stated(alert: Alert) -> bool:
     return alert.resolves is not None or alert.expires_after_seconds is not None
 
 
-async def _resolving_senders(unit: Unit, sources: set[str]) -> set[str]:
-    """The senders at these endpoints that have resolved an alert before."""
+async def resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str]:
+    """Those senders of the alerts that have resolved an alert before, as `resolving_sender_of` names them."""
+    senders = {resolving_sender_of(alert): alert.source for alert in alerts}
+    found = {sender for sender in senders if await unit.senders.has_resolved(sender)}
+    # Resolutions that earlier versions received are only in the ledger.
     resolved = {
         Fingerprint(str(event.payload["fingerprint"]))
-        for source in sources
+        for source in {source for sender, source in senders.items() if sender not in found}
         for event in await unit.ledger.recent("alert.resolved", _RESOLUTIONS_READ, f'"source":"{source}"')
     }
     await unit.alerts.prefetch(resolved)
-    return {_sender(stored.alert) for each in resolved for stored in await unit.alerts.by_fingerprint(each)}
-
-
-def _sender(alert: Alert) -> str:
-    """The alert's sender. Scripts at the generic endpoint that give no `source` are told apart by the alert's name."""
-    sender = sender_of(alert)
-    return f"{sender}/{alert.name}" if sender == "generic" else sender
+    stored = [stored for each in resolved for stored in await unit.alerts.by_fingerprint(each)]
+    return found | {resolving_sender_of(each.alert) for each in stored}

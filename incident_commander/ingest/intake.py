@@ -7,7 +7,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import structlog
 from cachetools import TTLCache
@@ -20,6 +20,7 @@ from ..domain.ports import Environment, Environments, NotConfigured, SourceUnava
 from ..domain.telemetry import Topology
 from ..store import Database, StoredAlert, Unit
 from .events import Context
+from .expiry import with_expiry
 from .group_commit import GroupCommit
 from .grouping_upkeep import report_stopped_heartbeats, tidy_ties
 from .placement import Outcome, Placement, firing_alert
@@ -84,6 +85,7 @@ class Intake:
         opened: Called for each new incident once it is durable. If the call fails or the process dies before it, the
             incident is still open in the database, and the lifecycle handles it.
         names: Our service names by the senders' names, such as a stack's generated name.
+        expiry: How long a generic alert fires without a repeat if its sender never resolves alerts; None: no limit.
     """
 
     def __init__(
@@ -92,7 +94,9 @@ class Intake:
         environments: Environments,
         opened: Callable[[IncidentId], Awaitable[None]],
         names: Mapping[str, ServiceName] | None = None,
+        expiry: timedelta | None = None,
     ) -> None:
+        self.expiry = expiry
         self._database = database
         self._names = names or {}
         self._environments = environments
@@ -203,7 +207,7 @@ class Intake:
             self._waiting -= alerts
 
     async def _accept(self, sent: Sequence[Alert]) -> Acceptance:
-        alerts = [self._named(alert) for alert in sent]
+        alerts = [with_expiry(self._named(alert), self.expiry) for alert in sent]
         contexts = {run: await self._context(run) for run in {alert.practice_run for alert in alerts}}
         acceptance = Acceptance(outcomes=await self._commits.take(alerts, contexts))
         for incident_id in acceptance.opened:

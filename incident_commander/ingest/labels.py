@@ -8,9 +8,10 @@ from functools import lru_cache
 from ..domain.base import Fingerprint, canonical_json
 from .identity import service, usual_label
 
-__all__ = ["earlier_fingerprint", "fingerprint", "service"]
+__all__ = ["earlier_fingerprint", "family_prefixes", "fingerprint", "fingerprint_at", "service", "short_host"]
 
 _FINGERPRINT_DIGITS = 32
+_FAMILY_DIGITS, _HOST_DIGITS = 14, 5
 _REPLICA = re.compile(r"(.*_)?replica_*")
 _SENDER = re.compile(r"prom|thanos|vmalert|vmagent|ruler|mimir|cortex|alertmanager", re.IGNORECASE)
 _SENDERS_NAME = re.compile(r"(.*_)?(prometheus|monitor|vmalert|vmagent|ruler)(_server)?")
@@ -25,6 +26,32 @@ def fingerprint(labels: Mapping[str, str]) -> Fingerprint:
     rule = labels.get("alertname", "")
     own = {name: text for name, text in labels.items() if not _tells_copies_apart(name, text, rule)}
     return earlier_fingerprint(own or labels)
+
+
+def fingerprint_at(family: Fingerprint, place: Mapping[str, str]) -> Fingerprint:
+    """The fingerprint of one of several alerts that differ only in their place, such as their host.
+
+    It begins with digits of the family and then of the host, so that the others can be found by `family_prefixes`.
+    """
+    if not place:
+        return family
+    digits = _prefix(family, place.get("host", "")) + earlier_fingerprint({**place, "": family})
+    return Fingerprint(digits[:_FINGERPRINT_DIGITS])
+
+
+def family_prefixes(family: Fingerprint, place: Mapping[str, str]) -> tuple[str, ...]:
+    """How the fingerprints of a family begin that may be about the same host."""
+    return (_prefix(family, place["host"]), _prefix(family, "")) if "host" in place else (family[:_FAMILY_DIGITS],)
+
+
+def short_host(host: str) -> str:
+    """A host's name without its domain. An IP address stays whole."""
+    name = host.partition(".")[0]
+    return host if name.isdigit() else name
+
+
+def _prefix(family: Fingerprint, host: str) -> str:
+    return family[:_FAMILY_DIGITS] + earlier_fingerprint({"host": short_host(host)})[:_HOST_DIGITS]
 
 
 def earlier_fingerprint(labels: Mapping[str, str]) -> Fingerprint:

@@ -14,10 +14,11 @@ from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
 from .grouping import Grouping, RuleMatches, subject
 from .heartbeats import is_trial, meant_for_alerting, take_heartbeat
-from .labels import earlier_fingerprint, fingerprint
+from .labels import earlier_fingerprint, fingerprint, fingerprint_at
 from .merging import merge, overtaken
+from .recognition import also_resolved, stored_as
 from .relations import Subject
-from .senders import sender_of
+from .senders import resolving_sender_of, sender_of
 from .start import Onset, common_start, restarted
 from .titles import unique_title
 
@@ -64,10 +65,7 @@ class Placement:
 
     async def prefetch(self, subjects: Sequence[Subject]) -> None:
         """Read the data for processing these alerts in a few queries."""
-        fingerprints = (
-            one for new in subjects for one in (new.alert.fingerprint, earlier_fingerprint(new.alert.labels))
-        )
-        await self._unit.alerts.prefetch(fingerprints)
+        await self._unit.alerts.prefetch(one for new in subjects for one in _possible_fingerprints(new.alert))
         may_open = await self._grouping.prefetch([new for new in subjects if new.alert.status == "firing"])
         titles = [await unique_title(new.alert, new.about, _never_taken) for new in may_open]
         await self._unit.incidents.read_titles(titles)
@@ -77,9 +75,12 @@ class Placement:
         alert = new.alert
         if self._context.run is None:
             await self._unit.senders.heard(sender_of(alert), self._context.now)
+        if alert.recognition is not None:
+            alert = alert.updated({"fingerprint": await stored_as(self._unit, alert.recognition)})
         known = await self._known(alert)
-        if known and known[0].alert.fingerprint != alert.fingerprint:
-            alert = alert.model_copy(update={"fingerprint": known[0].alert.fingerprint})
+        if known:
+            alert = alert.updated({"fingerprint": known[0].alert.fingerprint})
+        if alert is not new.alert:
             new = replace(new, alert=alert)
         if late := overtaken(known, alert):
             standing = next((stored.incident_id for stored in known if stored.incident_id), None)
@@ -87,7 +88,7 @@ class Placement:
         if (kind := meant_for_alerting(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
-        return await (self._fires(new, known) if alert.status == "firing" else self._is_over(alert, known))
+        return await (self._fires(new, known) if alert.status == "firing" else self._resolves(alert, known))
 
     async def place(self, alert: Alert) -> Outcome:
         """Process an internally created alert, whose times are already on the incident's clock."""
@@ -138,9 +139,10 @@ class Placement:
         """Mark an alert as expired that is no longer sent, unless its sender is silent: then its status is unknown."""
         if self._context.run is None and not is_trial(stored.alert) and await self._is_without_news(stored):
             return
-        await self._end(stored, "The alert was not sent again before its end time.")
+        await self.end(stored, "The alert was not sent again before its end time.")
 
-    async def _end(self, stored: StoredAlert, reason: str) -> None:
+    async def end(self, stored: StoredAlert, reason: str) -> None:
+        """Mark an alert as expired, with the reason for its incident's timeline."""
         alert = stored.alert.model_copy(update={"status": "expired"})
         reports = tuple(report.model_copy(update={"status": "expired"}) for report in stored.doors)
         await self._unit.alerts.save(alert, stored.incident_id, reports)
@@ -189,7 +191,7 @@ class Placement:
             if await self._goes_on(stored, incident, alert):
                 return await self._again(alert, stored, incident)
             if stored.alert.status == "firing" and self._context.run is None:
-                await self._end(
+                await self.end(
                     stored,
                     ("The alert started again after its incident was closed, so the earlier occurrence had ended."),
                 )
@@ -236,6 +238,20 @@ class Placement:
         return (
             self._context.run is None and ended_at is not None and alert.starts_at <= ended_at + COMES_AND_GOES_WITHIN
         )
+
+    async def _resolves(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
+        """End the alerts that a resolution is about."""
+        others = await also_resolved(self._unit, alert.recognition, known) if alert.recognition else []
+        is_known = any(stored.alert.status == "firing" for stored in known)
+        outcomes = [await self._is_over(alert, known)] if is_known or not others else []
+        for stored in others:
+            # Without labels, the resolution leaves the stored details as they are.
+            bare = {"fingerprint": stored.alert.fingerprint, "severity": stored.alert.severity, "labels": {}}
+            outcomes.append(await self._is_over(alert.updated(bare), [stored]))
+        if alert.source == "generic" and self._context.run is None:
+            for each in (alert, *(stored.alert for stored in (*known[:1], *others))):
+                await self._unit.senders.note_resolution(resolving_sender_of(each))
+        return outcomes[0]
 
     async def _is_over(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
         firing = next((stored for stored in known if stored.alert.status == "firing"), None)
@@ -444,6 +460,11 @@ async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | No
     """The stored alert of a condition, in the incident in which it is firing."""
     known = await unit.alerts.by_fingerprint(fingerprint)
     return next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
+
+
+def _possible_fingerprints(alert: Alert) -> tuple[Fingerprint, ...]:
+    own = (alert.fingerprint, earlier_fingerprint(alert.labels))
+    return (*own, sent.family, fingerprint_at(sent.family, sent.place)) if (sent := alert.recognition) else own
 
 
 async def _never_taken(_title: str) -> bool:

@@ -5,6 +5,12 @@ from urllib.parse import urlsplit
 from ..domain.alert import Alert
 
 
+def resolving_sender_of(alert: Alert) -> str:
+    """Who would resolve an alert. Scripts at the generic endpoint that give no `source` are told apart by its name."""
+    sender = sender_of(alert)
+    return f"{sender}/{alert.name[:200]}" if sender == "generic" else sender[:400]
+
+
 def sender_of(alert: Alert) -> str:
     """A stable name for the sender of an alert: the endpoint with the host or account behind it.
 

@@ -113,18 +113,14 @@ class EndpointReport(Value):
 
 
 _REPORTS = TypeAdapter(tuple[EndpointReport, ...])
+_CHANGING = ("name", "service", "status", "starts_at", "ends_at", "document", "doors", "expires_at", "likeness")
 _UPDATE = (
     update(_TABLE)
     .where(
         col(AlertRow.fingerprint) == bindparam("new_fingerprint"),
         col(AlertRow.incident_id).is_not_distinct_from(bindparam("new_incident_id")),
     )
-    .values(
-        {
-            name: bindparam(f"new_{name}")
-            for name in ("name", "service", "status", "starts_at", "ends_at", "document", "doors")
-        }
-    )
+    .values({name: bindparam(f"new_{name}") for name in _CHANGING})
 )
 
 
@@ -249,6 +245,21 @@ class Alerts:
         """All firing alerts of an incident, however many it has."""
         return await self._read(_OF_INCIDENT.where(_FIRING), incident=incident_id)
 
+    async def expired_of(self, incident_id: IncidentId, now: datetime, limit: int) -> tuple[StoredAlert, ...]:
+        """At most `limit` firing alerts of an incident whose `expires_at` has passed."""
+        query = _OF_INCIDENT.where(_FIRING, _TABLE.c.expires_at <= now).limit(limit)
+        return await self._read(query, incident=incident_id)
+
+    async def firing_with(self, prefixes: Iterable[str]) -> tuple[StoredAlert, ...]:
+        """The firing alerts whose fingerprint begins with one of these hexadecimal prefixes."""
+        begins = or_(*(_TABLE.c.fingerprint.between(each, each.ljust(32, "f")) for each in prefixes))
+        # With a plain condition on the status, SQLite may read all firing alerts instead of this range.
+        return await self._read(_STORED.where(begins, _TABLE.c.status.concat("") == "firing"))
+
+    async def firing_like(self, likeness: str) -> tuple[StoredAlert, ...]:
+        """The firing alerts with this likeness."""
+        return await self._read(_STORED.where(_TABLE.c.likeness == likeness).order_by(_TABLE.c.id))
+
     async def counts(self, incidents: Collection[IncidentId]) -> dict[IncidentId, AlertCounts]:
         """How many alerts each incident has, in total and firing."""
         await self._flush_all()
@@ -312,6 +323,7 @@ def _in_incidents(alerts: Iterable[StoredAlert]) -> list[tuple[IncidentId, Alert
 
 def _row(stored: StoredAlert) -> dict[str, object]:
     alert = stored.alert
+    fires = alert.status == "firing"
     return {
         "fingerprint": alert.fingerprint,
         "name": alert.name,
@@ -322,6 +334,8 @@ def _row(stored: StoredAlert) -> dict[str, object]:
         "ends_at": alert.ends_at,
         "document": alert.model_dump_json(),
         "doors": _REPORTS.dump_json(stored.doors).decode(),
+        "expires_at": alert.expires_at if fires else None,
+        "likeness": alert.recognition.likeness or None if fires and alert.recognition else None,
     }
 
 

@@ -75,6 +75,20 @@ class PagingFacts(Repository):
         rows = await self._session.execute(union(listed.where(_INCIDENT.ended_at.is_(None)), firing, recent))
         return {row[0]: row[1] for row in rows}
 
+    async def with_expired_alerts(self, now: datetime) -> dict[IncidentId, str]:
+        """The incidents with an alert whose `expires_at` has passed, and who has each.
+
+        Open ones that people were notified of and that nobody has are left out: thousands may wait for days.
+        """
+        notified = select(_KNOWN.incident_id).where(
+            _KNOWN.incident_id == _INCIDENT.id, _KNOWN.document.contains('"channels":["', autoescape=True)
+        )
+        query = select(_INCIDENT.id, _INCIDENT.taken_by).where(
+            _INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.expires_at <= now)),
+            or_(_INCIDENT.ended_at.is_not(None), _INCIDENT.taken_by != "", ~notified.exists()),
+        )
+        return {row[0]: row[1] for row in await self._session.execute(query)}
+
     async def _facts(self, *conditions: ColumnElement[bool]) -> list[Fact]:
         facts: list[Fact] = []
         rows = await self._session.execute(_FACTS.where(*conditions).order_by(_EVENT.sequence))

@@ -16,6 +16,8 @@ _OF_SENDER = select(_VALUES.c.value, _VALUES.c.incidents).where(
     _VALUES.c.sender == bindparam("sender"), _VALUES.c.value.in_(bindparam("values", expanding=True))
 )
 _UPDATE = update(_VALUES).where(_VALUES.c.sender == bindparam("of"), _VALUES.c.value == bindparam("counted"))
+_RESOLUTION = "resolution"
+"""Stored like a label value of the senders that have resolved an alert."""
 _EXACT_WITHIN = timedelta(seconds=15)
 """How far `heard_at` may lag behind. Otherwise it would be written for every alert of an alert storm."""
 
@@ -51,6 +53,16 @@ class Senders:
         """When a sender last reported, up to 15 seconds too early; None if it never did."""
         row = await self._sender(sender)
         return None if row is None else row.heard_at
+
+    async def note_resolution(self, sender: str) -> None:
+        """Record that a sender resolves its alerts."""
+        if not await self.has_resolved(sender):
+            await self.count(sender, [_RESOLUTION], new_incident=False)
+
+    async def has_resolved(self, sender: str) -> bool:
+        """Whether a resolution of this sender was ever recorded."""
+        await self._read(sender, [_RESOLUTION])
+        return self._values[sender, _RESOLUTION] > 0
 
     async def newest(self, but: str) -> SenderRow | None:
         """The sender that reported last, apart from one; None if no other has reported."""

@@ -61,7 +61,10 @@ class IncidentRow(SQLModel, table=True):
 
 
 class AlertRow(SQLModel, table=True):
-    """An alert in an incident, or without one (`incident_id` None). `doors`: a JSON list of EndpointReport."""
+    """An alert in an incident, or without one (`incident_id` None). `doors`: a JSON list of EndpointReport.
+
+    `expires_at` and `likeness` are set only while it fires.
+    """
 
     __tablename__ = "alerts"
     __table_args__ = (
@@ -81,6 +84,8 @@ class AlertRow(SQLModel, table=True):
     ends_at: datetime | None = Field(default=None, sa_column=Column(UtcTime, nullable=True))
     document: str = Field(sa_column=Column(Text, nullable=False))
     doors: str = Field(sa_column=Column(Text, nullable=False))
+    expires_at: datetime | None = Field(default=None, sa_column=Column(UtcTime, nullable=True, index=True))
+    likeness: str | None = Field(default=None, index=True)
 
 
 class SearchTextRow(SQLModel, table=True):

@@ -6,10 +6,11 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
+from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.event import Event
 from incident_commander.domain.incident import Incident
-from incident_commander.ingest import Intake, Outcome, parse_alertmanager
+from incident_commander.ingest import Intake, Outcome, parse_alertmanager, parse_generic
 from incident_commander.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -40,6 +41,20 @@ class IntakeBench:
     async def resolve(self, *alerts: Labels, minute: float, began: float = 0) -> list[Outcome]:
         """Post that alerts are over."""
         return await self._post(alerts, began, minute, {})
+
+    async def send(self, *bodies: JsonValue) -> list[Outcome]:
+        """Post bodies to the generic endpoint, one after the other."""
+        outcomes: list[Outcome] = []
+        for body in bodies:
+            parsed = parse_generic(body, self.worlds.live.at)
+            assert not parsed.bad
+            outcomes += (await self.intake.accept(parsed.alerts)).outcomes
+        return outcomes
+
+    async def firing(self) -> list[Alert]:
+        """The alerts that fire, in the order in which they were stored."""
+        async with self.database.read() as unit:
+            return [each.alert for each in reversed(await unit.alerts.recent(1000)) if each.alert.status == "firing"]
 
     async def _post(
         self, alerts: Sequence[Labels], began: float, ended: float | None, annotations: dict[str, str]

@@ -272,7 +272,7 @@ def test_an_alert_with_an_id_needs_no_name() -> None:
     ("begins", "ends"),
     [
         ({"title": "[Triggered] Seats cannot be booked"}, {"title": "[Recovered] Seats cannot be booked"}),
-        ({"title": "[Triggered on {host:seats-1}] Seats cannot be booked"}, {"title": "[OK] Seats cannot be booked"}),
+        ({"title": "[Warn on {az:a}] Seats cannot be booked"}, {"title": "[OK on {az:a}] Seats cannot be booked"}),
         ({"message": "[FIRING:1] Seats cannot be booked"}, {"message": "Seats cannot be booked"}),
         ({"check": "Seats cannot be booked"}, {"name": "Seats cannot be booked"}),
         ({"name": "Problem: Seats cannot be booked"}, {"name": "Resolved in 8m 4s: Seats cannot be booked"}),
@@ -371,8 +371,8 @@ def test_what_is_broken_is_read_from_tags_and_details_too(told: JsonObject, labe
     assert alert.service == labels.get("service")
 
 
-def test_tags_do_not_tell_an_alert_from_its_end() -> None:
-    begins = only(parse_generic({"name": "Lift stands", "tags": ["host:hall-7"]}, NOW))
+def test_tags_that_name_no_place_do_not_tell_an_alert_from_its_end() -> None:
+    begins = only(parse_generic({"name": "Lift stands", "tags": ["floor:7"]}, NOW))
     ends = only(parse_generic({"name": "Lift stands", "status": "ok"}, NOW))
     assert ends.fingerprint == begins.fingerprint
 

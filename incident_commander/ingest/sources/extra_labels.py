@@ -1,25 +1,107 @@
 """Finds an alert's service, host and environment in its tags, details and other fields."""
 
-from collections.abc import Mapping
+import re
+from collections.abc import Iterator, Mapping
+from itertools import chain, islice
 
 from pydantic import JsonValue
 
-from ..fields import identifying
-from ..identity import says_something, says_where
+from ..fields import as_text, identifying
+from ..identity import identity_reading, says_something, says_where, usual_label
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..tags import tag_pairs
+from ..words.word_table import plain
 
-_DETAILS = ("details", "custom_details", "customdetails", "custom_properties", "result")
+_ENVELOPES = ("alert", "alarm", "check", "monitor", "rule", "trigger", "event", "incident", "payload", "data")
+"""Objects that describe the alert itself."""
+_DETAILS = (
+    "details", "customdetails", "customproperties", "result", "context", "metadata", "meta", "attributes",
+    "properties", "dimensions", "fields", "extra", "resource", "entity", "labels",
+)  # fmt: skip
+_MACHINES = ("instance", "server", "servername", "computer", "computername", "fqdn", "hostdisplayname")
+_DEVICES = ("device", "devicename", "deviceid", "resource", "resourcename", "resourceid", "entity", "sensor", "ip")
+"""These name what is broken only if no machine is named; otherwise they are a part of it."""
+_PARTS = (
+    "mount", "mountpoint", "filesystem", "volume", "partition", "interface", "queue", "topic", "database", "db", "site",
+    "target", "region", "datacenter", "job", "disk", "dedupkey", "alertkey", "checkid", "monitorid",
+)  # fmt: skip
+_MAY_BE_MEASURED = frozenset({"disk", "volume", "queue", "database", "db", "target", "job", "sensor", "filesystem"})
+_MEASUREMENT = re.compile(r"\d+(?:[.,]\d+)? ?(?:%|[a-zA-Z]{1,3})?|up|down|ok|failed", re.IGNORECASE)
+"""A value that says how a part is, as in `"disk": "97%"`, and not which one it is."""
+_TELLS_APART = frozenset((*_MACHINES, *_DEVICES, *_PARTS))
+_MOST_FOUND = 50
+_CRON_POD = re.compile(r"-\d{7,}-[a-z0-9]{5}$")
+"""What differs between the run of a Kubernetes cron job that fails and the one that succeeds again."""
 
 
-def told_besides(fields: Mapping[str, JsonValue]) -> dict[str, str]:
-    """The values that name what is broken or where. A field takes precedence over a detail, and a detail over a tag."""
-    details = [value for name in _DETAILS if isinstance(value := fields.get(name), dict)]
+def told_besides(fields: Mapping[str, JsonValue], scope: str = "") -> dict[str, str]:
+    """The values that name what is broken or where. The scope counts first, then fields, details and tags."""
     found: dict[str, str] = {}
-    for told in (fields, *details, dict(tag_pairs(fields.get("tags")))):
-        for name, value in list(told.items())[:MAX_LABELS]:
-            if isinstance(value, str) and says_where(name) and says_something(value):
-                found.setdefault(
-                    identifying(name, MAX_NAME_CHARACTERS), identifying(value.strip(), MAX_LABEL_CHARACTERS)
-                )
+    for name, value in chain(tag_pairs(scope), own_fields(fields), detail_fields(fields)):
+        if len(found) == _MOST_FOUND:
+            break
+        if type(value) not in (str, int) or not (says_where(name) or plain(name) in _TELLS_APART):
+            continue
+        if plain(name) in _MAY_BE_MEASURED and _MEASUREMENT.fullmatch(as_text(value)):
+            continue
+        is_second = _kind(name) == "environment" and "environment" in map(_kind, found)
+        if says_something(text := as_text(value).strip()) and not is_second:
+            found.setdefault(identifying(name, MAX_NAME_CHARACTERS), identifying(text, MAX_LABEL_CHARACTERS))
     return found
+
+
+def as_labels(told: Mapping[str, str]) -> dict[str, str]:
+    """Those of the values that grouping reads. A machine or device without a `host` becomes the `instance`."""
+    labels = {name: text for name, text in told.items() if says_where(name)}
+    by_kind = {_kind(name): text for name, text in told.items()}
+    machine = next((by_kind[kind] for kind in (*_MACHINES, *_DEVICES) if kind in by_kind), None)
+    return labels if machine is None or "host" in by_kind else {**labels, "instance": machine}
+
+
+def place_of(told: Mapping[str, str]) -> dict[str, str]:
+    """What tells two alerts of one check apart, whatever the sender calls it: `host`, `environment`, `device`, ..."""
+    place: dict[str, str] = {}
+    for name, text in told.items():
+        if says_something(text):
+            place.setdefault(_kind(name), _CRON_POD.sub("", text.strip().lower()))
+    machine = next((kind for kind in ("host", *_MACHINES, *_DEVICES) if kind in place), None)
+    if machine is not None:
+        place["host"] = place.pop(machine)
+    return place
+
+
+def own_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
+    """The fields of a body, then those of the objects in it that describe the alert, such as `alert` and `data`."""
+    for each in (fields, *_objects(fields, _ENVELOPES)):
+        yield from _flat(each)
+
+
+def detail_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
+    """The details of a body, then its tags. Its own `labels` are read elsewhere."""
+    holders = [{**fields, "labels": None}, *_objects(fields, _ENVELOPES)]
+    for details in (each for holder in holders for each in _objects(holder, _DETAILS)):
+        yield from _flat(details)
+    for name, tags in (each for holder in holders for each in _flat(holder)):
+        if name.lower() == "tags":
+            yield from islice(tag_pairs(tags), MAX_LABELS)
+
+
+def _objects(fields: Mapping[str, JsonValue], names: tuple[str, ...]) -> list[dict[str, JsonValue]]:
+    return [
+        each for name, each in islice(fields.items(), MAX_LABELS) if isinstance(each, dict) and plain(name) in names
+    ]
+
+
+def _flat(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
+    """The fields, with its name for an object that has one: `"host": {"name": "a"}`."""
+    for name, value in islice(fields.items(), MAX_LABELS):
+        if isinstance(value, dict) and name.lower() != "tags":
+            value = value.get("name", value.get("hostname"))
+        yield name, value
+
+
+def _kind(label: str) -> str:
+    reading, name = identity_reading(), usual_label(label)
+    if name in reading.node:
+        return "host"
+    return "environment" if name in reading.environment.labels else plain(name)

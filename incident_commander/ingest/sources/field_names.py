@@ -1,55 +1,130 @@
-"""Maps the field names of other tools to those of the `generic` format."""
+"""Maps the field names of other tools and of people's own scripts to those of the `generic` format."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 
 from pydantic import JsonValue
 
 from ..fields import as_text
-from ..words.severity import severity_of
-from ..words.status import status_of
+from ..identity import says_something
+from ..words.severity import first_severity, severity_of, severity_words
+from ..words.status import means_recovery, status_of
+from ..words.word_table import plain
+from .extra_labels import detail_fields, own_fields
+from .title_prefix import Title, read_title
 
-_OTHER_NAMES: dict[str, tuple[tuple[str, ...], Callable[[str], object]]] = {
-    "name": (
-        ("title", "alert_name", "alertname", "rule_name", "check_name", "search_name", "check", "message", "subject"),
-        str,
-    ),
-    "status": (("state", "alert_status"), status_of),
-    "severity": (("priority", "urgency", "level"), severity_of),
-}
-"""For each field: its other names, of which the first present one counts, and a check that its text must pass."""
-_PREFIX = re.compile(
-    r"(?:\[([\w -]+?)(?: on [^]]*|:\d+)?\]|(problem|resolved|recovered|recovery)(?: in [\dhms ]+)?:)\s*(?=\S)",
-    re.IGNORECASE,
-)
-"""A status in front of a title: `[Triggered on {host:a}] `, `Resolved in 8m 4s: `."""
+_NAMES = ("title", "alert_name", "alertname", "rule_name", "check_name", "search_name", "check", "message", "subject")
+_OTHER_NAMES = ("name", "alert_title", "event_title", *_NAMES, "alert", "alarm", "rule", "monitor", "trigger")
+"""Read in any spelling and in nested objects, if none of `_NAMES` is present."""
+_SENTENCES = ("title", "message", "subject", "alerttitle", "eventtitle")
+_STATUSES = (
+    "state", "alert_status", "status", "alert_transition", "transition", "alert_state", "current_state", "new_state",
+    "service_state", "host_state", "event_status", "notification_type",
+)  # fmt: skip
+_PERHAPS_STATUSES = ("severity", "level", "event_action", "action", "event_type", "event", "type")
+"""These have other uses too, so only a word such as `recovered` counts."""
+_GOOD_IF_TRUE = ("resolved", "is_resolved", "recovered", "cleared", "ok", "up", "healthy")
+_OTHER_IDS = (
+    "dedup_key", "alert_key", "alert_cycle_key", "alias", "fingerprint", "alert_id", "incident_id", "problem_id",
+    "check_id", "monitor_id", "trigger_id", "rule_id",
+)  # fmt: skip
+_UNFILLED = re.compile(r"\$[A-Z_]+\$?|\$[a-z_.]+\$|\{[A-Z]+(?:\.[A-Z]+)+\}")
+"""A macro that Datadog, Nagios, Icinga or Zabbix has not replaced."""
+_DATADOG_EVENT_ID = re.compile(r"\d{17,20}")
 
 
-def with_usual_names(
-    fields: dict[str, JsonValue], path: str, notes: list[str], *, named: bool = False
-) -> dict[str, JsonValue]:
-    """Rename the fields of other tools to the generic ones, if those are missing.
+@dataclass(frozen=True, slots=True)
+class Renamed:
+    """An alert's fields under the generic names.
+
+    Attributes:
+        scope: The tags of the group that a Datadog monitor reports on.
+        is_sentence: Whether the name is free text, which may contain the current value.
+        other_id: An ID in a field other than `id`, with that field's name.
+    """
+
+    fields: dict[str, JsonValue]
+    scope: str
+    is_sentence: bool
+    other_id: str
+
+
+def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], *, named: bool = False) -> Renamed:
+    """Fill the generic fields that are missing from the fields of other tools.
 
     Args:
         named: The alert's name is known from the event that carries it.
     """
     renamed = dict(fields)
-    if isinstance(name := fields.get("name"), str):
-        renamed["name"] = _without_status(name)
-    for ours, (others, means) in _OTHER_NAMES.items():
-        if as_text(fields.get(ours)).strip() or (named and ours == "name"):
-            continue
-        for theirs in others:
-            text = as_text(fields.get(theirs)).strip()
-            if text and means(text):
-                renamed[ours] = _without_status(text) if ours == "name" else text
-                del renamed[theirs]
-                notes.append(f"{path}{theirs} was read as {ours}")
-                break
-    return renamed
+    found = _by_plain_name(own_fields(fields))
+
+    def fill(ours: str, candidates: Iterator[tuple[str, str]]) -> str:
+        if as_text(fields.get(ours)).strip() or (chosen := next(candidates, None)) is None:
+            return ""
+        theirs, renamed[ours] = chosen
+        if theirs not in (ours, "severity", "name") and isinstance(fields.get(theirs), str | int):
+            renamed.pop(theirs, None)
+        notes.append(f"{path}{theirs} was read as {ours}")
+        return theirs
+
+    named_by = "" if named else fill("name", _names(fields, found))
+    title = read_title(written) if isinstance(written := renamed.get("name"), str) else Title("")
+    if title.status:
+        renamed["name"] = title.name
+    fill("status", _statuses(fields, found, title))
+    fill("severity", _severities(_by_plain_name(detail_fields(fields)) | found, title))
+    id = as_text(fields.get("id")).strip()
+    # In Datadog's default payload, each notification has another ID.
+    if _UNFILLED.fullmatch(id) or (title.status and "org" in fields and _DATADOG_EVENT_ID.fullmatch(id)):
+        del renamed["id"]
+        notes.append(f"{path}id does not identify the alert, so its name and host do")
+    scope = title.scope or next((text for _, text in _among(found, ("alert_scope", "scope")) if ":" in text), "")
+    other_ids = (f"{plain(name)}={text}" for name, text in _among(found, _OTHER_IDS) if says_something(text))
+    return Renamed(renamed, scope, plain(named_by) in _SENTENCES or bool(title.scope), next(other_ids, ""))
 
 
-def _without_status(title: str) -> str:
-    """A title without a status in front, such as `[Recovered] X`, so that both ends of an alert have the same name."""
-    prefix = _PREFIX.match(title)
-    return title[prefix.end() :] if prefix and status_of(prefix[1] or prefix[2]) else title
+def _by_plain_name(fields: Iterator[tuple[str, JsonValue]]) -> dict[str, tuple[str, str]]:
+    """The name and the text of each field, by its name in any spelling."""
+    found: dict[str, tuple[str, str]] = {}
+    for name, value in fields:
+        if isinstance(value, str | int) and (text := as_text(value).strip()):
+            found.setdefault(plain(name), (name, text))
+    return found
+
+
+def _among(found: Mapping[str, tuple[str, str]], names: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+    return (found[name] for name in map(plain, names) if name in found)
+
+
+def _names(fields: Mapping[str, JsonValue], found: Mapping[str, tuple[str, str]]) -> Iterator[tuple[str, str]]:
+    for name in _NAMES:
+        value = fields.get(name)
+        if text := as_text(value.get("name", value) if isinstance(value, dict) else value).strip():
+            yield name, text
+    yield from ((name, text) for name, text in _among(found, _OTHER_NAMES) if text not in ("true", "false"))
+
+
+def _statuses(
+    fields: Mapping[str, JsonValue], found: Mapping[str, tuple[str, str]], title: Title
+) -> Iterator[tuple[str, str]]:
+    """The fields that may state the status, the most reliable first.
+
+    In details and tags, a status may be that of something else, such as a unit that is `inactive`, so they never count.
+    """
+    source = as_text(fields.get("source"))
+    yield from ((name, text) for name, text in _among(found, _STATUSES) if status_of(text, source))
+    if means_recovery(title.status) or status_of(title.status) == "firing":
+        yield "name", title.status
+    yield from ((name, text) for name, text in _among(found, _PERHAPS_STATUSES) if means_recovery(text))
+    yield from ((name, "resolved") for name, text in _among(found, _GOOD_IF_TRUE) if text.lower() == "true")
+
+
+def _severities(found: Mapping[str, tuple[str, str]], title: Title) -> Iterator[tuple[str, str]]:
+    # Datadog's `priority` is that of the event, `normal` or `low`, and `alert_priority` that of the monitor.
+    yield from ((name, text) for name, text in _among(found, ("severity", "alert_priority")) if severity_of(text))
+    if title.priority:
+        yield "name", title.priority
+    stated = list(_among(found, ("priority", "urgency", "level", *severity_words().labels)))
+    yield from ((name, text) for name, text in stated if severity_of(text))
+    yield from ((name, text) for name, text in stated if first_severity([text]))

@@ -1,6 +1,6 @@
 """Reads alerts of any sender, in a small JSON format that docs/alert-sources.md describes."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 
@@ -22,7 +22,7 @@ from ..fields import (
     shorten,
     starts_or_received,
 )
-from ..labels import fingerprint, service
+from ..labels import fingerprint, fingerprint_at, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
 from ..other_formats import recognise
@@ -37,8 +37,9 @@ from ..words.severity import (
     stated_severity,
 )
 from ..words.status import read_status
-from .extra_labels import told_besides
+from .extra_labels import as_labels, told_besides
 from .field_names import with_usual_names
+from .generic_identity import recognition_of
 
 GENERIC_FIELDS = (
     "id", "source", "name", "service", "severity", "status", "labels", "annotations", "summary", "starts_at", "ends_at",
@@ -49,11 +50,16 @@ GENERIC_FIELDS = (
 
 @dataclass(frozen=True, slots=True)
 class Carrier:
-    """The data of the event that carries an alert, used for fields that the alert leaves out."""
+    """The data of the event that carries an alert, used for fields that the alert leaves out.
+
+    Attributes:
+        exact_ids: Whether the sender's IDs are known to identify its alerts, whatever their hosts.
+    """
 
     name: str = ""
     source: str = ""
     at: datetime | None = None
+    exact_ids: bool = False
 
 
 def parse_generic(body: JsonValue, received_at: datetime) -> Parsed:
@@ -96,7 +102,8 @@ def read_webhook(sender: Sender, body: JsonValue, received_at: datetime, carrier
     """
     notes: list[str] = []
     converted = convert(sender, body, notes)
-    read = (_read(fields, "", carrier or Carrier(), received_at, notes) for fields in converted)
+    carrier = replace(carrier or Carrier(), exact_ids=True)
+    read = (_read(fields, "", carrier, received_at, notes) for fields in converted)
     return Parsed(tuple(alert for alert in read if alert), notes=tuple(dict.fromkeys(notes)))
 
 
@@ -120,7 +127,8 @@ def _read_entry(
 def _read(
     fields: dict[str, JsonValue], path: str, carrier: Carrier, received_at: datetime, notes: list[str]
 ) -> Alert | None:
-    fields = with_usual_names(fields, path, notes, named=bool(carrier.name))
+    sent = with_usual_names(fields, path, notes, named=bool(carrier.name))
+    fields = sent.fields
     id, name, named_service = (as_text(fields.get(field)).strip() for field in ("id", "name", "service"))
     source = as_text(fields.get("source")).strip() or carrier.source
     stated = read_status(fields.get("status"), f"{path}status", notes, source)
@@ -136,7 +144,15 @@ def _read(
     earlier_id = as_text(fields.get("earlier_id")).strip()
     said_at = carrier.at or received_at
     identity = _identity(id, source, labels)
-    labels = told_besides(fields) | labels
+    recognition = None
+    if not (id and carrier.exact_ids):
+        recognition = recognition_of(sent, identity, source, labels, resolved=stated == "resolved")
+        identity = identity if id else fingerprint_at(identity, recognition.place)
+    told = as_labels(told_besides(fields, sent.scope))
+    if not only_over:
+        labels = told | labels
+    if isinstance(fields.get("service"), dict) and "service" in told:
+        labels["service"] = told["service"]
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
     begins = starts_or_received(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
     return Alert(
@@ -153,6 +169,7 @@ def _read(
         generator_url=read_url(fields.get("url"), f"{path}url", notes),
         received_at=received_at,
         earlier_fingerprints=(_identity(earlier_id, source, labels),) if earlier_id else (),
+        recognition=recognition,
         resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )

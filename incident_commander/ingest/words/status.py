@@ -11,12 +11,16 @@ from ...domain.alert import AlertStatus
 from ...domain.files.toml import read_toml
 from ..bad_alert import shown
 from ..fields import as_text
-from .word_table import WordTable
+from .word_table import WordTable, plain
 
 StatedStatus = Literal["firing", "resolved", "unchanged"]
 """The status that a sender states; `unchanged`: the message does not say whether the alert is firing."""
 
 _FILE = Path(__file__).with_name("status.toml")
+_RECOVERY = frozenset(
+    {"ok", "up", "clear", "cleared", "recover", "recovered", "recovery", "resolve", "resolved"}
+    | {"alertresolved", "alertrecovered", "incidentresolved"}
+)
 _COMPOUND = re.compile(
     r".+ (?:ended )?\(now: (?P<now>[^()]+)\)|.+ (?P<turned>ended|resolved|recovered|cleared)", re.IGNORECASE
 )
@@ -44,6 +48,11 @@ def read_status(value: JsonValue, field: str, notes: list[str], source: str = ""
         notes.append(f"{field} is {shown(value)}, which changes nothing")
         return None
     return stated
+
+
+def means_recovery(word: str) -> bool:
+    """Whether a word says that an alert is resolved in any field. `expired` or `normal` do so only as a status."""
+    return len(word) < 40 and plain(word) in _RECOVERY
 
 
 @lru_cache(maxsize=1024)

@@ -1,5 +1,6 @@
 """Finds the meaning of a word that a monitoring tool uses, however it is spelled."""
 
+import re
 from typing import Generic, Self, TypeVar
 
 from pydantic import PrivateAttr, model_validator
@@ -7,6 +8,7 @@ from pydantic import PrivateAttr, model_validator
 from ...domain.base import Value
 
 M = TypeVar("M", bound=str)
+_NOT_LETTERS = re.compile(r"[\W_]+")
 
 
 class WordTable(Value, Generic[M]):
@@ -47,4 +49,4 @@ def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
 
 def plain(word: str) -> str:
     """A word without spelling differences: in lower case, without spaces and punctuation."""
-    return "".join(character for character in word.casefold() if character.isalnum())
+    return _NOT_LETTERS.sub("", word.casefold())

@@ -55,6 +55,7 @@ class Paging:
         audience: The channels that get updates about the incident.
         ends_snooze: Whether an alert that the snooze does not cover is paging somebody.
         reopens: Whether the incident was closed while its alerts fired, and their silence is over.
+        is_unanswered: Whether somebody is or will be notified of an alert that no acknowledgement covers.
         look_again_at: The next deadline. Routes' hours, shifts and silences change for all incidents at once.
     """
 
@@ -66,6 +67,7 @@ class Paging:
     audience: list[str] = field(default_factory=list)
     ends_snooze: bool = False
     reopens: bool = False
+    is_unanswered: bool = False
     look_again_at: datetime | None = None
 
     def wait_until(self, deadline: datetime | None) -> None:
@@ -102,6 +104,8 @@ def page(
     }
     for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
         chain = routing.chain(routed.route, now)
+        if routed.unseen and routed.lead.condition.severity != "low":
+            found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
         running = escalations.pop(key, None)
         if known is not None and known.paged is None and known.phase not in ENDED:
             running = _inherited(known, chain, routing.always, history, now)

@@ -1,0 +1,52 @@
+"""Ends alerts whose sender never resolves them. `response/expiry.py` decides when their pages allow it."""
+
+from collections.abc import Sequence
+from datetime import timedelta
+
+from ..domain.alert import Alert
+from ..domain.texts import wording as text
+from ..store import StoredAlert, Unit
+from .closing import resolving_senders, will_be_resolved
+from .events import Context
+from .placement import Placement
+from .regrouping import split_left_over
+from .senders import resolving_sender_of
+
+
+def with_expiry(alert: Alert, default: timedelta | None) -> Alert:
+    """An alert with the time at which it expires unless it is sent again, if it has one.
+
+    Args:
+        default: How long an alert in the generic format fires that does not say how it ends; None: without end.
+    """
+    if alert.status != "firing" or alert.practice_run is not None:
+        return alert
+    if alert.expires_after_seconds is not None:
+        return alert.updated({"expires_at": alert.received_at + timedelta(seconds=alert.expires_after_seconds)})
+    if default and alert.source == "generic" and not alert.resolves and alert.ends_at is None:
+        return alert.updated({"expires_at": alert.received_at + default})
+    return alert
+
+
+async def expire_alerts(unit: Unit, live: Context, due: Sequence[StoredAlert], default: timedelta | None) -> None:
+    """End alerts whose time has passed. Those that turn out to have a sender that resolves them lose their expiry."""
+    undeclared = [each for each in due if each.alert.expires_after_seconds is None and each.alert.resolves is None]
+    resolving = await resolving_senders(unit, [each.alert for each in undeclared])
+    placement = Placement(unit, live)
+    await unit.alerts.prefetch(each.alert.fingerprint for each in due)
+    for stored in due:
+        alert = stored.alert
+        if alert.expires_after_seconds is not None:
+            stays = any(each.status == "firing" and each.source != alert.source for each in stored.doors)
+            why = "its sender set this as the time after which it expires"
+        else:
+            has_resolved = alert.resolves is None and resolving_sender_of(alert) in resolving
+            stays = not default or has_resolved or will_be_resolved(stored)
+            why = "its sender has never resolved an alert. IC_ALERT_EXPIRY_HOURS sets this time"
+        if stays or alert.expires_at is None:
+            await unit.alerts.save(alert.updated({"expires_at": None}), stored.incident_id, stored.doors)
+            continue
+        lasted = text.duration((alert.expires_at - alert.received_at).total_seconds())
+        ended = StoredAlert(alert.updated({"ends_at": live.now}), stored.incident_id, stored.doors)
+        await placement.end(ended, f"The alert was not sent again for {lasted}, and {why}.")
+    await split_left_over(unit, live, {each.incident_id for each in due if each.incident_id})

@@ -1,0 +1,67 @@
+"""Finds the stored alerts that a message in the `generic` format is about.
+
+Bodies that people write may use one ID for all hosts or another ID for each message, or leave the host out of a
+resolution. One host's resolution must not end another host's alert, and every alert must be able to end.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from ..domain.alert import Alert, Recognition
+from ..domain.base import Fingerprint
+from ..store import StoredAlert, Unit
+from .labels import family_prefixes, fingerprint_at, short_host
+from .sources.extra_labels import place_of, told_besides
+
+
+async def stored_as(unit: Unit, sent: Recognition) -> Fingerprint:
+    """The fingerprint under which an alert is stored.
+
+    The first host that uses an ID has the family's fingerprint, and so has an alert that an earlier version stored.
+    """
+    own = fingerprint_at(sent.family, sent.place)
+    if await unit.alerts.by_fingerprint(own):
+        return own
+    first = next(iter(await unit.alerts.by_fingerprint(sent.family)), None)
+    if sent.by_id:
+        return sent.family if first is None or _agree(_place(first.alert), sent.place) else own
+    is_earlier = first is not None and first.alert.status == "firing" and first.alert.recognition is None
+    return sent.family if first and is_earlier and _agree(_place(first.alert), sent.place) else own
+
+
+async def also_resolved(unit: Unit, sent: Recognition, known: Sequence[StoredAlert]) -> list[StoredAlert]:
+    """The firing alerts that a resolution ends, although they are stored under another fingerprint.
+
+    Args:
+        known: The stored alerts with its own fingerprint.
+    """
+    firing = next((each for each in known if each.alert.status == "firing"), None)
+    has_fired = any(each.incident_id for each in known)
+    if firing and (not sent.by_id or _place(firing.alert) == sent.place):
+        return []
+    if has_fired and sent.place and not sent.by_id:
+        return []
+    family = [each for each in await unit.alerts.by_fingerprint(sent.family) if each.alert.status == "firing"]
+    family += await unit.alerts.firing_with(family_prefixes(sent.family, sent.place))
+    others = {
+        each.alert.fingerprint: each
+        for each in family
+        if _agree(_place(each.alert), sent.place)
+        and not (firing and firing.alert.fingerprint == each.alert.fingerprint)
+    }
+    if others:
+        # Without an ID, a resolution that fits several hosts does not say which of them has recovered.
+        return list(others.values()) if sent.by_id or len(others) == 1 else []
+    return list(await unit.alerts.firing_like(sent.likeness)) if sent.likeness and not has_fired else []
+
+
+def _place(alert: Alert) -> Mapping[str, str]:
+    return alert.recognition.place if alert.recognition else place_of(told_besides(alert.labels))
+
+
+def _agree(one: Mapping[str, str], other: Mapping[str, str]) -> bool:
+    """Whether two places differ in nothing that both state. A host may be named with or without its domain."""
+    return all(
+        one[kind] == other[kind]
+        or (kind == "host" and (short_host(one[kind]) == other[kind] or short_host(other[kind]) == one[kind]))
+        for kind in one.keys() & other.keys()
+    )

@@ -1,0 +1,83 @@
+"""Works out what identifies an alert in the `generic` format, whose senders often write their own bodies."""
+
+import re
+from collections.abc import Mapping
+from itertools import islice
+
+from ...domain.alert import Recognition
+from ...domain.base import Fingerprint
+from ..fields import as_text, identifying
+from ..labels import earlier_fingerprint
+from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS
+from ..tags import tag_pairs
+from ..words.severity import states_severity
+from ..words.status import means_recovery
+from .extra_labels import place_of, told_besides
+from .field_names import Renamed
+
+_EVENT_ID = re.compile(r"(?:e|ev|evt|event|msg|notification)[-_]?\d[\w-]*|evt[-_]\w+|\d{9,}|[0-9a-f-]{24,}", re.I)
+"""An ID that a sender may have made for one message, instead of for the alert."""
+_MEASURED = re.compile(
+    r"(?P<threshold>(?:[<>]=?|above|below|over|under|than) ?\d+)"
+    r"|(?<![\w.-])\d{1,15}(?:[.,]\d{1,15})? ?(?:%|(?:ms|s|[kmgt]i?b)\b)|(?:(?<== )|(?<=[=(]))\d+(?:\.\d+)?(?![\w.])"
+)
+_WORD = re.compile(r"[\w./<>-]+")
+_STATE_WORDS = frozenset({"is", "down", "critical", "warning", "problem", "failed", "failing", "back", "again"})
+
+
+def recognition_of(
+    sent: Renamed, family: Fingerprint, source: str, labels: Mapping[str, str], *, resolved: bool
+) -> Recognition:
+    """How an alert's other messages are recognised.
+
+    Args:
+        family: The fingerprint of its ID, or else of its labels.
+        labels: Its name, service and labels as it states them.
+    """
+    id = as_text(sent.fields.get("id")).strip()
+    place = _place(sent, labels, by_id=bool(id))
+    name = _steady(labels.get("alertname", ""), sent.is_sentence)
+    if id:
+        may_differ = bool(_EVENT_ID.fullmatch(id) or sent.other_id or (id.isdigit() and "host" in place))
+    else:
+        may_differ = bool(sent.other_id) or _differs_from_firing(labels, sent.is_sentence)
+    alike = {"id": sent.other_id} if sent.other_id else {"alertname": name}
+    alike |= {name: text for name, text in labels.items() if name != "alertname" and not _is_state(name)}
+    alike |= {f"at {kind}": text for kind, text in place.items()} | {"from": source}
+    likeness = earlier_fingerprint({name: _short(text) for name, text in alike.items()})
+    is_needed = may_differ or not (id or resolved)
+    return Recognition(family=family, place=place, by_id=bool(id), likeness=likeness if is_needed else "")
+
+
+def _place(sent: Renamed, labels: Mapping[str, str], *, by_id: bool) -> dict[str, str]:
+    """Where an alert fires, as far as its family does not say."""
+    scope = {_short(name): _short(as_text(text)) for name, text in islice(tag_pairs(sent.scope), MAX_LABELS)}
+    if scope:
+        return place_of(scope)
+    told = told_besides(sent.fields)
+    if not by_id:
+        return place_of({name: text for name, text in told.items() if name not in labels})
+    # An ID may outlast a pod: the one that reports the resolution need not be the one that failed.
+    return {kind: text for kind, text in place_of(told | told_besides(labels)).items() if "pod" not in kind}
+
+
+def _differs_from_firing(labels: Mapping[str, str], is_sentence: bool) -> bool:
+    """Whether the name or the labels of a resolution contain the current state or value."""
+    name = labels.get("alertname", "").lower()
+    states = [text for label, text in labels.items() if _is_state(label)]
+    has_value = is_sentence and any(not each["threshold"] for each in _MEASURED.finditer(name))
+    return has_value or any(map(means_recovery, (*_WORD.findall(name), *states)))
+
+
+def _steady(name: str, is_sentence: bool) -> str:
+    """A name without the words and values that change when the alert is resolved: `web-1 is down`, `disk at 97%`."""
+    name = _MEASURED.sub(lambda each: each["threshold"] or "", name.lower()) if is_sentence else name.lower()
+    return " ".join(word for word in _WORD.findall(name) if word not in _STATE_WORDS and not means_recovery(word))
+
+
+def _is_state(label: str) -> bool:
+    return states_severity(label) or label.lower() in ("status", "state")
+
+
+def _short(text: str) -> str:
+    return identifying(text, MAX_LABEL_CHARACTERS)

@@ -1,0 +1,34 @@
+"""Reads what tools write in front of a title: `[P1] [Triggered on {host:a}] `, `Resolved in 8m 4s: `."""
+
+import re
+from typing import NamedTuple
+
+from ..words.status import status_of
+
+_PREFIX = re.compile(
+    r"(?:\[(?P<priority>P[1-5])\]\s*)?"
+    r"(?:\[(?P<bracketed>[\w -]{1,40}?)(?: on \{(?P<scope>[^}]*)\}| on [^]]*|:\d+)?\]"
+    r"|(?P<word>problem|resolved|recovered|recovery)(?: in [\dhms ]+)?:)\s*(?=\S)",
+    re.IGNORECASE,
+)
+
+
+class Title(NamedTuple):
+    """A title's parts. The name is the same when the alert fires and when it is resolved.
+
+    Attributes:
+        scope: The tags of the group that a Datadog monitor reports on.
+    """
+
+    name: str
+    status: str = ""
+    priority: str = ""
+    scope: str = ""
+
+
+def read_title(title: str) -> Title:
+    """Split a title. One that has no status in front stays whole."""
+    prefix = _PREFIX.match(title)
+    if prefix is None or not status_of(status := prefix["bracketed"] or prefix["word"]):
+        return Title(title)
+    return Title(title[prefix.end() :], status, prefix["priority"] or "", prefix["scope"] or "")
