@@ -12,7 +12,12 @@ from pathlib import Path
 
 import structlog
 
+KEEP_ALIVE_SECONDS = 620
+"""How long our servers keep an idle connection. A proxy that keeps it longer may send a request just as it closes, and
+answers 502. The longest usual time is the 600 s of Google's load balancer; that of our AWS stack is 300 s."""
 _OPEN_FILES = 10_240
+MOST_CONNECTIONS = _OPEN_FILES - 2_048
+"""How many connections a server accepts at once, idle ones included. The rest of the files are for other work."""
 
 
 class AlreadyRunning(Exception):

@@ -22,6 +22,9 @@ def deploy(
     file: Annotated[Path, typer.Option(help="The file of stages.")] = Path("stages.toml"),
     plan: Annotated[bool, typer.Option("--plan", help="Only show the changes and the cost.")] = False,
     output: Annotated[Path | None, typer.Option(file_okay=False, help="Keep the templates in this folder.")] = None,
+    remove_redis: Annotated[
+        bool, typer.Option("--remove-redis", help="Delete the stage's unused ElastiCache cluster, if it has one.")
+    ] = False,
 ) -> None:
     """Apply the AWS stacks of a stage, upload the pages and run smoke tests. Safe to repeat.
 
@@ -29,19 +32,23 @@ def deploy(
     """
     from ..aws import Aws, AwsError
     from ..deploy import steps
+    from ..deploy.availability import differences
     from .permissions import statements_for
 
     cache = cache_folder(read_settings())
     try:
         chosen = load_stage(file, stage)
-        needed = statements_for(chosen.task_settings(file.parent), Where(region=chosen.region, account=chosen.account))
+        settings = chosen.task_settings(file.parent)
+        for difference in differences(chosen, settings):
+            typer.echo(difference)
+        needed = statements_for(settings, Where(region=chosen.region, account=chosen.account))
         with tempfile.TemporaryDirectory() as temporary:
             templates = synthesise(Blueprint(stage=chosen, permissions=needed), output or Path(temporary), cache)
         with contextlib.closing(Aws(chosen.region)) as aws:
-            asyncio.run(steps.plan(aws, chosen, templates, typer.echo))
+            asyncio.run(steps.plan(aws, chosen, templates, typer.echo, remove_redis=remove_redis))
             typer.echo("\n".join(["", *estimate(chosen), ""]))
             if not plan:
-                asyncio.run(steps.apply(aws, chosen, templates, cache, typer.echo))
+                asyncio.run(steps.apply(aws, chosen, templates, cache, typer.echo, remove_redis=remove_redis))
     except (StageError, DeployFailed, AwsError) as error:
         typer.echo(str(error), err=True)
         raise typer.Exit(2 if isinstance(error, StageError) else 1) from error

@@ -114,6 +114,10 @@ class Stack:
                 raise DeployFailed("\n  ".join([f"{self._name} was not applied:", *await self._failures(token)]))
         return {each.output_key: each.output_value for each in state.outputs}
 
+    async def protect_only(self, template: Template) -> None:
+        """Set the stack policy for this template, so that an update may delete what the template lacks."""
+        await self._aws.write("cloudformation", "SetStackPolicy", self._named | {"StackPolicyBody": _policy(template)})
+
     async def _settled(self) -> _State | None:
         shown = ""
         while (state := await self._state()) and state.stack_status.endswith("_IN_PROGRESS"):

@@ -21,7 +21,7 @@ def estimate(stage: Stage) -> list[str]:
     lines = [f"{'Estimated USD a month':48}{'idle':>8}{'scaled up':>11}"]
     lines += [f"  {part:46}{least[part]:8.0f}{most[part]:11.0f}" for part in least]
     lines.append("Assumed prices of us-east-1, without AI services, reading of telemetry and tax.")
-    if least["total"] > stage.budget_usd:
+    if 0 < stage.budget_usd < least["total"]:
         lines.append(f"The budget of {stage.budget_usd} USD is below the idle cost.")
     return lines
 
@@ -32,7 +32,6 @@ def _cost(stage: Stage, tasks: int, acu: Decimal) -> dict[str, Decimal]:
     parts = {
         "Fargate": tasks * (stage.cpus * price["cpu"] + stage.memory_gb * price["memory_gb"]),
         "Aurora": stage.copies * acu * price["acu"],
-        "redis": stage.copies * price["redis_node"],
         "NAT gateways": stage.copies * (price["nat_gateway"] + price["public_address"]),
         "load balancer": price["load_balancer"] + 2 * price["public_address"],
         **prices.monthly,

@@ -14,6 +14,7 @@ from ..domain.files.toml import TomlFile, explained
 from ..domain.permission import Where
 from ..domain.settings import Settings
 from ..domain.texts.toml_text import line_of, nearest
+from .regions import GLOBAL_REGION, REGIONS
 
 COST_TAG = "incident-commander-stage"
 CONFIG_FOLDER = "/config"
@@ -44,7 +45,7 @@ class Stage(Value):
     pages_certificate: str = Field(pattern=r"^arn:aws:acm:us-east-1:\d{12}:certificate/[\w-]+$")
     image: str = Field(pattern=r"^[a-z0-9_/-]+:[\w.-]+$")
     email: str = Field(pattern=r"^[^@\s]+@[^@\s]+$")
-    budget_usd: int = Field(gt=0)
+    budget_usd: int = Field(ge=0)
     network: str = Field(default="10.42.0.0/16", pattern=r"^\d+\.\d+\.\d+\.0/(1[6-9]|2[01])$")
     standby: bool = True
     cpus: Literal[1, 2, 4] = 1
@@ -61,6 +62,8 @@ class Stage(Value):
     def _possible(self) -> Self:
         if Where(region=self.region).partition != "aws":
             raise ValueError(f"the stack supports only commercial regions, not {self.region}")
+        if self.region not in REGIONS.commercial:
+            raise ValueError(f"the region {self.region} is not known{nearest(self.region, REGIONS.commercial)}")
         if self.max_tasks < self.min_tasks or self.max_acu < self.min_acu:
             raise ValueError("max_tasks and max_acu must be at least min_tasks and min_acu")
         least, most = 2 * self.cpus, min(8 * self.cpus, 30)
@@ -74,13 +77,19 @@ class Stage(Value):
         return f"incident-commander-{self.name}"
 
     @property
+    def stacks(self) -> dict[str, str]:
+        """The region of each stack, by the end of its name, in the order of deployment. What costs nothing is first."""
+        apart = self.budget_usd and self.region not in REGIONS.with_budgets
+        return ({"budget": GLOBAL_REGION} if apart else {}) | {"data": self.region, "app": self.region}
+
+    @property
     def api_domain(self) -> str:
         """The backend's host. It is on the site of the pages, so that browsers send its cookie."""
         return f"api.{self.domain}"
 
     @property
     def copies(self) -> int:
-        """How many NAT gateways, database instances and redis nodes there are."""
+        """How many NAT gateways and database instances there are."""
         return 2 if self.standby else 1
 
     def environment(self) -> dict[str, str]:

@@ -2,43 +2,82 @@
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from ..aws import Aws, Camel, NoCredentials, NotFound
 from ..consensus.aws_keys import read_secret
 from . import DeployFailed, frontend
+from .availability import require_database_version
 from .cloudformation import Stack, body_of, changes
+from .regions import GLOBAL_REGION
 from .smoke import smoke_tests
 from .stages import COST_TAG, Stage
 from .synthesis import Template
+from .unused_redis import ADVICE, with_deployed_redis
 
 Show = Callable[[str], None]
+Templates = Mapping[str, Template]
 
 
-async def plan(aws: Aws, stage: Stage, templates: Mapping[str, Template], show: Show) -> None:
-    """Show what would change. Without credentials, all resources are listed."""
+async def plan(aws: Aws, stage: Stage, templates: Templates, show: Show, *, remove_redis: bool = False) -> None:
+    """Show what would change, and object to what the region lacks. Without credentials, all resources are listed."""
+    data, deployed = f"{stage.prefix}-data", {}
     try:
         await _require_account(aws, stage)
-        deployed = {name: await Stack(aws, name, show).deployed() for name in templates}
+        with _stacks(aws, stage, show) as stacks:
+            deployed = {name: await stacks[name].deployed() for name in templates}
+        if unchecked := await require_database_version(aws, stage, deployed[data]):
+            show(unchecked)
     except NoCredentials as error:
         show(f"Not compared with the account: {error}")
-        deployed = {}
-    for name, template in templates.items():
+    wanted = dict(templates)
+    if not remove_redis:
+        wanted[data] = with_deployed_redis(templates[data], deployed.get(data, {}))
+    for name, template in wanted.items():
         body_of(template)
         lines = changes(deployed.get(name, {}), template)
         show("\n  ".join([f"{name}: {len(lines) or 'no'} change(s)", *lines]))
+    if wanted != templates:
+        show(ADVICE)
 
 
-async def apply(aws: Aws, stage: Stage, templates: Mapping[str, Template], cache: Path, show: Show) -> None:
+async def apply(
+    aws: Aws, stage: Stage, templates: Templates, cache: Path, show: Show, *, remove_redis: bool = False
+) -> None:
     """Apply the stacks, publish the pages and test the result. Nothing changes unless the image and the pages exist."""
     await _require_account(aws, stage)
     await _require_image(aws, stage)
     files = await asyncio.to_thread(frontend.export, cache, f"https://{stage.api_domain}")
+    data, tags = f"{stage.prefix}-data", {COST_TAG: stage.name}
     outputs: dict[str, str] = {}
-    for name, template in templates.items():
-        outputs |= await Stack(aws, name, show).apply(template, {COST_TAG: stage.name})
-        show(f"{name}: up to date")
+    with _stacks(aws, stage, show) as stacks:
+        # The running tasks may still import the URL of redis, so it can be removed only after they are replaced.
+        first = {**templates, data: with_deployed_redis(templates[data], await stacks[data].deployed())}
+        for name, template in first.items():
+            outputs |= await stacks[name].apply(template, tags)
+            show(f"{name}: up to date")
+        await _publish(aws, files, outputs, show)
+        if remove_redis and first != templates:
+            await stacks[data].protect_only(templates[data])
+            await stacks[data].apply(templates[data], tags)
+            show(f"{data}: ElastiCache was removed")
+
+
+@contextlib.contextmanager
+def _stacks(aws: Aws, stage: Stage, show: Show) -> Iterator[dict[str, Stack]]:
+    """The stage's stacks by name, each with a client for its region."""
+    with contextlib.closing(Aws(GLOBAL_REGION)) as elsewhere:
+        yield {
+            f"{stage.prefix}-{part}": Stack(
+                aws if region == stage.region else elsewhere, f"{stage.prefix}-{part}", show
+            )
+            for part, region in stage.stacks.items()
+        }
+
+
+async def _publish(aws: Aws, files: Mapping[str, bytes], outputs: Mapping[str, str], show: Show) -> None:
+    """Upload the pages and run the smoke tests."""
     await frontend.upload(aws, outputs["PagesBucket"], files)
     await frontend.invalidate(aws, outputs["DistributionId"])
     show(f"Uploaded {len(files)} files and invalidated CloudFront.")

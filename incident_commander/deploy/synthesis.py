@@ -43,5 +43,5 @@ def synthesise(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Tem
     )
     if done.returncode:
         raise DeployFailed(f"{done.stdout}{done.stderr}the stacks could not be synthesised; nothing was changed")
-    names = (f"{blueprint.stage.prefix}-{part}" for part in ("data", "app"))
+    names = (f"{blueprint.stage.prefix}-{part}" for part in blueprint.stage.stacks)
     return {name: json.loads((folder / f"{name}.template.json").read_bytes()) for name in names}

@@ -35,35 +35,37 @@ def only_aws(**variables: str) -> Iterator[None]:
 
 
 @contextmanager
-def account(folder: Path) -> Iterator[Path]:
+def account(folder: Path, region: str = REGION) -> Iterator[Path]:
     """Start the account with a hosted zone and the image; yields the example's stages with that zone."""
     with (
         only_aws(MINISTACK_ACCOUNT_ID=ACCOUNT),
         ministack(folder / "ministack") as url,
-        only_aws(AWS_ENDPOINT_URL=url, AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="test", AWS_REGION=REGION),
+        only_aws(AWS_ENDPOINT_URL=url, AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="test", AWS_REGION=region),
     ):
         zone = client("route53").create_hosted_zone(Name="example.com", CallerReference="test")["HostedZone"]["Id"]
         client("ecr").create_repository(repositoryName="incident-commander")
         client("ecr").put_image(repositoryName="incident-commander", imageTag="0.1.0", imageManifest="{}")
         file = folder / "stages.toml"
-        file.write_text(EXAMPLE.read_text().replace("Z0123456789ABCDEFGHIJ", zone.rpartition("/")[2]))
+        stages = EXAMPLE.read_text().replace(REGION, region)
+        file.write_text(stages.replace("Z0123456789ABCDEFGHIJ", zone.rpartition("/")[2]))
         yield file
 
 
-def client(service: str):
-    return client_of(service, os.environ["AWS_ENDPOINT_URL"])
+def client(service: str, region: str = ""):
+    return client_of(service, os.environ["AWS_ENDPOINT_URL"], region or os.environ["AWS_REGION"])
 
 
 def supported(templates: dict[str, Template]) -> dict[str, Template]:
-    """The templates without the resources that ministack does not have."""
+    """The templates without the resources that ministack does not have. A queue fills a stack that has only those."""
 
     def kept(resource: Template) -> bool:
         return not resource["Type"].startswith(UNSUPPORTED) and "NatGatewayId" not in resource.get("Properties", {})
 
-    return {
-        stack: template | {"Resources": {name: each for name, each in template["Resources"].items() if kept(each)}}
-        for stack, template in templates.items()
-    }
+    def resources(template: Template) -> Template:
+        found = {name: each for name, each in template["Resources"].items() if kept(each)}
+        return found or {"Filler": {"Type": "AWS::SQS::Queue"}}
+
+    return {stack: template | {"Resources": resources(template)} for stack, template in templates.items()}
 
 
 def outputs() -> dict[str, str]:

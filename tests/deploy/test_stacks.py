@@ -1,25 +1,32 @@
-"""The stacks keep what docs/running/deploy.md promises. One file, so that one worker synthesises them once."""
+"""The stacks keep what docs/running/deploy.md promises. One file, so that one worker synthesises them once.
+
+That synthesis is for Zurich, which lacks the most. The long tests cover the other regions.
+"""
 
 import contextlib
 import json
+import os
 import re
 import socket
 import subprocess
 import sys
 from pathlib import Path
 
+import cfnlint.api
 import pytest
-from reflex.istate.manager.redis import NOTIFY_KEYSPACE_EVENTS
+from botocore.session import get_session
 from typer.testing import CliRunner
 
 from incident_commander.aws import Aws
 from incident_commander.cli import command_line
 from incident_commander.deploy import DeployFailed, cloudformation, frontend, steps
+from incident_commander.deploy.regions import REGIONS
 from incident_commander.deploy.smoke import Outcome, smoke_tests
 from incident_commander.deploy.stages import SET_BY_STACK, load_stage
 from incident_commander.deploy.synthesis import Blueprint, synthesise
 from incident_commander.domain.settings import Settings
 from incident_commander.ingest.sources.aws_changes import change_kinds
+from incident_commander.process import KEEP_ALIVE_SECONDS
 from incident_commander.telemetry.aws.permissions import READING
 
 from ..running import REPOSITORY
@@ -29,6 +36,14 @@ pytestmark = pytest.mark.loopback
 
 PREFIX = "incident-commander-production"
 TOOLS = Path(sys.executable).parent
+ZURICH = "eu-central-2"
+ALL_REGIONS = """
+import sys
+from incident_commander.deploy.stacks.__main__ import Blueprint, main
+for blueprint in map(Blueprint.model_validate_json, sys.stdin):
+    main(blueprint, f"{sys.argv[1]}/{blueprint.stage.region}")
+"""
+"""Synthesises many stages in one process, since starting CDK takes longer than a synthesis."""
 
 
 def deploy(file: Path, *options: str, **variables: str):
@@ -38,7 +53,7 @@ def deploy(file: Path, *options: str, **variables: str):
 
 @pytest.fixture(scope="module")
 def stages(tmp_path_factory):
-    with account(tmp_path_factory.mktemp("account")) as file, pytest.MonkeyPatch.context() as patch:
+    with account(tmp_path_factory.mktemp("account"), ZURICH) as file, pytest.MonkeyPatch.context() as patch:
         patch.setattr(cloudformation, "POLL_SECONDS", 0.1)
         yield file
 
@@ -55,8 +70,7 @@ def plan(stages) -> str:
 
 @pytest.fixture(scope="module")
 def templates(stages, plan):
-    names = (f"{PREFIX}-data", f"{PREFIX}-app")
-    return {name: json.loads((stages.parent / f"{name}.template.json").read_text()) for name in names}
+    return {f"{PREFIX}-{part}": template_in(stages.parent, part) for part in ("budget", "data", "app")}
 
 
 @pytest.fixture(scope="module")
@@ -70,10 +84,18 @@ def find(templates):
     ]
 
 
-def lint(folder: Path) -> tuple[int, str]:
-    data, app = folder.glob("*.template.json")
-    done = subprocess.run([TOOLS / "cfn-lint", "-r", "eu-west-1", "-t", data, app], capture_output=True, text=True)
-    return done.returncode, done.stdout.strip()
+def template_in(folder: Path, part: str) -> dict:
+    return json.loads((folder / f"{PREFIX}-{part}.template.json").read_text())
+
+
+def lint(folder: Path, region: str) -> list[str]:
+    """The findings of cfn-lint, for each stack in the region that a stage of `region` deploys it to."""
+    stacks = load_stage(EXAMPLE, "production").model_copy(update={"region": region}).stacks
+    return [
+        f"{where} {part}: {finding}"
+        for part, where in stacks.items()
+        for finding in cfnlint.api.lint(json.dumps(template_in(folder, part)), regions=[where])
+    ]
 
 
 def pairs(entries, key="Key"):
@@ -91,7 +113,25 @@ def test_a_plan_shows_every_resource_and_the_documented_cost(plan, templates):
 
 def test_cdk_nag_and_cfn_lint_find_nothing(stages, plan):
     assert json.loads((stages.parent / "validation-report.json").read_text())["pluginReports"] == []
-    assert lint(stages.parent) == (0, "")
+    assert lint(stages.parent, ZURICH) == []
+
+
+def test_a_region_without_budgets_or_cloudfront_logs_gets_what_it_can_have(plan, templates, find):
+    assert "own stack in us-east-1" in plan
+    assert "eu-central-2 is an opt-in region" in plan
+    assert list(templates[f"{PREFIX}-budget"]["Resources"]) == ["Budget"]
+    assert "Logging" not in find("CloudFront::Distribution")[0]["DistributionConfig"]
+
+
+def test_released_resources_and_exports_keep_their_logical_ids(templates):
+    """CloudFormation deletes a resource whose ID changes, and refuses to drop an export that is in use."""
+    released = (line.split() for line in Path(__file__).with_name("released_ids.txt").read_text().splitlines())
+    now = {name: each["Resources"] | each.get("Outputs", {}) for name, each in templates.items()}
+    assert [name for part, name in released if name not in now[f"{PREFIX}-{part}"]] == []
+
+
+def test_the_table_of_regions_has_those_of_the_aws_client():
+    assert REGIONS.commercial == sorted(get_session().get_available_regions("cloudformation"))
 
 
 def test_the_network_spans_two_zones_and_only_the_load_balancer_is_open(find):
@@ -107,7 +147,7 @@ def test_the_network_spans_two_zones_and_only_the_load_balancer_is_open(find):
         )
         for each in find("EC2::SecurityGroupIngress")
     }
-    assert inner == {("Balancer", "Task", 8000), ("Task", "Database", 5432), ("Task", "Redis", 6379)}
+    assert inner == {("Balancer", "Task", 8000), ("Task", "Database", 5432)}
 
 
 def test_two_private_tasks_run_scale_and_roll_back(find):
@@ -132,7 +172,6 @@ def test_the_container_fits_the_image_and_the_settings(find):
         "IC_ALERT_SECRETS",
         "IC_NOTIFY_URLS",
         "PGPASSWORD",
-        "REFLEX_REDIS_URL",
     }
     named = {name for name in (*plain, *secret, *SET_BY_STACK) if name.startswith("IC_")}
     assert named <= {f"IC_{name.upper()}" for name in Settings.model_fields}
@@ -149,18 +188,17 @@ def test_the_load_balancer_has_tls_sticky_sessions_and_time_for_websockets(find)
     (targets,), (balancer,) = find("ElasticLoadBalancingV2::TargetGroup"), find("ElasticLoadBalancingV2::LoadBalancer")
     assert targets["HealthCheckPath"] == "/health/ready"
     assert pairs(targets["TargetGroupAttributes"])["stickiness.enabled"] == "true"
-    assert pairs(balancer["LoadBalancerAttributes"])["idle_timeout.timeout_seconds"] == "300"
+    assert 300 == int(pairs(balancer["LoadBalancerAttributes"])["idle_timeout.timeout_seconds"]) < KEEP_ALIVE_SECONDS
 
 
-def test_aurora_and_redis_are_encrypted_and_have_a_standby(find):
-    (database,), (redis,) = find("RDS::DBCluster"), find("ElastiCache::ReplicationGroup")
+def test_aurora_is_encrypted_and_has_a_standby_and_nobody_pays_for_redis(find):
+    (database,) = find("RDS::DBCluster")
     assert (
         database.items()
         >= {"Engine": "aurora-postgresql", "StorageEncrypted": True, "DeletionProtection": True}.items()
     )
     assert [each["DBInstanceClass"] for each in find("RDS::DBInstance")] == ["db.serverless"] * 2
-    assert all(redis[key] for key in ("MultiAZEnabled", "TransitEncryptionEnabled", "AtRestEncryptionEnabled"))
-    assert find("ElastiCache::ParameterGroup")[0]["Properties"] == {"notify-keyspace-events": NOTIFY_KEYSPACE_EVENTS}
+    assert find("ElastiCache::ReplicationGroup") == []
 
 
 def test_the_mirror_refuses_updates_and_deletions_from_everybody(find):
@@ -215,7 +253,10 @@ def again(stages, templates, monkeypatch):
 def test_a_deployment_publishes_the_pages_and_the_dashboard_and_can_be_repeated(again):
     first, second = again(), again()
     assert (first.exit_code, second.exit_code) == (0, 0), first.output[-2000:] + second.output[-2000:]
-    assert second.output.count("no change") == 2
+    assert second.output.count("no change") == 3
+    assert [each["StackName"] for each in client("cloudformation", "us-east-1").describe_stacks()["Stacks"]] == [
+        f"{PREFIX}-budget"
+    ]
     page = client("s3").head_object(Bucket=outputs()["PagesBucket"], Key="index.html")
     assert page["ContentType"] == "text/html; charset=utf-8"
     done = client("cloudfront").list_invalidations(DistributionId=outputs()["DistributionId"])
@@ -267,6 +308,63 @@ def test_nothing_is_applied_to_another_account_or_without_the_image(again, stage
     assert (done.exit_code, message in done.output, "up to date" in done.output) == (1, True, False)
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        (
+            "budget_usd = 600",
+            'budget_usd = 600\npostgres_version = "17.99"',
+            "does not offer Aurora PostgreSQL 17.99; .*17.7",
+        ),
+        (
+            "IC_AWS_REGIONS",
+            'IC_AI = "aws"\nIC_AI_REGION = "ap-east-1"\nIC_AWS_REGIONS',
+            "none of the models in ap-east-1",
+        ),
+    ],
+)
+def test_a_plan_objects_to_what_the_region_lacks(again, stages, tmp_path, old, new, message):
+    (tmp_path / "other.toml").write_text(stages.read_text().replace(old, new))
+    done = deploy(tmp_path / "other.toml", "--plan")
+    assert done.exit_code == 1
+    assert re.search(message, done.output)
+
+
+async def test_a_deployed_redis_stays_until_its_removal_is_asked_for(stages, tmp_path, monkeypatch):
+    async def published(*_):
+        """The other tests cover the pages and the smoke tests."""
+
+    def secret(**properties):
+        return {"Type": "AWS::SecretsManager::Secret", "Properties": properties}
+
+    async def deployed(templates, **options):
+        shown = []
+        await steps.plan(aws, stage, templates, shown.append, **options)
+        await steps.apply(aws, stage, templates, tmp_path, shown.append, **options)
+        return "\n".join(shown), set((await cloudformation.Stack(aws, data, print).deployed())["Resources"])
+
+    monkeypatch.setattr(frontend, "export", lambda *_: {})
+    monkeypatch.setattr(steps, "_publish", published)
+    stage = load_stage(stages, "staging").model_copy(update={"budget_usd": 0})
+    data, app = (f"{stage.prefix}-{part}" for part in stage.stacks)
+    new = {
+        data: {"Resources": {"Key": secret()}, "Outputs": {}},
+        app: {"Resources": {"Task": secret(Description="new")}},
+    }
+    export = {"ExportsOutputRefRedisUrl": {"Value": {"Ref": "RedisUrl"}, "Export": {"Name": "redis"}}}
+    old = {
+        data: {"Resources": {"Key": secret(), "RedisUrl": secret()}, "Outputs": export},
+        app: {"Resources": {"Task": secret(Description={"Fn::ImportValue": "redis"})}},
+    }
+    with contextlib.closing(Aws()) as aws:
+        await deployed(old)
+        shown, kept = await deployed(new)
+        assert ("--remove-redis" in shown, kept) == (True, {"Key", "RedisUrl"})
+        await deployed(old)
+        shown, kept = await deployed(new, remove_redis=True)
+        assert ("- AWS::SecretsManager::Secret RedisUrl" in shown, kept) == (True, {"Key"})
+
+
 def test_without_credentials_a_plan_is_shown_but_not_applied(again, refusing):
     with only_aws(AWS_ENDPOINT_URL=refusing):
         shown, applied = again("--plan"), again()
@@ -303,9 +401,25 @@ def test_a_stage_with_ai_actions_and_no_standby_is_clean_too(stages, tmp_path):
     (tmp_path / "stages.toml").write_text(stages.read_text().replace("[production.settings]", more))
     done = deploy(tmp_path / "stages.toml", "--plan", "--output", str(tmp_path))
     assert done.exit_code == 0, done.output
-    assert lint(tmp_path) == (0, "")
+    assert lint(tmp_path, ZURICH) == []
     template = (tmp_path / f"{PREFIX}-app.template.json").read_text()
     assert all(each in template for each in ("bedrock:InvokeModel", "ecs:UpdateService", "/config/resources.toml"))
+
+
+@pytest.mark.full
+def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path):
+    example = load_stage(EXAMPLE, "production")
+    stages = [example.model_copy(update={"region": region}) for region in REGIONS.commercial]
+    blueprints = "\n".join(Blueprint(stage=stage, permissions=()).model_dump_json() for stage in stages)
+    variables = {"JSII_RUNTIME_PACKAGE_CACHE": "disabled", "CDK_DISABLE_STACK_TRACE": "1", "CDK_VALIDATION": "false"}
+    with only_aws(PATH=f"{TOOLS}{os.pathsep}{os.environ['PATH']}", **variables):
+        subprocess.run([sys.executable, "-c", ALL_REGIONS, tmp_path], input=blueprints, text=True, check=True)
+    assert [finding for region in REGIONS.commercial for finding in lint(tmp_path / region, region)] == []
+    for stage in stages:
+        templates = {part: template_in(tmp_path / stage.region, part) for part in stage.stacks}
+        assert sum("Budget" in each["Resources"] for each in templates.values()) == 1
+        assert ("cloudfront/" in cloudformation.body_of(templates["app"])) == (stage.region not in REGIONS.opt_in)
+    assert "Budget" in template_in(tmp_path / "eu-west-1", "app")["Resources"]  # where released stages have it
 
 
 @pytest.mark.full

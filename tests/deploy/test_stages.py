@@ -3,6 +3,7 @@
 import pytest
 
 from incident_commander.deploy import synthesis
+from incident_commander.deploy.availability import differences
 from incident_commander.deploy.cost import estimate
 from incident_commander.deploy.stages import Stage, StageError, load_stage
 
@@ -27,6 +28,7 @@ def test_a_file_from_windows_gives_the_same_stage(tmp_path, encoding):
         (BUDGET, f"{BUDGET}\nmin_tasks = 1", "min_tasks: .* 2"),
         (BUDGET, f"{BUDGET}\nmin_acu = 8", "at least min_tasks and min_acu"),
         (BUDGET, f"{BUDGET}\ncpus = 4", "memory_gb of 8 to 30"),
+        ('region = "eu-west-1"', 'region = "eu-west-9"', "the region eu-west-9 is not known; do you mean 'eu-west-"),
         ("[production", "[produktion", "do you mean 'produktion'"),
         ("acm:us-east-1", "acm:eu-west-1", "pages_certificate: .*us-east-1"),
         (SETTING, 'IC_AWS_REGION = "eu-west-1"', ":26: .*do you mean 'IC_AWS_REGIONS'"),
@@ -53,6 +55,12 @@ def test_the_settings_of_the_deploying_machine_do_not_reach_the_tasks(monkeypatc
 
 def test_a_budget_below_the_idle_cost_is_pointed_out():
     assert "below the idle cost" in estimate(load_stage(EXAMPLE, "staging").model_copy(update={"budget_usd": 9}))[-1]
+
+
+def test_models_that_the_region_lacks_are_pointed_out():
+    stage = load_stage(EXAMPLE, "staging").model_copy(update={"region": "sa-east-1", "settings": {"IC_AI": "aws"}})
+    (line,) = differences(stage, stage.task_settings(EXAMPLE.parent))
+    assert line.startswith("Bedrock does not offer nova-micro, nova-lite, nova-pro in sa-east-1; ")
 
 
 def test_the_command_names_a_missing_file_and_the_missing_extra(capsys, monkeypatch, tmp_path):

@@ -9,7 +9,7 @@ from ..synthesis import Blueprint
 from .backend import backend
 from .data import data
 from .intake import intake
-from .monitoring import monitoring
+from .monitoring import budget, monitoring
 from .network import network
 from .pages import access_logs, pages
 
@@ -22,19 +22,20 @@ _CONTEXT = {
 
 
 def main(blueprint: Blueprint, folder: str) -> None:
-    """Define both stacks and write them."""
+    """Define the stacks and write them."""
     stage = blueprint.stage
     app = cdk.App(outdir=folder, analytics_reporting=False, context=_CONTEXT)
-    lasting, replaceable = (
-        cdk.Stack(
+    stacks = {
+        part: cdk.Stack(
             app,
             f"{stage.prefix}-{part}",
             # Without an account, CloudFormation chooses the zones and CDK looks nothing up.
-            env=cdk.Environment(region=stage.region),
+            env=cdk.Environment(region=region),
             synthesizer=cdk.LegacyStackSynthesizer(),
         )
-        for part in ("data", "app")
-    )
+        for part, region in stage.stacks.items()
+    }
+    lasting, replaceable = stacks["data"], stacks["app"]
     net = network(lasting, stage)
     stored = data(lasting, stage, net)
     queues = intake(lasting, stage)
@@ -42,6 +43,8 @@ def main(blueprint: Blueprint, folder: str) -> None:
     served = backend(replaceable, blueprint, net, stored, logs)
     pages(replaceable, stage, logs)
     monitoring(replaceable, stage, {"database": stored.database_metrics, **queues, **served})
+    if stage.budget_usd:
+        budget(stacks.get("budget", replaceable), stage)
     cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
     app.synth()
 

@@ -101,7 +101,8 @@ def _balancer(stack: cdk.Stack, stage: Stage, net: Network, service: ecs.Fargate
         vpc=net.vpc,
         security_group=net.balancer,
         internet_facing=True,
-        idle_timeout=cdk.Duration.minutes(5),  # longer than the pause between a WebSocket's pings
+        # Longer than the pause between a WebSocket's pings, and shorter than the server's KEEP_ALIVE_SECONDS.
+        idle_timeout=cdk.Duration.minutes(5),
         drop_invalid_header_fields=True,
     )
     balancer.log_access_logs(logs, "balancer")

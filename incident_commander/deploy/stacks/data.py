@@ -1,4 +1,4 @@
-"""What outlives the tasks: Aurora, redis, the ledger's mirror, the secrets and the log."""
+"""What outlives the tasks: Aurora, the ledger's mirror, the secrets and the log."""
 
 from dataclasses import dataclass
 
@@ -6,7 +6,6 @@ import aws_cdk as cdk
 from aws_cdk import aws_dynamodb as dynamodb
 from aws_cdk import aws_ec2 as ec2
 from aws_cdk import aws_ecs as ecs
-from aws_cdk import aws_elasticache as elasticache
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_logs as logs
 from aws_cdk import aws_rds as rds
@@ -18,7 +17,7 @@ from .common import accept
 from .network import Network
 
 _NAME = "commander"
-_POSTGRES_PORT, _REDIS_PORT = 5432, 6379
+_POSTGRES_PORT = 5432
 _KEEP = cdk.RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE
 _NOT_ROTATED = "Tasks read secrets only when they start, and the ledger's key must never change."
 
@@ -41,7 +40,6 @@ def data(stack: cdk.Stack, stage: Stage, net: Network) -> Data:
         "IC_SECRET_KEY": _secret(stack, "SecretKey"),
         "IC_OPERATOR_TOKEN": _secret(stack, "OperatorToken"),
         "IC_ALERT_SECRETS": _secret(stack, "AlertSecrets", secret_string_template="{}", generate_string_key="default"),
-        "REFLEX_REDIS_URL": _redis(stack, stage, net),
     }
     database, mirror = _database(stack, stage, net, generated["PGPASSWORD"]), _mirror(stack)
     log = logs.LogGroup(stack, "TaskLog", retention=logs.RetentionDays.THREE_MONTHS, removal_policy=_KEEP)
@@ -56,8 +54,6 @@ def data(stack: cdk.Stack, stage: Stage, net: Network) -> Data:
             # After a failover, the name points at the old writer for some seconds.
             "PGTARGETSESSIONATTRS": "read-write",
             "IC_LEDGER_MIRROR_TABLE": mirror.table_name,
-            # ElastiCache has no CONFIG SET; the parameter group sets what Reflex would.
-            "REFLEX_IGNORE_REDIS_CONFIG_ERROR": "true",
         },
         secrets={name: ecs.Secret.from_secrets_manager(secret) for name, secret in generated.items()},
         mirror_arn=mirror.table_arn,
@@ -103,44 +99,6 @@ def _database(stack: cdk.Stack, stage: Stage, net: Network, password: secretsman
     )
     accept(cluster, "RDS6", "The workflow engine takes a fixed URL, so it cannot renew IAM tokens.")
     return cluster
-
-
-def _redis(stack: cdk.Stack, stage: Stage, net: Network) -> secretsmanager.Secret:
-    """Define redis, which holds only which worker each open tab is connected to; returns the secret with its URL."""
-    password = _secret(stack, "RedisPassword").secret_value.unsafe_unwrap()  # a reference, not the value
-    subnet_ids = [subnet.subnet_id for subnet in net.vpc.isolated_subnets]
-    subnets = elasticache.CfnSubnetGroup(stack, "RedisSubnets", description=stage.prefix, subnet_ids=subnet_ids)
-    parameters = elasticache.CfnParameterGroup(
-        stack,
-        "RedisParameters",
-        description="The notifications that Reflex waits for",
-        cache_parameter_group_family="redis7",
-        properties={"notify-keyspace-events": "K$sgxe"},
-    )
-    group = elasticache.CfnReplicationGroup(
-        stack,
-        "Redis",
-        replication_group_description=stage.prefix,
-        engine="redis",
-        engine_version="7.1",
-        cache_node_type="cache.t4g.micro",
-        num_cache_clusters=stage.copies,
-        automatic_failover_enabled=stage.standby,
-        multi_az_enabled=stage.standby,
-        cache_subnet_group_name=subnets.ref,
-        cache_parameter_group_name=parameters.ref,
-        security_group_ids=[_for_tasks(stack, "RedisGroup", net, _REDIS_PORT).security_group_id],
-        at_rest_encryption_enabled=True,
-        transit_encryption_enabled=True,
-        auth_token=password,
-    )
-    accept(group, "AEC5", "Only the tasks reach it, so another port would hide nothing.")
-    if not stage.standby:
-        accept(group, "AEC4", "The stage has standby = false.")
-    url = f"rediss://:{password}@{group.attr_primary_end_point_address}:{_REDIS_PORT}"
-    secret = secretsmanager.Secret(stack, "RedisUrl", secret_string_value=cdk.SecretValue.unsafe_plain_text(url))
-    accept(secret, "SMG4", _NOT_ROTATED)
-    return secret
 
 
 def _mirror(stack: cdk.Stack) -> dynamodb.Table:

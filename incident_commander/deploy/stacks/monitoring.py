@@ -13,7 +13,7 @@ from .common import alarm_topic
 
 
 def monitoring(stack: cdk.Stack, stage: Stage, of_stack: Mapping[str, Source]) -> None:
-    """Define them. The alarms reach people through a topic of their own, since the product may be down."""
+    """Define the dashboard and the alarms. These notify through a topic of their own, since the product may be down."""
     sources = {**own_sources(stage.name), **of_stack}
     body = stack.to_json_string(dashboard(sources, stage.region))
     cloudwatch.CfnDashboard(stack, "Dashboard", dashboard_name=stage.prefix, dashboard_body=body)
@@ -23,26 +23,26 @@ def monitoring(stack: cdk.Stack, stage: Stage, of_stack: Mapping[str, Source]) -
     for name, alarm in alarms(sources).items():
         properties = {"AlarmName": f"{stage.prefix}-{name}", **alarm, **actions}
         cdk.CfnResource(stack, f"{name}Alarm", type="AWS::CloudWatch::Alarm", properties=properties)
-    _budget(stack, stage)
 
 
-def _budget(stack: cdk.Stack, stage: Stage) -> None:
-    budget = budgets.CfnBudget
-    budget(
+def budget(stack: cdk.Stack, stage: Stage) -> None:
+    """Define the budget for everything that has the stage's tag."""
+    cfn = budgets.CfnBudget
+    cfn(
         stack,
         "Budget",
-        budget=budget.BudgetDataProperty(
+        budget=cfn.BudgetDataProperty(
             budget_type="COST",
             time_unit="MONTHLY",
-            budget_limit=budget.SpendProperty(amount=stage.budget_usd, unit="USD"),
+            budget_limit=cfn.SpendProperty(amount=stage.budget_usd, unit="USD"),
             cost_filters={"TagKeyValue": [f"user:{COST_TAG}${stage.name}"]},
         ),
         notifications_with_subscribers=[
-            budget.NotificationWithSubscribersProperty(
-                notification=budget.NotificationProperty(
+            cfn.NotificationWithSubscribersProperty(
+                notification=cfn.NotificationProperty(
                     notification_type=kind, comparison_operator="GREATER_THAN", threshold=100
                 ),
-                subscribers=[budget.SubscriberProperty(subscription_type="EMAIL", address=stage.email)],
+                subscribers=[cfn.SubscriberProperty(subscription_type="EMAIL", address=stage.email)],
             )
             for kind in ("FORECASTED", "ACTUAL")
         ],

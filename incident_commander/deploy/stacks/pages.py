@@ -9,6 +9,7 @@ from aws_cdk import aws_cloudfront_origins as origins
 from aws_cdk import aws_route53_targets as aliases
 from aws_cdk import aws_s3 as s3
 
+from ..regions import REGIONS
 from ..stages import Stage
 from .common import accept, publish
 
@@ -33,6 +34,7 @@ def pages(stack: cdk.Stack, stage: Stage, logs: s3.Bucket) -> None:
         runtime=cloudfront.FunctionRuntime.JS_2_0,
     )
     on_request = cloudfront.FunctionEventType.VIEWER_REQUEST
+    can_log = stage.region in REGIONS.default
     distribution = cloudfront.Distribution(
         stack,
         "Distribution",
@@ -49,9 +51,12 @@ def pages(stack: cdk.Stack, stage: Stage, logs: s3.Bucket) -> None:
         error_responses=[
             cloudfront.ErrorResponse(http_status=403, response_http_status=404, response_page_path="/404.html")
         ],
-        log_bucket=logs,
-        log_file_prefix="cloudfront/",
+        **({"log_bucket": logs, "log_file_prefix": "cloudfront/"} if can_log else {}),
     )
+    if not can_log:
+        accept(
+            distribution, "CFR3", "CloudFront cannot log to a bucket in an opt-in region. It serves only static files."
+        )
     accept(distribution, "CFR1", "People are on call in any country.")
     accept(distribution, "CFR2", "It serves only static files, which are the same for every installation.")
     publish(stack, "Pages", stage, stage.domain, aliases.CloudFrontTarget(distribution))

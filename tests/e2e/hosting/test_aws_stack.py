@@ -24,7 +24,7 @@ from tests.deploy.account import account, client, outputs, supported
 from tests.e2e.hosting.conftest import TOOLS, run, visit_all_pages
 from tests.e2e.operators import sign_in
 from tests.postgres import PASSWORD
-from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
+from tests.running import REPOSITORY, wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full]
 
@@ -56,16 +56,6 @@ def pages():
         threading.Thread(target=server.serve_forever).start()
         yield f"http://127.0.0.1:{server.server_port}"
         server.shutdown()
-
-
-@pytest.fixture
-def elasticache(tmp_path):
-    """The URL of a redis that refuses CONFIG, as ElastiCache does."""
-    port = free_port()
-    options = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--notify-keyspace-events", "K$sgxe"]
-    program = [require_program("redis-server"), *options, "--rename-command", "CONFIG", ""]
-    with ProcessGroup(program, log=tmp_path / "redis.log", cwd=tmp_path):
-        yield f"redis://127.0.0.1:{port}"
 
 
 @pytest.fixture
@@ -102,13 +92,13 @@ def raise_alarm(_api: str) -> str:
 
 @pytest.mark.timeout(1200)
 def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
-    browser, stages, pages, elasticache, postgres, start, tmp_path, port, monkeypatch
+    browser, stages, pages, postgres, start, tmp_path, port, monkeypatch
 ):
     api, variables = f"http://127.0.0.1:{port}", {}
     database = make_url(postgres.database("template0"))._replace(password=None)
     local = {
         "IC_PUBLIC_URL": pages, "IC_PORT": port, "IC_DATABASE_URL": database, "PGPASSWORD": PASSWORD,
-        "PGSSLMODE": "disable", "REFLEX_REDIS_URL": elasticache, "HOME": tmp_path, "TMPDIR": tmp_path,
+        "PGSSLMODE": "disable", "HOME": tmp_path, "TMPDIR": tmp_path,
         "IC_CACHE_DIR": cache_folder(Settings()), "PYTHONPATH": REPOSITORY, "IC_BACKEND_URL": api,
     }  # fmt: skip
     built_pages(local["IC_CACHE_DIR"])  # as the image has them

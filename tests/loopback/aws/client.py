@@ -17,9 +17,9 @@ class Client(Protocol):
 
 
 @cache
-def client_of(service: str, url: str) -> Client:
+def client_of(service: str, url: str, region: str = REGION) -> Client:
     """The official client of a service at an address."""
-    client: Client = boto3.client(service, endpoint_url=url, region_name=REGION)
+    client: Client = boto3.client(service, endpoint_url=url, region_name=region)
     return client
 
 

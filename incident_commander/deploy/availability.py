@@ -1,0 +1,64 @@
+"""Checks, before anything is created, that a stage's region has what the stage needs."""
+
+from collections.abc import Iterator
+
+from pydantic import Field
+
+from ..aws import Aws, Denied, Pascal
+from ..domain.settings import Settings
+from ..reasoning.models import load_models
+from . import DeployFailed
+from .regions import GLOBAL_REGION, REGIONS
+from .stages import Stage
+from .synthesis import Template
+
+
+def differences(stage: Stage, settings: Settings) -> Iterator[str]:
+    """Describe what the stage does without, or differently, in its region. This needs no credentials.
+
+    Raises:
+        DeployFailed: the stage uses AI services in a region that offers none of the models.
+    """
+    if "budget" in stage.stacks:
+        yield f"CloudFormation cannot create a budget in {stage.region}, so it has its own stack in {GLOBAL_REGION}."
+    if stage.region in REGIONS.opt_in:
+        yield f"{stage.region} is an opt-in region: the account must enable it, and CloudFront cannot log to it."
+    if settings.ai == "aws":
+        region, models = settings.ai_region or stage.region, load_models().with_ids(settings.model_ids).models
+        missing = [name for name, model in models.items() if not model.is_offered_in(region)]
+        remedy = "choose another region with IC_AI_REGION, or other models with IC_MODEL_IDS"
+        if len(missing) == len(models):
+            raise DeployFailed(f"Bedrock offers none of the models in {region}; {remedy}")
+        if missing:
+            yield f"Bedrock does not offer {', '.join(missing)} in {region}; {remedy}."
+
+
+async def require_database_version(aws: Aws, stage: Stage, deployed: Template) -> str:
+    """Raise DeployFailed if the region lacks the stage's version of Aurora; returns why that is unknown, if it is.
+
+    A version that `deployed` already has is not checked, since AWS keeps running versions that it has stopped offering.
+    """
+    clusters = (each for each in deployed.get("Resources", {}).values() if each["Type"] == "AWS::RDS::DBCluster")
+    if any(each["Properties"]["EngineVersion"] == stage.postgres_version for each in clusters):
+        return ""
+    try:
+        found = await aws.read_all(_Versions, "rds", "DescribeDBEngineVersions", {"Engine": "aurora-postgresql"})
+    except Denied as error:
+        return f"The version of Aurora was not checked: {error}"
+    offered = [each.engine_version for each in found.versions if each.engine_version.replace(".", "").isdigit()]
+    if stage.postgres_version not in offered:
+        major = stage.postgres_version.partition(".")[0]
+        similar = [each for each in offered if each.startswith(f"{major}.")] or offered
+        raise DeployFailed(
+            f"{stage.region} does not offer Aurora PostgreSQL {stage.postgres_version}; "
+            f"set postgres_version to one of {', '.join(similar)}"
+        )
+    return ""
+
+
+class _Version(Pascal):
+    engine_version: str
+
+
+class _Versions(Pascal):
+    versions: tuple[_Version, ...] = Field(default=(), alias="DBEngineVersions")
