@@ -23,6 +23,12 @@ RUN builder/bin/hatchling build --target wheel \
     && rm -r "$IC_CACHE_DIR/tools"
 
 FROM python:3.11-slim-bookworm
+# git reads the local clones of IC_REPOSITORIES. They are mounted, so they belong to another user.
+# hadolint ignore=DL3008
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends git \
+    && rm -r /var/lib/apt/lists/* \
+    && git config --system safe.directory '*'
 COPY --from=build /opt/incident-commander /opt/incident-commander
 RUN install -d -o 10001 -g 10001 -m 700 /data
 ENV PATH=/opt/incident-commander/bin:$PATH \

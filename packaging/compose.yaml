@@ -13,7 +13,6 @@ x-commander: &commander
     IC_OPERATOR_TOKEN: ${IC_OPERATOR_TOKEN:?set it in .env}
     IC_SECRET_KEY: ${IC_SECRET_KEY:?set it in .env}
     IC_LOG_FORMAT: ${IC_LOG_FORMAT:-json}
-    REFLEX_REDIS_URL: redis://redis:6379
   init: true
   read_only: true
   tmpfs:
@@ -25,8 +24,6 @@ x-commander: &commander
   stop_grace_period: 30s
   depends_on:
     postgres:
-      condition: service_healthy
-    redis:
       condition: service_healthy
 
 services:
@@ -48,16 +45,6 @@ services:
       test: [CMD, pg_isready, --host=127.0.0.1, --username=commander]
       interval: 5s
       start_period: 60s
-    restart: unless-stopped
-
-  redis:
-    image: redis:7-bookworm
-    command: [redis-server, --save, ""]
-    user: redis
-    read_only: true
-    healthcheck:
-      test: [CMD, redis-cli, ping]
-      interval: 5s
     restart: unless-stopped
 
 volumes:

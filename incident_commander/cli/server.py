@@ -7,6 +7,7 @@ import sys
 from starlette.types import ASGIApp
 
 from ..domain.settings import read_settings
+from ..process import KEEP_ALIVE_SECONDS, MOST_CONNECTIONS
 from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint
 from ..ui.hosting.cache import BuildFailed, cache_folder
 
@@ -17,6 +18,7 @@ def serve(host: str, port: int) -> None:
     """Build the pages if needed, and serve with the settings of the current folder until a signal stops it."""
     # Analysis processes import the main module again, and need neither Granian nor Reflex.
     from granian.constants import Interfaces
+    from granian.http import HTTP1Settings
     from granian.log import LogLevels
     from granian.server import Server
 
@@ -34,6 +36,9 @@ def serve(host: str, port: int) -> None:
         interface=Interfaces.ASGI,
         log_level=LogLevels(os.environ.get("GRANIAN_LOG_LEVEL", "warning")),
         workers=int(os.environ.get("GRANIAN_WORKERS", "1")),
+        # Granian has no limit for idle time of its own: it waits this long for the next request's headers.
+        http1_settings=HTTP1Settings(header_read_timeout=KEEP_ALIVE_SECONDS * 1000),
+        backpressure=MOST_CONNECTIONS,
     ).serve(target_loader=_application, wrap_loader=False)
 
 

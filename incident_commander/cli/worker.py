@@ -14,7 +14,7 @@ from ..domain.settings import read_settings
 from ..operating.jobs import in_background
 from ..operating.logs import configure_logs
 from ..operating.preflight import ignored_settings, port_problem, require_startable
-from ..process import allow_many_connections
+from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
 from ..ui.hosting.proxy import BehindProxy
 
 DRAIN_SECONDS = 10
@@ -47,6 +47,7 @@ def worker(
         access_log=False,
         proxy_headers=False,
         ws="none",
+        timeout_keep_alive=KEEP_ALIVE_SECONDS,
         timeout_graceful_shutdown=DRAIN_SECONDS,
     )
     gc.freeze()

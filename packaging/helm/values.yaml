@@ -24,6 +24,10 @@ settings:
 # Files in /etc/incident-commander by name, such as policy.toml.
 files: {}
 
+# More volumes, such as one with the local clones of IC_REPOSITORIES.
+extraVolumes: []
+extraVolumeMounts: []
+
 ingress:
   enabled: false
   className: ""

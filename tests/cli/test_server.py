@@ -1,8 +1,11 @@
-"""The pages are built again exactly when something that they depend on has changed."""
+"""The pages are built again exactly when something that they depend on has changed, and the server suits a proxy."""
+
+import os
+from unittest.mock import patch
 
 import pytest
 
-from incident_commander.cli.server import fingerprint
+from incident_commander.cli.server import fingerprint, serve
 
 
 @pytest.mark.parametrize(
@@ -37,3 +40,14 @@ def test_a_changed_file(tmp_path, file, builds):
 )
 def test_a_changed_setting(tmp_path, name, builds):
     assert (fingerprint(tmp_path, {name: "1"}) != fingerprint(tmp_path, {name: "2"})) == builds
+
+
+def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
+    """tests/e2e/hosting/test_behind_proxy.py waits on real connections."""
+    with (
+        patch.dict(os.environ),
+        patch("incident_commander.cli.server.built_pages", return_value=tmp_path),
+        patch("granian.server.Server") as server,
+    ):
+        serve("127.0.0.1", 8000)
+    assert server.call_args.kwargs["http1_settings"].header_read_timeout > 600_000

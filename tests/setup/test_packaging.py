@@ -1,17 +1,20 @@
-"""The files in packaging/ pass the linters of their formats."""
+"""The files in packaging/ fit the product, and pass the linters of their formats."""
 
 import os
+import re
 import shutil
 import subprocess
 
 import pytest
+import yaml
+
+from incident_commander.domain.settings import Settings
 
 from ..running import REPOSITORY
 
 PACKAGING = REPOSITORY / "packaging"
-INGRESS = ("--set", "ingress.enabled=true,publicUrl=https://example.test/ic,ingress.tlsSecret=tls")
-
-pytestmark = pytest.mark.full
+IMAGE = (PACKAGING / "Dockerfile").read_text().rpartition("\nFROM ")[2]
+"""The last stage of the Dockerfile."""
 
 
 def run(program, *arguments, **variables):
@@ -22,27 +25,43 @@ def run(program, *arguments, **variables):
     return done.stdout
 
 
+def test_the_image_has_git_for_mounted_clones():
+    assert re.search(r"apt-get install .* git\b", IMAGE)
+    assert "git config --system safe.directory '*'" in IMAGE
+
+
+def test_compose_runs_only_what_the_product_needs():
+    services = yaml.safe_load((PACKAGING / "compose.yaml").read_text())["services"]
+    assert set(services) == {"app", "worker", "postgres"}
+    assert set(services["app"]["environment"]) <= {f"IC_{name.upper()}" for name in Settings.model_fields}
+
+
+def test_the_chart_fits_its_values_the_settings_and_the_image():
+    """tests/loopback/kubernetes/test_helm.py installs it."""
+    templates = "".join(path.read_text() for path in (PACKAGING / "helm/templates").iterdir())
+    values = yaml.safe_load((PACKAGING / "helm/values.yaml").read_text())
+    groups = {key: values.pop(key) for key in ("image", "ingress", "serviceAccount")}
+    offered = {*values, *(f"{group}.{key}" for group, keys in groups.items() for key in keys)}
+    assert set(re.findall(r"\.Values\.([\w.]+)", templates)) == offered
+    assert set(re.findall(r"IC_[A-Z_]+", templates)) <= {f"IC_{name.upper()}" for name in Settings.model_fields}
+    port, user = (re.search(rf"{key}: (\d+)", templates)[1] for key in ("containerPort", "runAsUser"))
+    assert f"EXPOSE {port}\n" in IMAGE
+    assert f"USER {user}:" in IMAGE
+
+
+@pytest.mark.full
 def test_the_dockerfile():
     assert run("hadolint", PACKAGING / "Dockerfile") == ""
 
 
+@pytest.mark.full
 def test_the_compose_file(tmp_path):
     copy = shutil.copy(PACKAGING / "compose.yaml", tmp_path)
     (tmp_path / ".env").write_text("POSTGRES_PASSWORD=a\nIC_OPERATOR_TOKEN=b\nIC_SECRET_KEY=c\n")
-    assert set(run("docker-compose", "-f", copy, "config", "--services").split()) == {
-        "app",
-        "worker",
-        "postgres",
-        "redis",
-    }
+    assert set(run("docker-compose", "-f", copy, "config", "--services").split()) == {"app", "worker", "postgres"}
 
 
-def test_the_helm_chart(tmp_path):
-    run("helm", "lint", "--strict", PACKAGING / "helm")
-    (tmp_path / "all.yaml").write_text(run("helm", "template", "ic", PACKAGING / "helm", *INGRESS))
-    assert "ingress/ic" in run("kubernetes-validate", "--strict", tmp_path / "all.yaml")
-
-
+@pytest.mark.full
 def test_the_systemd_unit(tmp_path):
     unit = tmp_path / "incident-commander.service"
     unit.write_text((PACKAGING / unit.name).read_text().replace("/opt/incident-commander", str(REPOSITORY / ".venv")))

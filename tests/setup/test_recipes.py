@@ -51,3 +51,14 @@ async def test_with_the_settings_of_a_recipe_only_a_sender_with_the_secret_opens
 def test_pinned_requirements_are_installed_without_resolving_them():
     """Debian 12's pip 23.0 refuses a hashed requirement that another package asks for with an extra."""
     assert "--no-deps" in block_with("-r requirements.txt")
+
+
+def test_the_documented_reflex_deploy_asks_nothing_about_the_requirements(monkeypatch):
+    """Reflex compares whole lines with `pip freeze`, so it takes pins with hashes for outdated ones."""
+    from reflex_cli.v2.deploy import deploy
+
+    hosting = (REPOSITORY / "docs/running/hosting.md").read_text()
+    arguments = re.search(r"bin/reflex deploy ([^`]+)`", hosting)[1].split()
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    assert deploy.make_context("deploy", ["--hostname", "NAME"]).params["interactive"] is True
+    assert deploy.make_context("deploy", arguments).params["interactive"] is False

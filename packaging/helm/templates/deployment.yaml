@@ -78,9 +78,15 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
             - {name: files, mountPath: /etc/incident-commander, readOnly: true}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: data, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
         - name: files
           configMap:
             name: {{ .Release.Name }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}

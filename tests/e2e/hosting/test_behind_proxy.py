@@ -1,11 +1,15 @@
 """The pages under a sub-path, and behind haproxy with TLS."""
 
 import contextlib
+import socket
+import time
+from http.client import HTTPConnection
 
 import httpx
 import pytest
 from playwright.sync_api import expect
 
+from incident_commander.process import allow_many_connections
 from tests.e2e.conftest import Viewer
 from tests.e2e.operators import sign_in
 from tests.loopback.secure_doors import write_certificate
@@ -32,6 +36,28 @@ def test_a_second_server_serves_the_same_build_under_a_sub_path(viewer, browser,
     expect(page.locator("#installation")).to_contain_text("database")
     page.goto(f"http://127.0.0.1:{port}/ops?status=closed")
     expect(page).to_have_url(f"{url}/ops?status=closed")
+
+
+@pytest.mark.full
+def test_both_servers_keep_the_idle_connections_of_a_proxy_and_still_accept_new_ones(start, tmp_path):
+    def status(connection: HTTPConnection) -> int:
+        connection.request("GET", "/health/live")
+        with connection.getresponse() as answer:
+            answer.read()
+            return answer.status
+
+    allow_many_connections()
+    with contextlib.ExitStack() as stack:
+        kept = []
+        for command in ("up", "worker"):
+            port = free_port()
+            start(tmp_path / command, UP[0], command, "--port", port, ready=f"http://127.0.0.1:{port}/health/live")
+            for _ in range(1100):  # Granian accepts 1,024 by default
+                stack.enter_context(socket.create_connection(("127.0.0.1", port)))
+            kept.append(stack.enter_context(contextlib.closing(HTTPConnection("127.0.0.1", port, timeout=25))))
+            assert status(kept[-1]) == 200
+        time.sleep(32)  # by default, Uvicorn closes an idle connection after 5 s, and Granian after 30 s
+        assert [status(each) for each in kept] == [200, 200]
 
 
 @pytest.mark.full
