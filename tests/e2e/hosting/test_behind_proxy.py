@@ -51,7 +51,8 @@ def test_both_servers_keep_the_idle_connections_of_a_proxy_and_still_accept_new_
         kept = []
         for command in ("up", "worker"):
             port = free_port()
-            start(tmp_path / command, UP[0], command, "--port", port, ready=f"http://127.0.0.1:{port}/health/live")
+            ready = f"http://127.0.0.1:{port}/health/live"
+            start(tmp_path / command, UP[0], command, "--port", port, ready=ready, PYTHONPATH=REPOSITORY)
             for _ in range(1100):  # Granian accepts 1,024 by default
                 stack.enter_context(socket.create_connection(("127.0.0.1", port)))
             kept.append(stack.enter_context(contextlib.closing(HTTPConnection("127.0.0.1", port, timeout=25))))
