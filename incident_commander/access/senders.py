@@ -43,10 +43,20 @@ class Senders:
         return _any_equal([hmac.digest(secret, raw, "sha256").hex().encode() for secret in self._secrets], signatures)
 
 
+def api_key(request: HTTPConnection) -> str:
+    """The key of a sender of Opsgenie's API, in any of the ways that Opsgenie takes it; empty if there is none."""
+    scheme, _, key = request.headers.get("authorization", "").strip().partition(" ")
+    if scheme.lower() == "basic":
+        # Opsgenie ignores colons, so the key may be the user, the password, or all of it.
+        with contextlib.suppress(ValueError):  # not base64, so it is taken as it is
+            key = base64.b64decode(key).decode().strip().strip(":").rpartition(":")[2]
+    return key.strip() or request.query_params.get("apiKey", "") or request.query_params.get("token", "")
+
+
 def _tokens(request: HTTPConnection) -> list[bytes]:
     scheme, _, value = request.headers.get("authorization", "").partition(" ")
     found = [value.strip().encode("latin-1"), request.query_params.get("token", "").encode()]
-    found.append(request.headers.get("x-gitlab-token", "").encode("latin-1"))
+    found += [request.headers.get("x-gitlab-token", "").encode("latin-1"), api_key(request).encode()]
     if scheme.lower() == "basic":
         with contextlib.suppress(ValueError):  # not base64, so it proves nothing
             found.append(base64.b64decode(value).partition(b":")[2])

@@ -27,6 +27,7 @@ from .memory import memory_router
 from .notify import notify_router
 from .on_call.overrides import overrides_router
 from .on_call.schedules import schedules_router
+from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats_router
 from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
 from .people import people_router
@@ -67,13 +68,16 @@ def build_api(services: ApiServices) -> FastAPI:
         dependencies=[Depends(gate)],
     )
     map_errors(app)
+    opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
     app.add_middleware(NearMisses)
+    app.add_middleware(OpsgeniePaths, routers=opsgenie)
     app.add_middleware(SecurityHeaders)
     shortcut = app.state.alert_shortcut = AlertShortcut(app, services, gate)
     app.add_middleware(shortcut.before)
     for router in (
         alerts_router(services),
         pagerduty_router(services),
+        *opsgenie,
         pagerduty_webhook_router(services),
         sns_router(services),
         practice_router(services, permission),

@@ -6,6 +6,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from ..ingest import Overloaded, shown, sources
 from ..ingest.other_formats import recognise
 from .body import read_parsed
+from .opsgenie.protocol import BEGAN
 from .problems import Fault, Refused, answer
 
 ENDPOINTS = {endpoint.path: endpoint.takes for endpoint in sources.ENDPOINTS} | {
@@ -28,7 +29,8 @@ class NearMisses:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or refuse it and name the right endpoint."""
-        if scope["type"] == "http" and not (scope["path"] in ENDPOINTS and scope["method"] == "POST"):
+        unchecked = scope["type"] == "http" and BEGAN not in scope  # `OpsgeniePaths` has checked the others
+        if unchecked and not (scope["path"] in ENDPOINTS and scope["method"] == "POST"):
             path = "/" + "/".join(part for part in scope["path"].split("/") if part)
             # Prometheus puts the `path_prefix` of its Alertmanager before the path.
             path = next((endpoint for endpoint in ENDPOINTS if path.endswith(endpoint)), path)
@@ -53,5 +55,6 @@ async def _refuse(path: str, request: Request, scope: Scope, receive: Receive, s
         what, remedy = "", ""
     problem = f"there is no such endpoint{f', and the body is {what}' if remedy else ''}"
     every = "; ".join(f"{takes} to {endpoint}" for endpoint, takes in ENDPOINTS.items())
+    every += "; Opsgenie alerts to /v2/alerts"
     fault = Fault(field="request", value=asked, problem=problem, remedy=remedy or f"send {every}")
     await answer(404, fault)(scope, receive, send)

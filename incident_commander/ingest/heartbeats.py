@@ -16,6 +16,8 @@ from ..domain.base import Value
 from ..domain.files.toml import load_toml
 from ..store import Heartbeat, Unit
 from .labels import fingerprint
+from .opsgenie.alerts import SOURCE as OPSGENIE
+from .opsgenie.definitions import definition_of, missed_alert
 from .words.severity import severity_words
 
 REGULAR_AFTER = 3
@@ -23,6 +25,12 @@ REGULAR_AFTER = 3
 
 SURE_AFTER = timedelta(minutes=10)
 """For how long a heartbeat must have been received, and how much longer than usual it must be missing."""
+
+GRACE = timedelta(minutes=1)
+"""How late a ping may be after a stated interval. Jobs never run at exactly the same second."""
+
+FIRST_WAIT = timedelta(hours=25)
+"""How long a pinged heartbeat may be silent while its interval is unknown: enough for a daily job."""
 
 _FILE = Path(__file__).with_name("heartbeats.toml")
 
@@ -46,6 +54,8 @@ def heartbeat_reading() -> HeartbeatReading:
 
 def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
     """Whether an alert is a heartbeat, or another one that opens no incident; None for an ordinary alert."""
+    if alert.source == OPSGENIE and "alertname" not in alert.labels:
+        return None  # its name is a free text, such as "Dead man's switch has expired"
     reading = heartbeat_reading()
     said = " ".join(alert.annotations.values()) if len(alert.annotations) < 10 else ""
     expression = unquote_plus(alert.generator_url)
@@ -76,7 +86,7 @@ async def take_heartbeat(unit: Unit, alert: Alert, now: datetime) -> Alert | Non
     """
     known = await unit.heartbeats.find(alert.fingerprint)
     if alert.status != "firing":
-        regular = known is not None and not known.missing and _is_regular(known)
+        regular = known is not None and not known.missing and is_regular(known)
         return await report_stopped(unit, known, now) if known and regular else None
     if known is None or known.missing:
         await unit.heartbeats.save(Heartbeat(alert, 1, now, now, timedelta(), missing=False))
@@ -90,22 +100,28 @@ async def take_heartbeat(unit: Unit, alert: Alert, now: datetime) -> Alert | Non
 
 
 async def stopped_heartbeats(unit: Unit, now: datetime) -> list[Heartbeat]:
-    """The heartbeats that were regular and have stopped."""
-    return [
-        heartbeat
-        for heartbeat in await unit.heartbeats.expected()
-        if _is_regular(heartbeat) and now - heartbeat.last_at > 1.5 * heartbeat.longest_pause + SURE_AFTER
-    ]
+    """The heartbeats that are overdue and have not been reported yet."""
+    return [heartbeat for heartbeat in await unit.heartbeats.expected() if _is_overdue(heartbeat, now)]
 
 
 async def report_stopped(unit: Unit, heartbeat: Heartbeat, now: datetime) -> Alert:
     """Record that a heartbeat has stopped, and return the alert about it."""
     await unit.heartbeats.save(replace(heartbeat, missing=True))
-    return _stopped(heartbeat, now)
+    return missed_alert(heartbeat, now) if definition_of(heartbeat) else _stopped(heartbeat, now)
 
 
-def _is_regular(heartbeat: Heartbeat) -> bool:
+def is_regular(heartbeat: Heartbeat) -> bool:
+    """Whether a heartbeat was received often enough to know its usual pause."""
     return heartbeat.received >= REGULAR_AFTER and heartbeat.last_at - heartbeat.since >= SURE_AFTER
+
+
+def _is_overdue(heartbeat: Heartbeat, now: datetime) -> bool:
+    silence, usual = now - heartbeat.last_at, 1.5 * heartbeat.longest_pause + SURE_AFTER
+    definition = definition_of(heartbeat)
+    if definition is None:
+        return is_regular(heartbeat) and silence > usual
+    learned = usual if is_regular(heartbeat) else max(usual, FIRST_WAIT)
+    return definition.enabled and silence > (definition.period + GRACE if definition.period else learned)
 
 
 def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:

@@ -5,8 +5,8 @@ Alerts are durable before their request is answered.
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from datetime import datetime, timedelta
 
 import structlog
@@ -140,6 +140,18 @@ class Intake:
             async with self._database.write() as unit:
                 new = [await unit.changes.add(change) for change in changes]
         return tuple(new)
+
+    @asynccontextmanager
+    async def transaction(self, run: RunId | None = None) -> AsyncIterator[tuple[Unit, Context]]:
+        """A transaction in which a sender's request reads and changes what is stored, and its context.
+
+        Raises:
+            Overloaded: too many requests are in progress; nothing of this one was stored.
+        """
+        with self._in_work():
+            context = await self._context(run, with_topology=False)
+            async with self._database.write() as unit:
+                yield unit, context
 
     async def live_context(self) -> Context:
         """The current context of live alerts, for changes to their grouping by hand."""

@@ -113,8 +113,8 @@ class Placement:
         reason = "This alert only monitors or controls alerting, so it needs no response."
         return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
 
-    async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource) -> IncidentId | None:
-        """Record on the incident's timeline that somebody acknowledged a firing alert."""
+    async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource, by: str = "") -> IncidentId | None:
+        """Record on the incident's timeline that somebody, or the person `by`, acknowledged a firing alert."""
         stored = await firing_alert(self._unit, fingerprint)
         if stored is None or stored.incident_id is None:
             return None
@@ -125,14 +125,15 @@ class Placement:
             "severity": alert.severity,
             "source": source,
             "fingerprint": fingerprint,
-            "reason": f"The alert was acknowledged in {source}.",
+            "reason": f"The alert was acknowledged by {by}." if by else f"The alert was acknowledged in {source}.",
+            **({"by": by} if by else {}),
         }
         # Once each time it fires, because senders may deliver more than once.
         key = f"{stored.incident_id}/alert.acknowledged/{fingerprint}/{alert.starts_at.isoformat()}"
         if await self._unit.ledger.get(key) is None:
             incident = await self._unit.incidents.get(stored.incident_id)
-            await self._unit.incidents.update(incident.updated({"taken_by": ACKNOWLEDGER}))
-        self._events.append(key, "alert.acknowledged", stored.incident_id, payload)
+            await self._unit.incidents.update(incident.updated({"taken_by": by or ACKNOWLEDGER}))
+            self._events.append(key, "alert.acknowledged", stored.incident_id, payload)
         return stored.incident_id
 
     async def expire(self, stored: StoredAlert) -> None:

@@ -137,7 +137,7 @@ def keys_of(alert: Alert, about: Identity, neighbours: Iterable[str] = ()) -> Ke
     for alarms in _alarms(alert):
         own += alarms.own
         asked += alarms.asked
-    if alert.source == "pagerduty" and "alertname" in alert.labels:
+    if alert.source in ("pagerduty", "opsgenie") and "alertname" in alert.labels:
         # One event for a whole Alertmanager group, whose alerts may also arrive separately.
         own.append(key("group", alert.name))
         asked.append(key("member", alert.name))

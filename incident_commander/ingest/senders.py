@@ -20,6 +20,8 @@ def sender_of(alert: Alert) -> str:
         return f"{alert.source} {account}"
     if alert.source == "generic":
         return f"{alert.source} {alert.annotations.get('source', '')}".strip()
+    if alert.source == "opsgenie":
+        return f"{alert.source} {alert.annotations.get('opsgenie_integration', '')}".strip()
     try:
         host = urlsplit(alert.generator_url).netloc
     except ValueError:

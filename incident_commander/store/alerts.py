@@ -224,6 +224,12 @@ class Alerts:
             await self.prefetch([fingerprint])
         return tuple(reversed(self._known[fingerprint].values()))
 
+    async def fingerprints_from(self, start: str) -> tuple[Fingerprint, ...]:
+        """The stored fingerprints that begin with these hex digits."""
+        await self._flush_all()
+        query = select(_TABLE.c.fingerprint).where(_TABLE.c.fingerprint.between(start, start.ljust(64, "f")))
+        return tuple(await self._session.scalars(query.distinct()))
+
     async def of_incident(self, incident_id: IncidentId) -> tuple[Alert, ...]:
         """The alerts of `stored_of_incident`, with one entry for each endpoint that received the alert."""
         return tuple(

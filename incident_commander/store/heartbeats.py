@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import select
+from sqlalchemy import delete, func, select
 from sqlmodel import col
 
 from ..domain.alert import Alert
@@ -53,6 +53,20 @@ class Heartbeats(Repository):
         )
         await self._session.merge(row)
         await self._session.flush()
+
+    async def delete(self, fingerprint: Fingerprint) -> None:
+        """Forget a heartbeat."""
+        await self._session.execute(delete(HeartbeatRow).where(col(HeartbeatRow.fingerprint) == fingerprint))
+
+    async def containing(self, text: str) -> Sequence[Heartbeat]:
+        """The heartbeats whose alert contains a text, such as the name of their sender."""
+        query = select(HeartbeatRow).where(col(HeartbeatRow.document).contains(text, autoescape=True))
+        return tuple(_heartbeat(row) for row in await self._session.scalars(query))
+
+    async def count_containing(self, text: str) -> int:
+        """How many heartbeats `containing` returns."""
+        query = select(func.count()).where(col(HeartbeatRow.document).contains(text, autoescape=True))
+        return await self._session.scalar(query) or 0
 
     async def expected(self) -> Sequence[Heartbeat]:
         """The heartbeats that are not marked as missing."""

@@ -21,7 +21,7 @@ REQUIRED = ("alerts", "metrics", "notifications", "infrastructure", "actions")
 
 _SENDERS = {
     "alertmanager": "Alertmanager", "prometheus": "Prometheus", "sns": "Amazon SNS", "pagerduty": "a PagerDuty sender",
-    "eventbridge": "Amazon EventBridge", "generic": "a webhook",
+    "eventbridge": "Amazon EventBridge", "generic": "a webhook", "opsgenie": "an Opsgenie sender",
 }  # fmt: skip
 _READ_ONLY = {
     "metrics": ("prometheus_url", "topology_file"),

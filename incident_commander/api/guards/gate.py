@@ -11,7 +11,7 @@ from ...access.identity import client_of, cookie_name
 from ...access.origins import Origins, how_to_admit
 from ...access.rights import Forbidden
 from ...access.rules import Rule, rules
-from ...access.senders import Senders, UnknownSender
+from ...access.senders import Senders, UnknownSender, api_key
 from ...domain.base import Digest
 from ...ingest.sources import ENDPOINTS
 from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
@@ -65,6 +65,8 @@ class RequestGate:
             return  # the link is the proof, so no other site or name can misuse the request
         if request.method not in ("GET", "HEAD"):
             self._check_site(request, rule)
+        elif rule.needs == "sender":
+            self._check_read_by_sender(request)
         elif not self._origins.admits_read(request):
             await self._check_read_by_other_name(request, route)
         if rule.needs == "sender":
@@ -88,6 +90,13 @@ class RequestGate:
             problem = "a request with an Origin or a session must be JSON"
             raise Refused(415, "Content-Type", kind, problem, "send Content-Type: application/json")
 
+    def _check_read_by_sender(self, request: Request) -> None:
+        # A ping changes something although it is a GET, which any page can cause with an image.
+        if (site := request.headers.get("sec-fetch-site", "none")) not in ("none", "same-origin"):
+            raise Refused(403, "Sec-Fetch-Site", site, "other pages may not use this route", "call it from a program")
+        if not api_key(request) and not self._origins.admits_read(request):
+            raise _unknown_host(request.headers["host"])
+
     async def _check_read_by_other_name(self, request: Request, route: str) -> None:
         if route in _BY_ANY_NAME or (self._origins.on_network and route in _BY_ANY_NAME_ON_NETWORK):
             return
@@ -105,7 +114,7 @@ class RequestGate:
             return
         if await self._senders.admit(request, body):
             return
-        remedy = "send one of IC_ALERT_SECRETS as a bearer token or a password, or sign the body with it"
+        remedy = "send one of IC_ALERT_SECRETS as a bearer token, an API key or a password, or sign the body with it"
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
 
     async def _caller(self, request: Request, rule: Rule) -> Operator:

@@ -130,7 +130,7 @@ class History:
             case "incident.taken" if fact.actor != PAGER:
                 self._acknowledge(str(payload["by"]), fact)
             case "alert.acknowledged":
-                self._acknowledge(ACKNOWLEDGER, fact)
+                self._acknowledge(str(payload.get("by", ACKNOWLEDGER)), fact)
             case "incident.released" if fact.actor != PAGER:
                 self.acknowledgement, self.attended = None, 0
             case "incident.edited" if payload["field"] == "severity":

@@ -1,0 +1,7 @@
+"""Endpoints compatible with Opsgenie's alert and heartbeat API. Its senders only need another URL."""
+
+from .alerts import alerts_router as opsgenie_alerts_router
+from .heartbeats import heartbeats_router as opsgenie_heartbeats_router
+from .paths import OpsgeniePaths
+
+__all__ = ["OpsgeniePaths", "opsgenie_alerts_router", "opsgenie_heartbeats_router"]

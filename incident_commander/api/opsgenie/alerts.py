@@ -1,0 +1,202 @@
+"""The routes under `/v2/alerts`."""
+
+import uuid
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import Annotated
+
+from fastapi import APIRouter, Path, Query, Request
+from fastapi.responses import JSONResponse
+from pydantic import JsonValue
+
+from ...domain.alert import Alert, Severity
+from ...domain.base import Fingerprint, JsonObject
+from ...ingest import BadAlert
+from ...ingest.fields import as_text, read_object
+from ...ingest.opsgenie.actions import IdentifierType, OwnAlerts, id_of
+from ...ingest.opsgenie.alerts import ALIAS, fields_of, read_alert, tiny_id
+from ...store import StoredAlert
+from ..alert_requests import any_body, read_alerts
+from ..body import read_json
+from ..problems import Refused
+from ..services import ApiServices
+from .protocol import RESPONSES, Answer, answered, key_of, not_served, unescaped
+from .request_ids import ACTIONS, NO_ALERT, RESULTS, RequestId
+
+_POSTED = ("close", "acknowledge", "notes", "tags", "details")
+_PUT = ("message", "description", "priority")
+_PRIORITIES: dict[Severity, str] = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4"}
+_IDENTIFIER_TYPES: dict[str, IdentifierType] = {"": "id", "id": "id", "alias": "alias", "tiny": "tiny"}
+
+_Type = Annotated[str, Query(alias="identifierType", json_schema_extra={"enum": ["id", "alias", "tiny"]})]
+_Posted = Annotated[str, Path(json_schema_extra={"enum": list(_POSTED)})]
+_Put = Annotated[str, Path(json_schema_extra={"enum": list(_PUT)})]
+
+_TEXT: JsonValue = {"type": "string"}
+_FIELDS: JsonObject = {
+    **dict.fromkeys(("message", "description", "priority", "note", "user"), _TEXT),
+    "tags": {"type": "array", "items": _TEXT},
+    "details": {"type": "object"},
+}
+_ALERT: JsonValue = {
+    "type": "object",
+    "required": ["message"],
+    "properties": {
+        **_FIELDS,
+        **dict.fromkeys(("alias", "entity", "source"), _TEXT),
+        "responders": {"type": "array", "items": {"type": "object"}},
+    },
+    "example": {"message": "One checkout in ten fails", "alias": "checkout/errors", "entity": "checkout"},
+}
+_ACTION = any_body("The field that the action needs, and a `note`.", {"type": "object", "properties": _FIELDS})
+
+
+def alerts_router(services: ApiServices) -> APIRouter:
+    """The routes that create, read and change the alerts of the caller's API key."""
+    router = APIRouter(prefix="/v2/alerts", tags=["Opsgenie"], responses=RESPONSES)
+
+    def own(request: Request) -> OwnAlerts:
+        return OwnAlerts(services.intake, services.database, key_of(request))
+
+    @router.post("", status_code=202, response_model=Answer, openapi_extra=any_body("An alert.", _ALERT))
+    async def create_alert(request: Request) -> JSONResponse:
+        """Create an alert, or update the open one with the same alias."""
+        notes: list[str] = []
+
+        def parse(body: JsonValue) -> Alert:
+            fields = read_object(body, "body")
+            alias = as_text(fields.get("alias")).strip() or str(uuid.uuid4())
+            return read_alert(fields | {"alias": alias}, key_of(request), datetime.now(UTC), notes)
+
+        alert = await read_alerts(request, services, parse)
+        if failed := (await services.intake.accept((alert,))).failed:
+            raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
+        return _accepted(request, alert.fingerprint, "create", "done", *notes)
+
+    @router.get("/requests/{request_id}", response_model=Answer)
+    async def request_status(request: Request, request_id: str) -> JSONResponse:
+        """The result of a request, with the ID of its alert."""
+        asked = RequestId.parse(request_id)
+        stored = await own(request).latest(asked.alert) if asked else None
+        if asked is None or (stored is None and asked.alert != NO_ALERT):
+            remedy = "send the requestId of a response to the same API key"
+            raise Refused(404, "requestId", request_id, "there is no such request", remedy)
+        data: JsonObject = {
+            **dict.fromkeys(("success", "isSuccess"), RESULTS[asked.result].success),
+            "action": ACTIONS[asked.action][0],
+            "status": asked.status,
+            "processedAt": _time(asked.at),
+            "integrationId": key_of(request)[:12],
+            "alertId": id_of(stored.alert) if stored else "",
+            "alias": stored.alert.annotations[ALIAS] if stored else "",
+        }
+        return answered(request, 200, data=data)
+
+    @router.get("/{identifier:path}", response_model=Answer)
+    async def get_alert(request: Request, identifier: str, kind: _Type = "id") -> JSONResponse:
+        """One alert. An alias or a tiny ID finds only an open one."""
+        stored = await own(request).find(unescaped(identifier), _identifier_type(kind))
+        if stored is None:
+            remedy = "use the API key that created the alert, and identifierType=alias for an alias"
+            raise Refused(404, "identifier", unescaped(identifier), "there is no such alert", remedy)
+        async with services.database.read() as unit:
+            incident = await unit.incidents.find(stored.incident_id) if stored.incident_id else None
+        return answered(request, 200, data=_shown(stored, acknowledged=bool(incident and incident.taken_by)))
+
+    @router.post("/{identifier:path}/{action}", status_code=202, response_model=Answer, openapi_extra=_ACTION)
+    async def act_on_alert(request: Request, identifier: str, action: _Posted, kind: _Type = "id") -> JSONResponse:
+        """Close or acknowledge an alert, or add a note, tags or details."""
+        if action not in _POSTED:
+            raise not_served(request)
+        return await _act(request, own(request), identifier, _identifier_type(kind), action)
+
+    @router.put("/{identifier:path}/{action}", status_code=202, response_model=Answer, openapi_extra=_ACTION)
+    async def update_alert(request: Request, identifier: str, action: _Put, kind: _Type = "id") -> JSONResponse:
+        """Replace the message, description or priority of an alert."""
+        if action not in _PUT:
+            raise not_served(request)
+        return await _act(request, own(request), identifier, _identifier_type(kind), action)
+
+    return router
+
+
+async def _act(request: Request, own: OwnAlerts, identifier: str, kind: IdentifierType, action: str) -> JSONResponse:
+    body = read_object(await read_json(request, {}) or {}, "body")
+    user, note = as_text(body.get("user")), as_text(body.get("note")).strip()
+    needed = "note" if action == "notes" else action
+    if needed in ("note", "tags", "details", "message", "priority") and not body.get(needed):
+        raise BadAlert(needed, body.get(needed), "this is missing", "send a value that is not empty")
+    stored = await own.find(unescaped(identifier), kind)
+    if stored is None:
+        return _accepted(request, NO_ALERT, action, "noalias" if kind == "alias" else "unknown")
+    if stored.alert.status != "firing" and action != "notes":
+        return _accepted(request, stored.alert.fingerprint, action, "closed")
+    result = "done"
+    if action == "close":
+        await own.close(stored)
+    elif action == "acknowledge":
+        result = "done" if await own.acknowledge(stored, user) else "noted"
+    elif action != "notes":
+        await own.change(stored, _setting(action, body.get(action)))
+    if note:
+        await own.note(stored, user, note)
+    return _accepted(request, stored.alert.fingerprint, action, result)
+
+
+def _setting(field: str, value: JsonValue) -> Callable[[JsonObject], JsonObject]:
+    """What a request changes: tags and details are added to the present ones, and a text is replaced."""
+
+    def changed(fields: JsonObject) -> JsonObject:
+        match fields[field]:
+            case list() as tags:
+                return {field: [*tags, *(value if isinstance(value, list) else [value])]}
+            case dict() as details:
+                return {field: details | read_object(value, field)}
+        return {field: value}
+
+    return changed
+
+
+def _accepted(request: Request, alert: Fingerprint, action: str, result: str, *notes: str) -> JSONResponse:
+    """Opsgenie answers 202 even for an unknown alert, and reports that only in the status of the request."""
+    done = RequestId(alert, action, result, datetime.now(UTC))
+    remarks: list[JsonValue] = [*notes] if result == "done" else [done.status]
+    return answered(request, 202, result="Request will be processed", requestId=str(done), notes=remarks)
+
+
+def _identifier_type(sent: str) -> IdentifierType:
+    if (kind := _IDENTIFIER_TYPES.get(sent.lower())) is None:
+        raise BadAlert("identifierType", sent, "this is not a type of identifier", "send id, alias or tiny")
+    return kind
+
+
+def _shown(stored: StoredAlert, *, acknowledged: bool) -> JsonObject:
+    alert, fields = stored.alert, fields_of(stored.alert)
+    updated = _time(max(report.last_received_at for report in stored.doors))
+    priority = as_text(fields["priority"]).upper()
+    responders = fields["responders"] if isinstance(fields["responders"], list) else []
+    return {
+        **{name: value for name, value in fields.items() if name != "note"},
+        "id": id_of(alert),
+        "tinyId": tiny_id(alert.fingerprint),
+        "status": "open" if alert.status == "firing" else "closed",
+        "acknowledged": acknowledged,
+        "isSeen": acknowledged,
+        "snoozed": False,
+        "count": sum(report.deliveries for report in stored.doors),
+        "priority": "P5" if priority == "P5" else _PRIORITIES[alert.severity],
+        "responders": [_responder(each) for each in responders if isinstance(each, dict)],
+        "createdAt": _time(alert.starts_at),
+        "updatedAt": updated,
+        "lastOccurredAt": updated,
+    }
+
+
+def _responder(sent: JsonObject) -> JsonObject:
+    """A responder with the type and the ID that Opsgenie's clients require."""
+    kind = sent["type"] if sent.get("type") in ("user", "escalation", "schedule") else "team"
+    return {"id": sent.get("name") or sent.get("username"), **sent, "type": kind}
+
+
+def _time(moment: datetime) -> str:
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")

@@ -1,0 +1,98 @@
+"""The routes under `/v2/heartbeats`."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Path, Request
+from fastapi.responses import JSONResponse
+from pydantic import JsonValue
+
+from ...domain.base import JsonObject
+from ...ingest.fields import as_text, read_object
+from ...ingest.opsgenie.definitions import Definition, definition_of
+from ...ingest.opsgenie.heartbeats import OwnHeartbeats
+from ...store import Heartbeat
+from ..body import body_of, read_json
+from ..problems import Refused
+from ..services import ApiServices
+from .protocol import RESPONSES, Answer, answered, key_of, not_served, unescaped
+
+_SWITCHES = {"enable": True, "disable": False}
+_Switch = Annotated[str, Path(json_schema_extra={"enum": list(_SWITCHES)})]
+_NO_INTERVAL = "This heartbeat has no interval, so one is learned from its pings. Set it with POST /v2/heartbeats."
+
+
+def heartbeats_router(services: ApiServices) -> APIRouter:
+    """The routes that ping and manage the heartbeats of the caller's API key."""
+    router = APIRouter(prefix="/v2/heartbeats", tags=["Opsgenie"], responses=RESPONSES)
+
+    def own(request: Request) -> OwnHeartbeats:
+        return OwnHeartbeats(services.intake, services.database, key_of(request))
+
+    @router.get("/{name:path}/ping", status_code=202, response_model=Answer)
+    @router.post("/{name:path}/ping", status_code=202, response_model=Answer)
+    @router.put("/{name:path}/ping", status_code=202, response_model=Answer)
+    @router.patch("/{name:path}/ping", status_code=202, response_model=Answer)
+    async def ping_heartbeat(request: Request, name: str) -> JSONResponse:
+        """Report that a job is alive. The body is ignored, and an unknown name adds a heartbeat."""
+        pinged = _shown(await own(request).ping(unescaped(name)))
+        notes: list[JsonValue] = [] if "interval" in pinged else [_NO_INTERVAL]
+        return answered(request, 202, result="PONG - Heartbeat received", notes=notes)
+
+    @router.post("", status_code=201, response_model=Answer, openapi_extra=body_of(Definition))
+    async def add_heartbeat(request: Request) -> JSONResponse:
+        """Add a heartbeat. Unlike in Opsgenie, an existing one is updated, since a ping may have added it."""
+        fields = read_object(await read_json(request), "body")
+        name = as_text(fields.get("name"))
+        return answered(request, 201, data=_found(name, await own(request).define(name, fields, add=True)))
+
+    @router.get("", response_model=Answer)
+    async def list_heartbeats(request: Request) -> JSONResponse:
+        """All heartbeats, by name."""
+        shown = sorted(map(_shown, await own(request).all()), key=lambda each: str(each["name"]))
+        return answered(request, 200, data={"heartbeats": list(shown)})
+
+    @router.get("/{name:path}", response_model=Answer)
+    async def get_heartbeat(request: Request, name: str) -> JSONResponse:
+        """One heartbeat."""
+        return answered(request, 200, data=_found(name, await own(request).find(unescaped(name))))
+
+    @router.patch("/{name:path}", response_model=Answer, openapi_extra=body_of(Definition))
+    async def update_heartbeat(request: Request, name: str) -> JSONResponse:
+        """Change the fields that the body has, except for the name."""
+        changed = await own(request).define(unescaped(name), read_object(await read_json(request), "body"), add=False)
+        return answered(request, 200, data=_found(name, changed))
+
+    @router.post("/{name:path}/{switch}", response_model=Answer)
+    async def switch_heartbeat(request: Request, name: str, switch: _Switch) -> JSONResponse:
+        """Enable or disable a heartbeat. Its interval starts again."""
+        if switch not in _SWITCHES:
+            raise not_served(request)
+        changed = await own(request).define(unescaped(name), {"enabled": _SWITCHES[switch]}, add=False)
+        return answered(request, 200, data=_found(name, changed))
+
+    @router.delete("/{name:path}", response_model=Answer)
+    async def delete_heartbeat(request: Request, name: str) -> JSONResponse:
+        """Delete a heartbeat and resolve its alert."""
+        if not await own(request).delete(unescaped(name)):
+            raise _unknown(name)
+        return answered(request, 200, result="Deleted")
+
+    return router
+
+
+def _found(name: str, heartbeat: Heartbeat | None) -> JsonObject:
+    if heartbeat is None:
+        raise _unknown(name)
+    return _shown(heartbeat)
+
+
+def _unknown(name: str) -> Refused:
+    remedy = "GET /v2/heartbeats lists the heartbeats of this API key"
+    return Refused(404, "name", unescaped(name), "there is no such heartbeat", remedy)
+
+
+def _shown(heartbeat: Heartbeat) -> JsonObject:
+    definition = definition_of(heartbeat)
+    fields: JsonObject = definition.model_dump(by_alias=True, exclude_none=True) if definition else {}
+    pinged: JsonObject = {"lastPingTime": heartbeat.last_at.isoformat()} if heartbeat.received else {}
+    return fields | pinged | {"expired": heartbeat.missing}

@@ -1,0 +1,75 @@
+"""The IDs of requests about alerts, whose status clients of Opsgenie poll.
+
+A request is done before it is answered, so its ID contains the result, and any worker can report it without storage.
+"""
+
+import re
+import uuid
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import NamedTuple
+
+from ...domain.base import Fingerprint
+
+ACTIONS = {
+    "create": ("Create", "Created alert"),
+    "close": ("Close", "Closed"),
+    "acknowledge": ("Acknowledge", "Acknowledged"),
+    "notes": ("Add Note", "Note added"),
+    "tags": ("Add Tags", "Tags added"),
+    "details": ("Add Details", "Details added"),
+    "message": ("Update Message", "Message updated"),
+    "description": ("Update Description", "Description updated"),
+    "priority": ("Update Priority", "Priority updated"),
+}
+"""Each action by the last part of its path, with its name and its status after a success."""
+
+
+class _Result(NamedTuple):
+    success: bool
+    status: str
+
+
+# Zabbix stops polling only for a success or for statuses that begin like `noalias` and `closed`.
+RESULTS = {
+    "done": _Result(True, ""),
+    "noted": _Result(True, "The incident has alerts of other senders, so the acknowledgement was stored as a note"),
+    "noalias": _Result(False, "There is no open alert with this alias"),
+    "unknown": _Result(False, "Alert does not exist"),
+    "closed": _Result(False, "Alert is already closed"),
+}
+NO_ALERT = Fingerprint("0" * 32)
+
+_FORM = re.compile(
+    rf"([0-9a-f]{{8}}(?:-[0-9a-f]{{4}}){{3}}-[0-9a-f]{{12}})-([0-9]{{16}})-({'|'.join(ACTIONS)})-({'|'.join(RESULTS)})"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class RequestId:
+    """A processed request.
+
+    Attributes:
+        action: A key of ACTIONS. result: A key of RESULTS.
+    """
+
+    alert: Fingerprint
+    action: str
+    result: str
+    at: datetime
+
+    def __str__(self) -> str:
+        return f"{uuid.UUID(self.alert)}-{round(self.at.timestamp() * 1e6)}-{self.action}-{self.result}"
+
+    @classmethod
+    def parse(cls, text: str) -> "RequestId | None":
+        """The request with this ID; None if it is not one of ours."""
+        if (parts := _FORM.fullmatch(text)) is None:
+            return None
+        at = datetime.fromtimestamp(int(parts[2]) / 1e6, UTC)
+        return cls(Fingerprint(uuid.UUID(parts[1]).hex), parts[3], parts[4], at)
+
+    @property
+    def status(self) -> str:
+        """The result in words."""
+        return RESULTS[self.result].status or ACTIONS[self.action][1]

@@ -1,0 +1,129 @@
+"""Finds the alerts of one API key, and closes, acknowledges or changes them."""
+
+import re
+import secrets
+import uuid
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Literal
+
+from ...domain.alert import Alert
+from ...domain.base import Digest, Fingerprint, JsonObject
+from ...store import Database, StoredAlert, Unit
+from ..bad_alert import BadAlert
+from ..events import AlertEvents
+from ..fields import shorten
+from ..intake import Intake
+from ..placement import Placement, firing_alert
+from .alerts import SOURCE, TINY_DIGITS, belongs_to, fields_of, identity_of, read_alert
+
+IdentifierType = Literal["id", "alias", "tiny"]
+
+_ID = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})-\d+")
+_TINY = re.compile(r"[0-9]{1,9}")
+_MAX_USER_CHARACTERS = 100
+
+
+def id_of(alert: Alert) -> str:
+    """The ID of one occurrence of an alert, in Opsgenie's form: a UUID and the time of creation."""
+    return f"{uuid.UUID(alert.fingerprint)}-{round(alert.starts_at.timestamp() * 1000)}"
+
+
+@dataclass(frozen=True, slots=True)
+class OwnAlerts:
+    """The alerts that were created with one API key. No method reads or changes any other.
+
+    Attributes:
+        key: The SHA-256 of the key.
+    """
+
+    intake: Intake
+    database: Database
+    key: Digest
+
+    async def find(self, identifier: str, kind: IdentifierType) -> StoredAlert | None:
+        """The alert with an ID, or the open alert with an alias or a tiny ID."""
+        async with self.database.read() as unit:
+            if kind == "tiny":
+                start = f"{int(identifier):0{TINY_DIGITS}x}" if _TINY.fullmatch(identifier) else None
+                similar = await unit.alerts.fingerprints_from(start) if start else ()
+                found = [stored for each in similar for stored in await self._own(unit, each) if _is_open(stored)]
+                return found[0] if len(found) == 1 else None
+            if kind == "alias" and (known := await self._own(unit, identity_of(self.key, identifier))):
+                return next(filter(_is_open, known), None)
+            # In Opsgenie, the alias of an alert that was sent without one is its ID.
+            named = _ID.fullmatch(identifier)
+            known = await self._own(unit, Fingerprint(uuid.UUID(named[1]).hex)) if named else ()
+            return next((stored for stored in known if id_of(stored.alert) == identifier), None)
+
+    async def latest(self, fingerprint: Fingerprint) -> StoredAlert | None:
+        """The open alert with a fingerprint, or else its last occurrence."""
+        async with self.database.read() as unit:
+            known = await self._own(unit, fingerprint)
+        return next(filter(_is_open, known), known[0] if known else None)
+
+    async def close(self, stored: StoredAlert) -> None:
+        """Resolve an open alert."""
+        now = datetime.now(UTC)
+        closed = stored.alert.updated({"status": "resolved", "ends_at": now, "received_at": now})
+        if failed := (await self.intake.accept((closed,))).failed:
+            raise BadAlert("identifier", id_of(closed), failed[0].reason, "report this error with the server's log")
+
+    async def acknowledge(self, stored: StoredAlert, user: str) -> bool:
+        """Acknowledge the incident of an open alert, and return whether that was done.
+
+        An acknowledgement stops the pages for all alerts of an incident. So if one of them comes from another sender,
+        there is only a note on the timeline.
+        """
+        async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
+            firing = await firing_alert(unit, stored.alert.fingerprint)
+            if firing is None or firing.incident_id is None:
+                return False
+            if all(belongs_to(each.alert, self.key) for each in await unit.alerts.firing_of(firing.incident_id)):
+                await Placement(unit, context).acknowledge(firing.alert.fingerprint, SOURCE, _actor(user))
+                return True
+        text = (
+            f"The alert {stored.alert.name} was acknowledged by its sender. The incident has alerts of other senders, "
+            "so it still needs an acknowledgement."
+        )
+        await self.note(stored, user, text)
+        return False
+
+    async def note(self, stored: StoredAlert, user: str, text: str) -> None:
+        """Write a note on the timeline of an alert's incident."""
+        if (incident := stored.incident_id) is not None:
+            async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
+                key = f"{incident}/incident.noted/{secrets.token_hex(8)}"
+                payload: JsonObject = {"text": shorten(text)}
+                AlertEvents(unit, context).append(key, "incident.noted", incident, payload, _actor(user))
+
+    async def change(self, stored: StoredAlert, changed: Callable[[JsonObject], JsonObject]) -> None:
+        """Replace fields of an alert, unless it was closed meanwhile.
+
+        Args:
+            changed: Gives the new fields from the present ones.
+
+        Raises:
+            BadAlert: the result is not a valid alert.
+        """
+        async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
+            if (firing := await firing_alert(unit, stored.alert.fingerprint)) is None:
+                return
+            fields = fields_of(firing.alert)
+            alert = read_alert(fields | changed(fields), self.key, datetime.now(UTC), [])
+            if alert.annotations != firing.alert.annotations:
+                same = {"starts_at": firing.alert.starts_at, "service": firing.alert.service or alert.service}
+                await Placement(unit, context).place(alert.updated(same))
+
+    async def _own(self, unit: Unit, fingerprint: Fingerprint) -> Sequence[StoredAlert]:
+        return [each for each in await unit.alerts.by_fingerprint(fingerprint) if belongs_to(each.alert, self.key)]
+
+
+def _is_open(stored: StoredAlert) -> bool:
+    return stored.alert.status == "firing"
+
+
+def _actor(user: str) -> str:
+    """A name that cannot be taken for that of an account: the sender may state any user."""
+    return f"{' '.join(shorten(user, _MAX_USER_CHARACTERS).split()) or 'Somebody'} (Opsgenie API)"

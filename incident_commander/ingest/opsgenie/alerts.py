@@ -1,0 +1,201 @@
+"""Converts the request that creates an alert in Opsgenie to an alert, and back."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+
+from pydantic import JsonValue
+
+from ...domain.alert import SEVERITIES, Alert, Severity
+from ...domain.base import Digest, Fingerprint, JsonObject
+from ..alert_groups import read_alert_group
+from ..bad_alert import BadAlert, shown
+from ..fields import as_text, identifying, read_annotations, read_object, shorten
+from ..identity import identity_reading, says_something, stage_in, usual_label
+from ..labels import fingerprint, service
+from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..words.severity import UNSTATED, severity_of, stated_severity
+
+SOURCE = "opsgenie"
+ALIAS = "opsgenie_alias"
+"""The annotation with an alert's alias."""
+INTEGRATION = "opsgenie_integration"
+"""The annotation with the start of the SHA-256 of the API key, which is not enough to use the key."""
+TINY_DIGITS = 7
+"""How many hex digits of a fingerprint make the tiny ID."""
+
+_MAX_ALIAS_CHARACTERS = 512
+_MAX_MESSAGE_CHARACTERS = 1024
+"""Opsgenie cuts a message after 130 characters."""
+_MOST_LISTED = 100
+"""Tags, responders or actions of one alert. Opsgenie takes 20, 50 and 10."""
+_MAX_TAG_CHARACTERS = 256
+_TEXTS = {
+    "message": "summary", "description": "description", "note": "note", "entity": "opsgenie_entity",
+    "source": "opsgenie_source", "priority": "opsgenie_priority",
+}  # fmt: skip
+"""The annotation of each field with a text."""
+_LISTS = {"tags": "opsgenie_tags", "responders": "opsgenie_responders", "actions": "opsgenie_actions"}
+_DETAIL = "details."
+"""What is put before the name of a detail that would otherwise be taken for a field."""
+_FIRING = re.compile(r"^(?:Alerts Firing:|\*\*Firing\*\*)\s+(?:Value: .*\n)?(?=Labels:)", re.MULTILINE)
+_RESOLVED = re.compile(r"^(?:Alerts Resolved:|\*\*Resolved\*\*)", re.MULTILINE)
+_TAG = re.compile(r"([^:=]+)[:=](?!//)(.+)", re.DOTALL)
+_HOST = re.compile(r"[\w-]+(?:\.[\w-]+){2,}(?::\d+)?")
+_LINKS = ("url", "link", "problem")
+"""Details with a link to the alert in its tool, such as Grafana's `url` and Zabbix's `Problem`."""
+
+
+def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[str]) -> Alert:
+    """Read a request to create an alert. Unknown fields are accepted.
+
+    Args:
+        key: The SHA-256 of the sender's API key.
+
+    Raises:
+        BadAlert: it is not an object, or has no message.
+    """
+    fields = read_object(body, "body")
+    texts = {name: shorten(as_text(fields.get(name))).strip() for name in _TEXTS}
+    message = texts["message"] = shorten(texts["message"], _MAX_MESSAGE_CHARACTERS)
+    if not message:
+        raise BadAlert("message", fields.get("message"), "an alert needs a message", "send a text that is not empty")
+    alias = _alias(as_text(fields.get("alias")))
+    identity = identity_of(key, alias)
+    details = read_annotations(fields.get("details"), "details", notes)
+    lists = {"tags": _texts(fields.get("tags")), "actions": _texts(fields.get("actions"))}
+    group, common = _group(texts["description"])
+    labels = {**common, **dict(_tag_labels(lists["tags"])), **_detail_labels(details)}
+    labels = _of_entity(texts["entity"], labels, group) | labels
+    # The ID keeps the labels of different aliases apart, and an alert without labels would only name another.
+    labels = dict(list(labels.items())[: MAX_LABELS - 1]) | {"opsgenie_tiny_id": tiny_id(identity)}
+    listed = {**lists, "responders": _responders(fields.get("responders"))}
+    links = [text for name, text in details.items() if name.lower() in _LINKS]
+    return Alert(
+        fingerprint=identity,
+        name=labels.get("alertname", message),
+        service=next(filter(None, map(service, (labels, *group))), None),
+        severity=_severity(texts["priority"], ({"alertname": message} | labels, *group), notes),
+        status="firing",
+        labels=labels,
+        annotations={
+            **{_TEXTS[name]: text for name, text in texts.items() if text},
+            **{f"{_DETAIL}{name}" if _is_reserved(name) else name: text for name, text in details.items()},
+            **{_LISTS[name]: json.dumps(each, ensure_ascii=False) for name, each in listed.items() if each},
+            ALIAS: alias,
+            INTEGRATION: integration_name(key),
+        },
+        starts_at=received_at,
+        ends_at=None,
+        source=SOURCE,
+        generator_url=next((text for text in (*links, texts["source"]) if re.match(r"https?://", text)), ""),
+        received_at=received_at,
+    )
+
+
+def fields_of(alert: Alert) -> JsonObject:
+    """The request that creates an alert which `read_alert` returned."""
+    annotations = alert.annotations
+    return {
+        "alias": annotations[ALIAS],
+        **{name: annotations.get(annotation, "") for name, annotation in _TEXTS.items()},
+        **{name: json.loads(annotations.get(annotation, "[]")) for name, annotation in _LISTS.items()},
+        "details": {
+            name.removeprefix(_DETAIL): text
+            for name, text in annotations.items()
+            if name.startswith(_DETAIL) or not _is_reserved(name)
+        },
+    }
+
+
+def identity_of(key: Digest, alias: str) -> Fingerprint:
+    """The fingerprint of an alias. Two keys may use the same alias for different alerts."""
+    return fingerprint({INTEGRATION: key, ALIAS: _alias(alias)})
+
+
+def belongs_to(alert: Alert, key: Digest) -> bool:
+    """Whether an alert was created with this key."""
+    alias = alert.annotations.get(ALIAS)
+    return alert.source == SOURCE and alias is not None and identity_of(key, alias) == alert.fingerprint
+
+
+def integration_name(key: Digest) -> str:
+    """What people are shown of a key."""
+    return f"SHA-256 {key[:12]}"
+
+
+def tiny_id(identity: Fingerprint) -> str:
+    """The short number of an alert."""
+    return str(int(identity[:TINY_DIGITS], 16))
+
+
+def _alias(text: str) -> str:
+    return identifying(text.strip(), _MAX_ALIAS_CHARACTERS)
+
+
+def _is_reserved(name: str) -> bool:
+    return name in _TEXTS.values() or name.startswith(("opsgenie_", _DETAIL))
+
+
+def _texts(value: JsonValue) -> list[str]:
+    """The entries of a list or a comma-separated text, without empty and repeated ones."""
+    entries = value[:_MOST_LISTED] if isinstance(value, list) else as_text(value).split(",", _MOST_LISTED)
+    return list(dict.fromkeys(filter(None, (shorten(as_text(each).strip(), _MAX_TAG_CHARACTERS) for each in entries))))
+
+
+def _responders(value: JsonValue) -> list[dict[str, str]]:
+    """The responders that name somebody. Zabbix sends one with an empty name if no team is set."""
+    listed = [each for each in value[:_MOST_LISTED] if isinstance(each, dict)] if isinstance(value, list) else []
+    names = ("type", "id", "name", "username")
+    read = ({name: shorten(as_text(each.get(name)).strip(), 128) for name in names} for each in listed)
+    named = ({name: text for name, text in each.items() if text} for each in read)
+    return [each for each in named if each.keys() - {"type"}]
+
+
+def _group(description: str) -> tuple[tuple[dict[str, str], ...], dict[str, str]]:
+    """The labels of each firing alert that Alertmanager or Grafana lists in a description, and those they share."""
+    heading = _FIRING.search(description)
+    listed = _RESOLVED.split(description[heading.end() :], maxsplit=1)[0] if heading else ""
+    group = read_alert_group(listed, None, "description")
+    return (group.alerts, group.common) if group else ((), {})
+
+
+def _tag_labels(tags: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """The labels of tags such as `service:cart`. A tag that is only a stage, such as `prod`, is the environment."""
+    pairs = [(pair[1].strip(), pair[2].strip()) for tag in tags if (pair := _TAG.fullmatch(tag))]
+    stages = {stage for tag in tags if tag.isalpha() and (stage := stage_in(tag))}
+    if len(stages) == 1:
+        # The least preferred label of an environment, so that any other takes precedence.
+        yield identity_reading().environment.labels[-1], stages.pop()
+    yield from pairs
+
+
+def _detail_labels(details: Mapping[str, str]) -> dict[str, str]:
+    return {
+        identifying(name, MAX_NAME_CHARACTERS): text
+        for name, text in details.items()
+        if len(text) <= MAX_LABEL_CHARACTERS
+    }
+
+
+def _of_entity(entity: str, labels: Mapping[str, str], group: Sequence[Mapping[str, str]]) -> dict[str, str]:
+    """The label for an entity, which is the service or host unless other labels say what is broken."""
+    reading = identity_reading()
+    named = {usual_label(name): text for name, text in labels.items() if says_something(text)}
+    if not says_something(entity) or named.keys() & {*reading.service, *reading.workload, *reading.pod}:
+        return {}
+    if "alertname" in labels and any(map(service, (labels, *group))):
+        return {}
+    is_host = _HOST.fullmatch(entity) or any(named.get(name) == entity for name in reading.node)
+    return {"host" if is_host else "service": identifying(entity, MAX_LABEL_CHARACTERS)}
+
+
+def _severity(priority: str, labelled: Sequence[Mapping[str, str]], notes: list[str]) -> Severity:
+    """The priority or, without one, the worst severity that labels state."""
+    if priority and (level := severity_of(priority[:100])):
+        return level
+    level = min(filter(None, map(stated_severity, labelled)), key=SEVERITIES.index, default=UNSTATED)
+    if priority:
+        notes.append(f"priority is {shown(priority)}, an unknown priority, taken as {level}")
+    return level

@@ -1,0 +1,76 @@
+"""The definition of a heartbeat that is pinged, and the alert that it raises when the pings stop."""
+
+from datetime import datetime, timedelta
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints
+from pydantic.alias_generators import to_camel
+
+from ...domain.alert import Alert
+from ...domain.base import Digest, Fingerprint, JsonObject
+from ...store import Heartbeat
+from .alerts import SOURCE, identity_of, read_alert
+
+_DEFINITION = "opsgenie_heartbeat"
+"""The annotation in which a stored heartbeat has its definition."""
+
+
+class Definition(BaseModel):
+    """A heartbeat, with the fields of Opsgenie's API.
+
+    Attributes:
+        interval: The longest time between two pings, in `interval_unit`; None: it is learned from the pings.
+        alert_priority: Opsgenie's default is P3, but here a missed heartbeat wakes somebody unless this says otherwise.
+    """
+
+    model_config = ConfigDict(alias_generator=to_camel, frozen=True)
+
+    name: Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=200)]
+    description: str = Field(default="", max_length=10_000)
+    interval: int | None = Field(default=None, ge=1, le=1_000_000)
+    interval_unit: Literal["minutes", "hours", "days"] = "minutes"
+    enabled: bool = True
+    alert_message: str = Field(default="", max_length=1024)
+    alert_tags: list[Annotated[str, StringConstraints(max_length=256)]] = Field(default=[], max_length=100)
+    alert_priority: Literal["P1", "P2", "P3", "P4", "P5"] = "P2"
+
+    @property
+    def period(self) -> timedelta | None:
+        """The interval as a duration."""
+        return None if self.interval is None else timedelta(**{self.interval_unit: self.interval})
+
+
+def heartbeat_identity(key: Digest, name: str) -> Fingerprint:
+    """The fingerprint of a heartbeat and of its alert."""
+    return identity_of(key, _alias(name))
+
+
+def stored_form(definition: Definition, key: Digest, now: datetime) -> Alert:
+    """The alert of a heartbeat with its definition inside, as the table of heartbeats stores it."""
+    fields: JsonObject = {
+        "alias": _alias(definition.name),
+        "message": definition.alert_message.strip() or f"Heartbeat {definition.name} has stopped",
+        "description": definition.description,
+        "tags": list(definition.alert_tags),
+        "priority": definition.alert_priority,
+    }
+    alert = read_alert(fields, key, now, [])
+    return alert.updated({"annotations": alert.annotations | {_DEFINITION: definition.model_dump_json(by_alias=True)}})
+
+
+def definition_of(heartbeat: Heartbeat) -> Definition | None:
+    """The definition of a stored heartbeat; None for an alert that always fires."""
+    stored = heartbeat.alert.annotations.get(_DEFINITION) if heartbeat.alert.source == SOURCE else None
+    return None if stored is None else Definition.model_validate_json(stored)
+
+
+def missed_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
+    """The firing alert of a heartbeat with a definition."""
+    annotations = {name: text for name, text in heartbeat.alert.annotations.items() if name != _DEFINITION}
+    silence = f"No ping has been received since {heartbeat.last_at:%d %b %Y, %H:%M} UTC."
+    annotations["description"] = f"{silence} {annotations.get('description', '')}".strip()
+    return heartbeat.alert.updated({"annotations": annotations, "starts_at": now, "received_at": now})
+
+
+def _alias(name: str) -> str:
+    return f"heartbeat:{name.strip()}"

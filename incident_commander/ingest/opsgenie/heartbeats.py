@@ -1,0 +1,105 @@
+"""Defines the heartbeats of one API key and records their pings. `ingest/heartbeats.py` notices when pings stop."""
+
+from dataclasses import dataclass, replace
+from datetime import timedelta
+
+from pydantic import ValidationError
+
+from ...domain.base import Digest, JsonObject
+from ...store import Database, Heartbeat, Unit
+from ..bad_alert import BadAlert
+from ..events import Context
+from ..heartbeats import is_regular
+from ..intake import Intake
+from ..placement import Placement, firing_alert
+from .alerts import belongs_to, integration_name
+from .definitions import Definition, definition_of, heartbeat_identity, stored_form
+
+MAX_HEARTBEATS = 1000
+"""For one key. All heartbeats are read every few seconds, and each new name in a ping adds one."""
+
+
+@dataclass(frozen=True, slots=True)
+class OwnHeartbeats:
+    """The heartbeats of one API key. Methods that take fields raise BadAlert if these are invalid.
+
+    Attributes:
+        key: The SHA-256 of the key.
+    """
+
+    intake: Intake
+    database: Database
+    key: Digest
+
+    async def all(self) -> list[Heartbeat]:
+        """The heartbeats, in no particular order."""
+        async with self.database.read() as unit:
+            listed = await unit.heartbeats.containing(integration_name(self.key))
+        return [each for each in listed if belongs_to(each.alert, self.key) and definition_of(each)]
+
+    async def find(self, name: str) -> Heartbeat | None:
+        """One heartbeat; None if it was neither defined nor pinged."""
+        async with self.database.read() as unit:
+            return await self._find(unit, name)
+
+    async def ping(self, name: str) -> Heartbeat:
+        """Record a ping, which resolves the heartbeat's alert. An unknown name adds a heartbeat without an interval."""
+        async with self.intake.transaction() as (unit, context):
+            known = await self._find(unit, name) or await self._new(unit, _read({"name": name}), context)
+            # An outage must not count as the usual pause, or the next one would be noticed late.
+            is_usual = known.received > 0 and not (known.missing and is_regular(known))
+            pause = max(known.longest_pause, context.now - known.last_at) if is_usual else known.longest_pause
+            pinged = replace(known, received=known.received + 1, last_at=context.now, longest_pause=pause)
+            return await _expect(unit, pinged, context)
+
+    async def define(self, name: str, fields: JsonObject, *, add: bool) -> Heartbeat | None:
+        """Set some fields of a heartbeat. An unknown one is added if `add` is true; otherwise None is returned."""
+        given = {field: value for field, value in fields.items() if value is not None} | {"name": name}
+        async with self.intake.transaction() as (unit, context):
+            known = await self._find(unit, name)
+            if known is None or (before := definition_of(known)) is None:
+                return await _expect(unit, await self._new(unit, _read(given), context), context) if add else None
+            definition = _read(before.model_dump(by_alias=True) | given)
+            changed = replace(known, alert=stored_form(definition, self.key, context.now))
+            if definition.enabled == before.enabled:
+                await unit.heartbeats.save(changed)
+                return changed
+            return await _expect(unit, replace(changed, last_at=context.now), context)
+
+    async def delete(self, name: str) -> bool:
+        """Delete a heartbeat and resolve its alert; returns whether it existed."""
+        async with self.intake.transaction() as (unit, context):
+            if (known := await self._find(unit, name)) is not None:
+                await _expect(unit, known, context)
+                await unit.heartbeats.delete(known.alert.fingerprint)
+        return known is not None
+
+    async def _find(self, unit: Unit, name: str) -> Heartbeat | None:
+        known = await unit.heartbeats.find(heartbeat_identity(self.key, name))
+        return known if known and definition_of(known) else None
+
+    async def _new(self, unit: Unit, definition: Definition, context: Context) -> Heartbeat:
+        if await unit.heartbeats.count_containing(integration_name(self.key)) >= MAX_HEARTBEATS:
+            problem = f"this API key already has {MAX_HEARTBEATS} heartbeats"
+            raise BadAlert("name", definition.name, problem, "delete some of them, or use another key")
+        now = context.now
+        return Heartbeat(stored_form(definition, self.key, now), 0, now, now, timedelta(), missing=False)
+
+
+async def _expect(unit: Unit, heartbeat: Heartbeat, context: Context) -> Heartbeat:
+    """Store a heartbeat as not missing, and resolve its alert."""
+    if heartbeat.missing and (firing := await firing_alert(unit, heartbeat.alert.fingerprint)):
+        ended = {"status": "resolved", "ends_at": context.now, "received_at": context.now}
+        await Placement(unit, context).place(firing.alert.updated(ended))
+    expected = replace(heartbeat, missing=False)
+    await unit.heartbeats.save(expected)
+    return expected
+
+
+def _read(fields: JsonObject) -> Definition:
+    try:
+        return Definition.model_validate(fields)
+    except ValidationError as error:
+        first = error.errors()[0]
+        field = str(first["loc"][0]) if first["loc"] else "body"
+        raise BadAlert(field, first["input"], first["msg"], "correct it and send the request again") from error
