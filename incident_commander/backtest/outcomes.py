@@ -9,7 +9,7 @@ from typing import Literal
 from ..domain.base import UtcDatetime, Value
 from ..domain.findings import FaultKind
 from ..domain.plan import ActionName
-from ..domain.telemetry import Change
+from ..domain.telemetry import PRODUCTION, Change
 from .episodes import Episode
 
 NOBODY = "none"
@@ -86,7 +86,8 @@ def from_changes(episode: Episode, changes: Iterable[Change]) -> Outcome | None:
     late = (
         each for each in changes if each.service and each.service in involved and since < each.at <= episode.ended_at
     )
-    change = max(late, key=lambda each: each.at, default=None)
+    # An episode does not know its stage, and a deployment to staging fixes nothing in production.
+    change = max((each for each in late if each.is_in(PRODUCTION)), key=lambda each: each.at, default=None)
     if change is None:
         return None
     said = next((action for action, words in _SAYS if words.search(change.summary)), None)

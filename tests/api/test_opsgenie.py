@@ -9,9 +9,11 @@ import httpx
 import pytest
 
 from incident_commander.api import ApiServices, build_api
+from incident_commander.domain.settings import Settings
 from incident_commander.ingest import Intake, intake
 from incident_commander.ingest.opsgenie import heartbeats
 from incident_commander.ingest.opsgenie.alerts import fields_of, read_alert
+from incident_commander.ui.hosting.proxy import BehindProxy
 
 from ..access.team import team_in
 from ..ingest.worlds import SetClock, Worlds
@@ -241,6 +243,22 @@ def test_a_group_has_the_worst_severity_of_the_firing_alerts_in_its_description(
 
     alert = read(description=f"\n{firing}{listed('info')}{listed('error')}{resolved}{listed('critical')}")
     assert (alert.name, alert.service, alert.severity) == ("Slow", "cart", "high")
+
+
+def test_a_problem_of_zabbix_has_its_host_and_link_and_notifies_even_if_not_classified():
+    sent = {"source": "Zabbix", "priority": "P5", "details": {"Problem": "https://zabbix.example.com/events/9"}}
+    for level, severity in {"Not classified": "medium", "Information": "low"}.items():
+        alert = read(**sent, description=f"Problem name: Fan\r\nHost: rack-9\r\nSeverity: {level}\r\n")
+        assert (alert.labels["host"], alert.severity) == ("rack-9", severity)
+        assert alert.generator_url == sent["details"]["Problem"]
+
+
+async def test_the_api_is_served_under_a_sub_path(served):
+    proxied = BehindProxy(served.app, Settings(public_url="https://ops.example.com/pager"))
+    async with client_of(proxied) as client:
+        await client.post("/pager/v2/alerts", json=JAM | {"alias": "hall/logs"}, headers=OWN)
+        answer = await client.get("/pager/v2/alerts/hall%2Flogs?identifierType=alias", headers=OWN)
+    assert answer.json()["data"]["alias"] == "hall/logs"
 
 
 async def test_a_message_that_mentions_a_heartbeat_is_an_ordinary_alert(sender):

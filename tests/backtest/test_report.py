@@ -95,6 +95,12 @@ def test_a_change_counts_as_the_fix_only_shortly_before_the_end(minutes, service
     assert (found.fix if found else "nothing") == fix
 
 
+def test_a_deployment_to_staging_is_not_the_fix() -> None:
+    change = Change(at=at(85), service="orders", kind="deploy", reference="r", summary="rollback")
+    assert from_changes(episode(), [change.updated({"environment": "production"})])
+    assert from_changes(episode(), [change.updated({"environment": "staging"})]) is None
+
+
 def test_a_fault_without_an_alert_does_not_take_the_incident_of_the_next() -> None:
     stated = [Outcome(source="person", paged_at=at(m), cause_service=name) for m, name in ((50, "quiet"), (58, "loud"))]
     report = report_of(DAY, [episode(1)], [], stated)

@@ -10,12 +10,12 @@ from pydantic import JsonValue
 from ...domain.alert import SEVERITIES, Alert, Severity
 from ...domain.base import Digest, Fingerprint, JsonObject
 from ..alert_groups import read_alert_group
-from ..bad_alert import BadAlert, shown
+from ..bad_alert import BadAlert
 from ..fields import as_text, identifying, read_annotations, read_object, shorten
 from ..identity import identity_reading, says_something, stage_in, usual_label
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from ..words.severity import UNSTATED, severity_of, stated_severity
+from ..words.severity import UNSTATED, note_severity, severity_of, stated_severity
 
 SOURCE = "opsgenie"
 ALIAS = "opsgenie_alias"
@@ -39,9 +39,10 @@ _TEXTS = {
 _LISTS = {"tags": "opsgenie_tags", "responders": "opsgenie_responders", "actions": "opsgenie_actions"}
 _DETAIL = "details."
 """What is put before the name of a detail that would otherwise be taken for a field."""
-_FIRING = re.compile(r"^(?:Alerts Firing:|\*\*Firing\*\*)\s+(?:Value: .*\n)?(?=Labels:)", re.MULTILINE)
+_FIRING = re.compile(r"^(?:Alerts Firing:|\*\*Firing\*\*)\s+(?=Value: |Labels:)", re.MULTILINE)
 _RESOLVED = re.compile(r"^(?:Alerts Resolved:|\*\*Resolved\*\*)", re.MULTILINE)
 _TAG = re.compile(r"([^:=]+)[:=](?!//)(.+)", re.DOTALL)
+_ZABBIX_HOST = re.compile(r"^Host: ([^\r\n]+)", re.MULTILINE)
 _HOST = re.compile(r"[\w-]+(?:\.[\w-]+){2,}(?::\d+)?")
 _LINKS = ("url", "link", "problem")
 """Details with a link to the alert in its tool, such as Grafana's `url` and Zabbix's `Problem`."""
@@ -66,6 +67,13 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
     details = read_annotations(fields.get("details"), "details", notes)
     lists = {"tags": _texts(fields.get("tags")), "actions": _texts(fields.get("actions"))}
     group, common = _group(texts["description"])
+    priority = texts["priority"]
+    if texts["source"] == "Zabbix":
+        if host := _ZABBIX_HOST.search(texts["description"]):
+            common = {"host": identifying(host[1].strip(), MAX_LABEL_CHARACTERS)}
+        # Its media type sends P5, which notifies nobody, if nobody chose a severity.
+        if priority == "P5" and "Severity: Not classified" in texts["description"]:
+            priority = "Not classified"
     labels = {**common, **dict(_tag_labels(lists["tags"])), **_detail_labels(details)}
     labels = _of_entity(texts["entity"], labels, group) | labels
     # The ID keeps the labels of different aliases apart, and an alert without labels would only name another.
@@ -76,7 +84,7 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
         fingerprint=identity,
         name=labels.get("alertname", message),
         service=next(filter(None, map(service, (labels, *group))), None),
-        severity=_severity(texts["priority"], ({"alertname": message} | labels, *group), notes),
+        severity=_severity(priority, ({"alertname": message} | labels, *group), notes),
         status="firing",
         labels=labels,
         annotations={
@@ -196,6 +204,5 @@ def _severity(priority: str, labelled: Sequence[Mapping[str, str]], notes: list[
     if priority and (level := severity_of(priority[:100])):
         return level
     level = min(filter(None, map(stated_severity, labelled)), key=SEVERITIES.index, default=UNSTATED)
-    if priority:
-        notes.append(f"priority is {shown(priority)}, an unknown priority, taken as {level}")
+    note_severity(priority[:100], "priority", level, notes)
     return level
