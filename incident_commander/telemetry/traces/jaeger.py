@@ -5,10 +5,9 @@ from dataclasses import dataclass
 from datetime import timedelta
 
 from ...domain.base import ServiceName
-from ...domain.texts.messages import some_of
-from .client import TracesClient
+from .client import AT_ONCE, TracesClient
 from .jaeger_api import JaegerApi
-from .sampling import FAILING, RECENT, SLOW, USUAL, Period, Reading, slow_from, split
+from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, Reading, slow_from, split
 from .spans import Call
 
 MOST_SERVICES = 100
@@ -75,14 +74,18 @@ class JaegerReader:
 
     async def calls(self, end: float) -> tuple[Call, ...]:
         """See TraceReader."""
-        await self._api.services()  # finds out the version
         found = await self._api.calls(end, CALLS_FROM)
         return tuple((ServiceName(caller), ServiceName(callee)) for caller, callee in found if caller != callee)
 
-    async def look(self, end: float) -> str:
-        """See TraceReader."""
-        services = [name for name in await self._api.services() if name not in _OWN]
-        return f"it has traces of {some_of(services, 3)}" if services else ""
+    async def look(self, end: float) -> Reading:
+        """See TraceReader. Jaeger also lists services that have sent nothing for long."""
+        reading, lately = Reading(), Period(end - LOOKED_SECONDS, end)
+        services = await self._services(reading)
+        for first in range(0, len(services), AT_ONCE):
+            await self._add(reading, [_Search(service, lately, 1) for service in services[first : first + AT_ONCE]])
+            if reading.found or reading.errors or reading.late:
+                break
+        return reading
 
     async def _services(self, reading: Reading) -> Sequence[str]:
         found = [name for names in await reading.ask([self._api.services()]) for name in names if name not in _OWN]
@@ -92,11 +95,14 @@ class JaegerReader:
         return found[:MOST_SERVICES]
 
     async def _add(self, reading: Reading, searches: Sequence["_Search"]) -> None:
-        for spans, unreadable in await reading.ask(
+        for spans, unreadable, error in await reading.ask(
             self._api.traces(each.service, each.period, each.most, failed=each.failed, slow_ms=each.slow_ms)
             for each in searches
         ):
             reading.add(spans, unreadable)
+            note = f"{self.name} reported an error with its traces: {error}", "look at its own log"
+            if error and not any(remedy == note[1] for _, remedy in reading.notes):
+                reading.notes.append(note)
 
 
 @dataclass(frozen=True, slots=True)

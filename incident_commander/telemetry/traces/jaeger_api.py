@@ -2,11 +2,13 @@
 
 https://www.jaegertracing.io/docs/latest/architecture/apis/
 
-`/api` is preferred: every version has it, and only the newest versions of `/api/v3` can search for failed spans.
+`/api` is preferred, because only the newest versions of `/api/v3` can search for failed spans. After Jaeger 2.20,
+`/api` has no services and no search. The calls between services are at `/api/dependencies` in every version.
 """
 
 import asyncio
 import json
+import re
 from datetime import timedelta
 
 from pydantic import BaseModel
@@ -19,6 +21,12 @@ from .sampling import Period
 from .spans import ReportedSpan
 
 _FAILED = json.dumps({"error": "true"})
+_NONE_FOUND = re.compile("no traces found|trace not found", re.IGNORECASE)
+"""How API v3 explains status 404 if a search has no result. Any other 404 is about the path."""
+
+
+class _Error(BaseModel):
+    msg: str = ""
 
 
 class _Names(BaseModel):
@@ -27,6 +35,7 @@ class _Names(BaseModel):
 
 class _Traces(BaseModel):
     data: Several[JaegerTrace]
+    errors: Several[_Error] = ()
 
 
 class _Call(BaseModel):
@@ -46,10 +55,6 @@ class _TracesV3(BaseModel):
     result: OtlpTraces
 
 
-class _CallsV3(BaseModel):
-    dependencies: Several[_Call]
-
-
 class JaegerApi:
     """The parts of Jaeger's API that are used, in the version that the server has."""
 
@@ -58,7 +63,7 @@ class JaegerApi:
         self._v3 = False
 
     async def services(self) -> tuple[str, ...]:
-        """The names of all services with traces. Must be called first: it finds out the version.
+        """The names of all services with traces. Must be called before `traces`: it finds out the version.
 
         Raises:
             TracesError: the server does not answer, or is not a Jaeger.
@@ -79,8 +84,8 @@ class JaegerApi:
 
     async def traces(
         self, service: str, period: Period, most: int, *, failed: bool = False, slow_ms: float | None = None
-    ) -> tuple[list[ReportedSpan], int]:
-        """The spans of some traces with this service, and the number of unreadable ones.
+    ) -> tuple[list[ReportedSpan], int, str]:
+        """The spans of some traces with this service, the number of unreadable ones, and an error that came with them.
 
         Args:
             failed: Only traces in which it has a failed span.
@@ -101,7 +106,8 @@ class JaegerApi:
             }
             answer = await self._client.get(_Traces, "/api/traces", asked)
             read = [await asyncio.to_thread(read_jaeger, trace) for trace in answer.data]
-            return [span for spans, _ in read for span in spans], sum(lost for _, lost in read)
+            said = next((each.msg[:200] or "no reason given" for each in answer.errors), "")
+            return [span for spans, _ in read for span in spans], sum(lost for _, lost in read), said
         # These spellings are understood by all versions of the API.
         asked = {
             "query.service_name": service,
@@ -114,10 +120,10 @@ class JaegerApi:
         try:
             found = await self._client.get(_TracesV3, "/api/v3/traces", asked)
         except TracesError as error:
-            if error.status != 404:  # it found no traces
+            if error.status != 404 or not _NONE_FOUND.search(error.reason):
                 raise
-            return [], 0
-        return await asyncio.to_thread(read_otlp, found.result)
+            return [], 0, ""
+        return *await asyncio.to_thread(read_otlp, found.result), ""
 
     async def calls(self, end: float, span: timedelta) -> tuple[tuple[str, str], ...]:
         """The (caller, callee) pairs of a time span. Some storages have them only if a job computes them.
@@ -125,12 +131,8 @@ class JaegerApi:
         Raises:
             TracesError: the request failed.
         """
-        if self._v3:
-            asked = {"end_time": _written(end), "lookback": f"{span.total_seconds():.0f}s"}
-            found = (await self._client.get(_CallsV3, "/api/v3/dependencies", asked)).dependencies
-        else:
-            asked = {"endTs": str(int(end * 1000)), "lookback": str(int(span.total_seconds() * 1000))}
-            found = (await self._client.get(_Calls, "/api/dependencies", asked)).data
+        asked = {"endTs": str(int(end * 1000)), "lookback": str(int(span.total_seconds() * 1000))}
+        found = (await self._client.get(_Calls, "/api/dependencies", asked)).data
         return tuple((each.parent, each.child) for each in found if each.parent and each.child)
 
 

@@ -20,6 +20,8 @@ FAILING, SLOW, RECENT, USUAL = 30, 15, 20, 25
 """How many traces are read: failed ones, slow ones and others of the trouble, and ordinary ones from before."""
 READ_SECONDS = 20.0
 """How long all requests for one window may take."""
+LOOKED_SECONDS = 3600
+"""How far back a check looks for a trace."""
 MOST_SPANS = 100_000
 """The most spans of one reading."""
 

@@ -9,6 +9,7 @@ from ...analysis.call_graph import span_edges
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, Service, Signal, Span, Topology, Window
+from ...domain.texts.messages import some_of
 from ..source import LastSeen, SourceState
 from ..ttl_cache import TtlCache
 from .access import ServerAt, client_of
@@ -49,12 +50,8 @@ class TraceReader(Protocol):
         """
         ...
 
-    async def look(self, end: float) -> str:
-        """What the server has now; empty if it has nothing.
-
-        Raises:
-            TracesError: the server does not answer.
-        """
+    async def look(self, end: float) -> Reading:
+        """A few recent traces, found and fetched as for an incident."""
         ...
 
 
@@ -125,13 +122,17 @@ class TracesSource:
 
     async def check(self) -> SourceState:
         """See Source."""
+        end = self._now()
         try:
-            found = await self._reader.look(self._now())
-        except TracesError as error:
-            return self._last.note("down", f"{error.reason}; {error.remedy}")
-        if not found:
-            return self._last.note("degraded", "it answers and has no traces; check that applications send them to it")
-        return self._last.note("ok", found)
+            spans, gaps = await self._spans(await self._reader.look(end), "traces")
+        except SourceUnavailable as error:
+            return self._last.note("down", f"{error.gap.reason}; {error.gap.remedy}")
+        if not spans:
+            detail = "it answers and has no traces of the last hour; check that applications send them to it"
+            return self._last.note("degraded", detail)
+        if gaps := gaps or (await self._listed(end))[1]:
+            return self._last.note("degraded", f"{gaps[0].reason}; {gaps[0].remedy}")
+        return self._last.note("ok", f"it has traces of {some_of(sorted({span.service for span in spans}), 3)}")
 
     async def close(self) -> None:
         """See Source."""
@@ -150,11 +151,9 @@ class TracesSource:
 
     async def _read_topology(self) -> Topology:
         end = self._now()
-        try:
-            listed = await self._reader.calls(end)
-        except TracesError:
-            listed = ()  # not every server has such a list, and a server that is down fails below too
+        listed, unlisted = await self._listed(end)
         spans, gaps = await self._spans(await self._reader.sample(end - GRAPH_SECONDS, end), "topology")
+        gaps += unlisted
         calls = tuple(dict.fromkeys((*listed, *span_edges(spans))))
         known = services_in(spans)
         others = dict.fromkeys(name for call in calls for name in call if name not in {each.name for each in known})
@@ -164,6 +163,15 @@ class TracesSource:
             gaps=gaps if known or others else (*gaps, self._nothing("topology")),
             source=self._reader.name,
         )
+
+    async def _listed(self, end: float) -> tuple[tuple[Call, ...], tuple[Gap, ...]]:
+        """The calls that the server lists, or a gap if they cannot be read."""
+        try:
+            return await self._reader.calls(end), ()
+        except TracesError as error:
+            reason = f"The calls between services are known only from a sample of traces, because {error.reason}"
+            remedy = error.remedy if error.down else "let it serve /api/dependencies, or set IC_TOPOLOGY_FILE"
+            return (), (Gap(signal="topology", reason=reason, remedy=remedy),)
 
     async def _spans(self, reading: Reading, signal: Signal) -> tuple[tuple[Span, ...], tuple[Gap, ...]]:
         """The spans of a reading and its gaps.

@@ -9,9 +9,10 @@ from itertools import chain, zip_longest
 
 from pydantic import BaseModel, Field
 
+from ...domain.texts.wording import counted
 from .client import TracesClient, TracesError
 from .otlp import OtlpTraces, Several, read_otlp
-from .sampling import FAILING, RECENT, SLOW, USUAL, Period, Reading, evenly, slow_from, split
+from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, Reading, evenly, slow_from, split
 from .spans import Call, ReportedSpan
 
 LISTED = 100
@@ -82,10 +83,12 @@ class TempoReader:
         """See TraceReader. Tempo has no list of calls; it writes its service graph to a Prometheus."""
         return ()
 
-    async def look(self, end: float) -> str:
+    async def look(self, end: float) -> Reading:
         """See TraceReader."""
-        found = await self._search(Period(end - 3600, end), "", 1)
-        return f"it has traces of {found[0].service or 'the last hour'}" if found else ""
+        reading = Reading()
+        for found in await reading.ask([self._search(Period(end - LOOKED_SECONDS, end), "", 1)]):
+            await self._fetch(reading, found[:1])
+        return reading
 
     async def _searches(self, reading: Reading, *asked: tuple[Period, str]) -> list[Sequence[_Listed]]:
         """The traces of each period that meet a condition, in order of time, without duplicates."""
@@ -114,7 +117,12 @@ class TempoReader:
 
     async def _fetch(self, reading: Reading, listed: Sequence[_Listed]) -> None:
         traces = {each.trace_id: each for each in listed}
-        for spans, unreadable, partial in await reading.ask(self._trace(each) for each in traces.values()):
+        answers = await reading.ask(self._trace(each) for each in traces.values())
+        # The second API answers with status 200 and no spans for a trace that it does not find.
+        if missing := sum(not spans and not unreadable for spans, unreadable, _ in answers):
+            reason = f"{self.name} listed {counted(missing, 'trace')} that it did not return"
+            reading.notes.append((reason, "check that IC_TEMPO_URL is its query frontend, and look at its own log"))
+        for spans, unreadable, partial in answers:
             reading.add(spans, unreadable)
             reading.partial += partial
 

@@ -132,70 +132,16 @@ def tempo(made: Sequence[Made]) -> Callable[[Asked], Reply]:
 
 
 def jaeger(made: Sequence[Made], calls: Sequence[tuple[str, str]] = ()) -> Callable[[Asked], Reply]:
-    """Answers as a Jaeger that has these spans, by the API of its own pages."""
-
-    def span(each: Made) -> dict[str, object]:
-        tags: list[dict[str, object]] = [
-            {"key": key, "type": "int64" if isinstance(value, int) else "string", "value": value}
-            for key, value in (*each.attributes.items(), ("span.kind", each.kind))
-        ]
-        if each.error:
-            tags.append({"key": "error", "type": "bool", "value": True})
-            tags.append({"key": "otel.status_description", "type": "string", "value": each.error})
-        trace = f"{each.trace:032x}"
-        reference = {"refType": "CHILD_OF", "traceID": trace, "spanID": f"{each.parent:016x}"}
-        return {
-            "traceID": trace,
-            "spanID": f"{each.span:016x}",
-            "operationName": each.name,
-            "references": [reference] if each.parent else [],
-            "startTime": int(each.start * 1e6),
-            "duration": int(each.ms * 1e3),
-            "tags": tags,
-            "logs": [],
-            "processID": f"p-{each.service}",
-            "warnings": None,
-        }
-
-    def answer(asked: Asked) -> Reply:
-        data: object
-        if asked.path.endswith("/api/services"):
-            data = list(dict.fromkeys(each.service for each in made)) or None
-        elif asked.path.endswith("/api/dependencies"):
-            data = [{"parent": caller, "child": callee, "callCount": 7} for caller, callee in calls]
-        elif asked.path.endswith("/api/traces"):
-            wanted = asked.parameters
-            data = [
-                {
-                    "traceID": f"{trace:032x}",
-                    "spans": [span(each) for each in spans],
-                    "processes": {f"p-{each.service}": {"serviceName": each.service, "tags": []} for each in spans},
-                    "warnings": None,
-                }
-                for trace, spans in matching(
-                    made,
-                    wanted["service"],
-                    int(wanted["start"]) / 1e6,
-                    int(wanted["end"]) / 1e6,
-                    failed=json.loads(wanted.get("tags", "{}")) == {"error": "true"},
-                    slow_ms=float(wanted.get("minDuration", "0ms").removesuffix("ms")),
-                )
-            ][: int(wanted["limit"])]
-        else:
-            return Reply("<!doctype html>")
-        return Reply(json.dumps({"data": data, "total": 0, "limit": 0, "offset": 0, "errors": None}))
-
-    return answer
-
-
-def jaeger_v3(made: Sequence[Made]) -> Callable[[Asked], Reply]:
-    """Answers as a Jaeger that has only the third version of its API, and its web page elsewhere."""
+    """Answers as a Jaeger after 2.20, which has API v3 and only the dependencies of the older API. None is packaged."""
 
     def answer(asked: Asked) -> Reply:
         if asked.path.endswith("/api/v3/services"):
             return Reply(json.dumps({"services": list(dict.fromkeys(each.service for each in made))}))
+        if asked.path.endswith("/api/dependencies"):
+            data = [{"parent": caller, "child": callee, "callCount": 7} for caller, callee in calls]
+            return Reply(json.dumps({"data": data, "total": 0, "limit": 0, "offset": 0, "errors": None}))
         if not asked.path.endswith("/api/v3/traces"):
-            return Reply("<!doctype html>")
+            return Reply("404 page not found\n", status=404)
         wanted = asked.parameters
         found = matching(
             made,

@@ -8,18 +8,18 @@ import pytest
 
 from incident_commander.analysis.root_cause.request_changes import request_changes
 from incident_commander.analysis.root_cause.trace_signs import error_origins
+from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Incomplete, Span, Window
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, tempo_source
 
 from .server import Asked, Reply, Server, serving
-from .shop import Made, hour, jaeger, jaeger_v3, tempo
+from .shop import Made, hour, jaeger, tempo
 
 TROUBLE_SECONDS = 300
 CALLS = {("gateway", "checkout"), ("checkout", "orders-db")}
 SERVERS: dict[str, tuple[Callable[[Sequence[Made]], Callable[[Asked], Reply]], Callable[[ServerAt], TracesSource]]] = {
     "tempo": (tempo, tempo_source),
-    "jaeger": (jaeger, jaeger_source),
-    "jaeger v3": (jaeger_v3, jaeger_source),
+    "jaeger v3": (jaeger, jaeger_source),
 }
 
 
@@ -96,7 +96,40 @@ async def test_a_check_says_that_it_has_traces(source: TracesSource, server: Ser
     state = await source.check()
     assert state.state == "ok"
     assert "gateway" in state.detail
-    assert len(server.asked) <= 2
+    assert any("/traces" in asked.path for asked in server.asked)
+    assert len(server.asked) <= 5
+
+
+@pytest.mark.parametrize(
+    "reply", [Reply("404 page not found", status=404), Reply("too many blocks", status=500), Reply("<html>")]
+)
+async def test_a_check_is_not_ok_if_no_trace_can_be_fetched(source: TracesSource, server: Server, reply: Reply) -> None:
+    behaving = server.answer
+    server.answer = lambda asked: reply if "/traces" in asked.path else behaving(asked)
+    assert (await source.check()).state == "down"
+    with pytest.raises(SourceUnavailable):
+        await source.traces(window())
+
+
+async def test_calls_that_jaeger_does_not_list_are_a_gap(server: Server) -> None:
+    behaving = jaeger(hour(time.time()))
+    server.answer = lambda asked: Reply("not here", status=404) if "dependencies" in asked.path else behaving(asked)
+    source = jaeger_source(ServerAt(server.url))
+    found, state = await source.topology(), await source.check()
+    await source.close()
+    assert set(found.calls) == CALLS
+    assert ["status 404: not here" in gap.reason for gap in found.gaps] == [True]
+    assert state.state == "degraded"
+
+
+async def test_an_error_beside_the_traces_of_jaeger_is_a_gap(server: Server) -> None:
+    partial = Reply('{"data": [], "errors": [{"msg": "storage is slow"}]}')
+    server.answer = lambda asked: Reply('{"data": ["gateway"]}') if "services" in asked.path else partial
+    source = jaeger_source(ServerAt(server.url))
+    state = await source.check()
+    await source.close()
+    assert state.state == "down"
+    assert "storage is slow" in state.detail
 
 
 async def test_the_topology_of_jaeger_also_has_the_calls_that_it_lists(server: Server) -> None:
