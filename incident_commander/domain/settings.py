@@ -276,7 +276,7 @@ class Settings(BaseSettings):
         default="", repr=False, description="URL of the OpenSearch or Elasticsearch with logs; empty: none"
     )
     opensearch_index: str = Field(
-        default="logs-*,logstash-*,filebeat-*,fluent-bit*,ss4o_logs-*",
+        default="logs-*,logstash-*,filebeat-*,fluent-bit*,ss4o_logs-*,vector-*",
         description="indexes, aliases and data streams with logs, with commas and wildcards",
     )
     opensearch_basic_auth: SecretStr | None = Field(default=None, description="user:password for OpenSearch")

@@ -34,12 +34,14 @@ class ApiError(Exception):
 
     Attributes:
         reason: What happened. remedy: What to do.
+        status: The status with which the server refused it; 0 if it failed in another way.
     """
 
-    def __init__(self, reason: str, remedy: str) -> None:
+    def __init__(self, reason: str, remedy: str, status: int = 0) -> None:
         super().__init__(f"{reason}; {remedy}")
         self.reason = reason
         self.remedy = remedy
+        self.status = status
 
 
 class JsonApi:
@@ -101,7 +103,7 @@ class JsonApi:
         if answer.status == 429:
             self._limited()
         if answer.status != 200:
-            raise ApiError(*self._refusal(answer.status, answer.body))
+            raise ApiError(*self._refusal(answer.status, answer.body), answer.status)
         return await asyncio.to_thread(self._read, kind, answer.body)
 
     async def close(self) -> None:

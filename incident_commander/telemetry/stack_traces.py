@@ -1,41 +1,77 @@
 """Finds the root cause in a stack trace, which most runtimes print after all the frames."""
 
 import re
+from collections.abc import Sequence
 
 _MARK = "Caused by: "
 _NEAR = 400
 """The analysis reads at least this many characters of a message."""
 _MOST_OF_A_CAUSE = 300
-_CHAINED = re.compile(r"(?:^Caused by: ?|^ *\[cause\]: |^ *caused by: | ---> )(\S(?:(?! ---> ).)*)", re.MULTILINE)
-"""The JVM (whose suppressed exceptions are indented), Node.js, Pino and .NET. The last one is the innermost."""
+_NEW_LINE = re.compile(r"\r\n?|#012|\u2028|\\n(?=\\t| {2}|Caused by|[\w.]+(?:Error|Exception)\b)")
+"""What Lambda, rsyslog and loggers that keep a trace on one line write instead of a line break."""
+_CHAINED = re.compile(
+    r"(?:^Caused by(?:: ?| )|^ *\[cause\]: |^ *caused by: | ---> |^\[previous exception\] |; nested exception is )"
+    r"(\S(?:(?! ---> |; nested exception is ).)*)"
+    r"|^Caused by:\n(?: +\d+: .*\n(?= +\d+: ))*+ *(?:\d+: )?(\S.*)"
+    r"|(?<=\n)\S{1,200}:\d+:in [`'][^'\n]*': (.*\([A-Z][\w:]*\))$",
+    re.MULTILINE,
+)
+"""The JVM (whose suppressed exceptions are indented), Node.js, Pino, .NET, Monolog and Spring; Rust; Ruby. The last one
+is the innermost."""
+_REPORTED = re.compile(r"(?<=\n)(?:(?i:fatal error)|panic|[\w.$]{0,200}(?:Error|Exception)(?: \[\w+\])?): .*")
+"""A crash or exception after other output, such as the last garbage collections of Node.js."""
+_WRAPPED = re.compile(r": ([a-zA-Z][^{}\"]{8,})$")
+"""The end of a line in which each caller has put its own words before the error, as in Go."""
 _TRACEBACK = "Traceback (most recent call last):"
-_RAISED = re.compile(r"^\S.*", re.MULTILINE)
+_RAISED = re.compile(r"^(?: +\| )?([^\s|].*)", re.MULTILINE)
+_FRAME = re.compile(r"^(?:\s+(?:at|from|File) |#\d+ |\t)", re.MULTILINE)
 
 
 def cause_first(message: str) -> str:
     """The message with the root cause of its stack trace as its first line, unless that is near the beginning."""
     if len(message) <= _NEAR or message.startswith(_MARK):
         return message
-    causes = root_causes(message)
+    return led_by(root_causes(message), message)
+
+
+def led_by(causes: Sequence[str], message: str) -> str:
+    """The message after a line with these causes, unless they are all near its beginning."""
     if all(cause in message[:_NEAR] for cause in causes):
         return message
     return f"{_MARK}{'; '.join(causes)}\n{message}"
 
 
 def root_causes(trace: str) -> tuple[str, ...]:
-    """The innermost exception of a stack trace; empty if the text has none after its first line.
+    """The innermost exception of a stack trace; empty if the text has none after its beginning.
 
     Of chained Python tracebacks, both the last and the first exception are returned, since either may be the one that
     explains the failure.
     """
+    trace = _NEW_LINE.sub("\n", trace)
     tracebacks = trace.split(_TRACEBACK)[1:]
     if tracebacks:
         raised = (_RAISED.search(each) for each in (tracebacks[-1], tracebacks[0]))
-        return tuple(dict.fromkeys(shortened(found[0]) for found in raised if found))
-    return tuple(shortened(cause) for cause in _CHAINED.findall(trace)[-1:])
+        return tuple(dict.fromkeys(_shortened(found[1]) for found in raised if found))
+    if chained := _CHAINED.findall(trace):
+        return (_shortened("".join(chained[-1])),)
+    if reported := _REPORTED.search(trace):
+        return (_shortened(reported[0]),)
+    first = trace.partition("\n")[0]
+    wrapped = _WRAPPED.search(first[-_MOST_OF_A_CAUSE // 2 :]) if len(first) > _MOST_OF_A_CAUSE else None
+    return (wrapped[1].strip(),) if wrapped else ()
 
 
-def shortened(line: str) -> str:
+def summary(error: str) -> str:
+    """The first line of an error, and the last one before its frames; empty for a Python traceback."""
+    error = _NEW_LINE.sub("\n", error).strip()
+    if _TRACEBACK in error.partition("\n")[0]:
+        return ""
+    frame = _FRAME.search(error)
+    lines = error[: frame.start() if frame else None].strip().split("\n")
+    return " ".join(dict.fromkeys(map(_shortened, (lines[0], lines[-1]))))
+
+
+def _shortened(line: str) -> str:
     """The beginning of a line, cut between words, because half of a secret would not be recognised and redacted."""
     line = line.strip()
     return line if len(line) <= _MOST_OF_A_CAUSE else line[:_MOST_OF_A_CAUSE].rpartition(" ")[0]

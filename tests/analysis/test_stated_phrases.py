@@ -1,5 +1,6 @@
 """The messages of common pools, runtimes and databases identify the kind of fault, and routine lines do not."""
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -10,6 +11,7 @@ from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.telemetry import Observations, Service, Topology, Window
 from incident_commander.telemetry.log_line import read_line
+from incident_commander.telemetry.log_words import PATTERN
 
 from .series import EPOCH
 
@@ -61,6 +63,10 @@ LINES: dict[FaultKind, tuple[str, ...]] = {
 @pytest.mark.parametrize(("fault", "line"), [(fault, line) for fault, lines in LINES.items() for line in lines])
 def test_a_message_identifies_its_kind(fault: FaultKind, line: str) -> None:
     assert fault_named("stated", line) == fault
+
+
+def test_log_stores_are_asked_for_these_messages_even_without_a_level() -> None:
+    assert [line for lines in LINES.values() for line in lines if not re.search(PATTERN, line)] == []
 
 
 @pytest.mark.parametrize("fault", LINES)

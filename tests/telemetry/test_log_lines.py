@@ -1,6 +1,7 @@
 """Log lines as real loggers write them give the same record from a live source and from a case folder."""
 
 import json
+import re
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
 from incident_commander.telemetry.case_folder.logs import read_logs
 from incident_commander.telemetry.log_line import read_line
+from incident_commander.telemetry.log_words import PATTERN
 from incident_commander.telemetry.opensearch.documents import record_of
 
 AT = datetime(2026, 3, 4, 5, 6, 7, tzinfo=UTC)
@@ -26,6 +28,7 @@ PYTHON = f"{FRAMES}\nOSError: [Errno 28] {FULL}\n(Background on this error at: h
 CHAINED = f"{PYTHON}\n\nThe above exception was the direct cause of the following exception:\n\n{FRAMES}\nNotSaved: 7"
 DOTNET = f"App.SaveException: not saved{' at all' * 80}\n ---> System.IO.IOException: {FULL}\n   at App.Save()"
 NODE = "Error: not saved" + "\n    at save (/app/a.js:1:2)" * 40 + f" {{\n  [cause]: Error: {FULL}\n}}"
+LONG = "select" + " a_column," * 80
 
 LOGGERS: dict[str, dict[str, JsonValue]] = {
     "pino": {"level": 50, "time": MILLISECONDS, "name": "billing", "msg": "not saved", "err": {"message": FULL}},
@@ -51,6 +54,70 @@ LOGGERS: dict[str, dict[str, JsonValue]] = {
     "docker": {"time": NOW, "level": "info", "log": json.dumps({"level": 50, "name": "billing", "msg": FULL}) + "\n"},
     "logrus as text": {"time": NOW, "app": "billing", "log": f'level=error msg="not saved" error="{FULL}"'},
     "a trace in the message": {"time": NOW, "level": "error", "app": "billing", "msg": f"not saved\n{JAVA}"},
+    "winston": {
+        "timestamp": NOW, "level": "\x1b[31merror\x1b[39m", "service": "billing", "message": "not saved",
+        "error": "no luck", "stack": f"Error: {FULL}\n    at save (/app/a.js:1:2)",
+    },
+    "winston's metadata": {"timestamp": NOW, "app": "billing", "message": "x", "meta": {"error": {"message": FULL}}},
+    "zerolog": {"level": "error", "time": NOW, "service": "billing", "message": "x", "errors": ["first", FULL]},
+    "serilog's template": {"@t": NOW, "@l": "Error", "@mt": "Not saved: {Why:l}", "Why": FULL, "app": "billing"},
+    "log4j2": {
+        "instant": {"epochSecond": int(AT.timestamp())}, "level": "ERROR", "app": "billing", "message": "not saved",
+        "thrown": {"name": "a.Wrapper", "message": LONG, "cause": {"name": "java.io.IOException", "message": FULL}},
+    },
+    "monolog": {
+        "datetime": NOW, "level": 400, "channel": "billing", "message": "not saved",
+        "context": {"exception": {"class": "App\\Failure", "message": "x", "previous": {"message": FULL}}},
+    },
+    "loguru": {
+        "text": "x\n", "record": {
+            "time": {"timestamp": AT.timestamp()}, "level": {"name": "ERROR", "no": 40}, "message": "not saved",
+            "extra": {"service": "billing"}, "exception": {"type": "OSError", "value": FULL, "traceback": True},
+        },
+    },
+    "google": {
+        "timestamp": NOW, "severity": "ERROR", "resource": {"labels": {"container_name": "billing"}},
+        "jsonPayload": {"message": "not saved", "error": FULL},
+    },
+    "google without a severity": {
+        "timestamp": NOW, "severity": "DEFAULT", "resource": {"labels": {"service_name": "billing"}},
+        "textPayload": PYTHON,
+    },
+    "gelf's full message": {
+        "timestamp": AT.timestamp(), "level": 3, "_container_name": "billing", "short_message": "x",
+        "full_message": JAVA,
+    },
+    "journald": {
+        "__REALTIME_TIMESTAMP": str(MILLISECONDS * 1000), "PRIORITY": "3", "SYSLOG_IDENTIFIER": "billing",
+        "MESSAGE": FULL,
+    },
+    "lambda": {"timestamp": NOW, "service": "billing", "errorType": "OSError", "errorMessage": FULL},
+    "fluent bit": {
+        "date": AT.timestamp(), "kubernetes": {"labels": {"app.kubernetes.io/name": "billing"}},
+        "log_processed": {"level": 50, "msg": "not saved", "err": {"message": FULL}},
+    },
+    "cri": {"time": NOW, "app": "billing", "log": f"{NOW} stderr F " + json.dumps({"msg": "x", "err": FULL})},
+    "logcli": {"timestamp": NOW, "labels": {"app": "billing"}, "line": f'level=error msg=x err="{FULL}"'},
+    "a long message": {"time": NOW, "level": "error", "app": "billing", "msg": LONG, "err": FULL},
+    "a long chain of Go": {"time": NOW, "level": "error", "app": "billing", "msg": "x", "err": f"{LONG}: {FULL}"},
+    "prisma": {"time": NOW, "app": "billing", "msg": "x", "err": {"message": f"\nInvalid call:\n\n{LONG}\n{FULL}"}},
+}  # fmt: skip
+CRASHES = {
+    "node.js": "<--- Last few GCs --->\n" + "[1:0x7] 9 ms: Scavenge 20.1 -> 20.0 MB\n" * 20 + f"FATAL ERROR: {FULL}",
+    "node.js with its source": f"/app/a.js:1\n{'a();' * 200}\n^\n\nError: {FULL}\n    at a (/app/a.js:1:1)",
+    "go": f"panic: {FULL}\n\ngoroutine 1 [running]:" + "\nmain.save()\n\t/app/a.go:4 +0x1d" * 50,
+    "jvm": f'Exception in thread "main" {JAVA}',
+    "jvm on one line": JAVA.replace("\n", "#012"),
+    "jvm with escaped line breaks": JAVA.replace("\n", "\\n").replace("\t", "\\t"),
+    "spring": f"a.DataException: {LONG}; nested exception is java.io.IOException: {FULL}",
+    "python on Lambda": PYTHON.replace("\n", "\r"),
+    "python's groups": "  + Exception Group " + FRAMES.replace("\n", "\n  | ") + "\n  | ExceptionGroup: one\n  +-+- 1 -"
+    + f"\n    | {FRAMES[:34]}\n    |   File \"a.py\", line 1\n    | OSError: {FULL}",
+    ".net": f"Unhandled exception. {DOTNET}",
+    "rust": f"Error: {LONG}\n\nCaused by:\n    0: not saved\n    1: {FULL} (os error 28)",
+    "php": f"PHP Fatal error:  Uncaught Exception: {FULL} in /a.php:3\nStack trace:" + "\n#0 /a.php(9): a()" * 50,
+    "ruby": "a.rb:4:in 'save': not saved (NotSaved)" + "\n\tfrom a.rb:9:in 'run'" * 50
+    + f"\na.rb:2:in 'IO#write': {FULL} (Errno::ENOSPC)",
 }  # fmt: skip
 
 
@@ -79,6 +146,28 @@ def test_a_record_that_is_written_and_read_again_keeps_its_message(logger: str, 
     assert from_file(tmp_path, {**dict(record.attributes), **written}).message == record.message
 
 
+@pytest.mark.parametrize("runtime", CRASHES)
+def test_a_crash_without_a_level_is_an_error_that_begins_with_its_cause(runtime: str, tmp_path: Path) -> None:
+    stored = from_file(tmp_path, {"time": NOW, "service": "billing", "msg": CRASHES[runtime]})
+    for record in (stored, read_line(CRASHES[runtime], AT, BILLING)):
+        assert record.level in ("ERROR", "FATAL")
+        assert FULL in record.message[:400]
+    assert re.search(PATTERN, CRASHES[runtime]), "a log store is asked for it"
+
+
+def test_a_crash_outranks_the_default_level_of_a_collector_but_a_logged_exception_does_not() -> None:
+    assert read_line("fatal error: out of memory", AT, BILLING, around={"level": "info"}).level == "FATAL"
+    assert read_line("ValueError: no such coupon", AT, BILLING, around={"level": "info"}).level == "INFO"
+
+
+@pytest.mark.parametrize("start", ["", "Caused by:\n", "\na.rb:1:in '", " ---> ", "Traceback (most recent call last):"])
+@pytest.mark.parametrize("part", ["a", " ", "\n", "\n 1: a", "a:1:in '", "(A", "{a", ": a", "\\n", "\\na", " \n"])
+def test_a_long_repetitive_line_is_read(start: str, part: str) -> None:
+    """A pattern that backtracks would take minutes."""
+    line = start + part * (100_000 // len(part))
+    assert len(read_line(json.dumps({"@mt": line, "err": line}), AT, BILLING).message) <= 20_000
+
+
 def test_a_batch_of_the_opentelemetry_collector_is_read(tmp_path: Path) -> None:
     entry: JsonValue = {
         "timeUnixNano": str(MILLISECONDS * 10**6),
@@ -104,6 +193,14 @@ def test_a_batch_of_the_opentelemetry_collector_is_read(tmp_path: Path) -> None:
         ('{"level":3,"msg":"player advanced"}', "INFO"),
         ('{"msg":"saved","error":null,"err":"<nil>","stack":"production"}', "INFO"),
         ("invoice sent", "INFO"),
+        ("KeyError: 'info'", "ERROR"),
+        ("trace=7 invoice sent", "INFO"),
+        ("\x1b[33mWARN\x1b[0m retrying", "WARN"),
+        ("fail: Billing.Worker[0]", "ERROR"),
+        ("2026/03/04 05:06:07 [emerg] 1#1: bind() to port 80 was not possible", "FATAL"),
+        ("<11>Mar  4 05:06:07 billing: not saved", "ERROR"),
+        ("terminate called after throwing an instance of 'std::bad_alloc'", "ERROR"),
+        ('{"severity":400,"message":"retrying"}', "WARN"),
     ],
 )
 def test_the_level_is_found_with_or_without_a_field(line: str, level: str, tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from pydantic import BaseModel, Field
 from ...aws import AwsError, Camel, Denied, Rejected
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from .. import log_words
 from ..log_line import read_line
 from .log_groups import LogGroup, chosen
 from .minutes import WindowReader
@@ -31,20 +32,15 @@ LATEST_SECONDS = 20 * 60
 
 _AT_ONCE = 50
 _FIRST_LOOK, _LOOK_LONGER = 0.3, 1.6
-_COMPLAINS = (
-    "error|exception|fatal|panic|fail|time(d )?-?out|refused|denied|forbidden|unauthori[sz]ed|throttl|oom|out of|"
-    "killed|warn|unavailable|reset by|exhausted|too many|no space|deadlock|corrupt|invalid|certificate|expired|abort|"
-    "level.: ?[456]0"
-)
 QUERY = f"""fields @timestamp, @log, @logStream, @message
-| filter @message like /(?i)({_COMPLAINS})/
+| filter @message like /{log_words.PATTERN}/
 | sort @timestamp desc
 | limit {MOST_LINES}"""
 PATTERN = " ".join(
     f"?{word}"
     for word in (
         "ERROR", "Error", "error", "Exception", "exception", "FATAL", "Fatal", "fatal", "panic", "FAIL", "Fail", "fail",
-        "WARN", "warn", "timeout", "refused", "denied", "unavailable", "memory", "exhausted",
+        "WARN", "warn", "timeout", "refused", "denied", "unavailable", "memory", "exhausted", "Traceback",
     )
 )  # fmt: skip
 """The same for FilterLogEvents, which matches whole, case-sensitive terms."""

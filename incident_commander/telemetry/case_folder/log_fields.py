@@ -9,52 +9,88 @@ from pydantic import JsonValue
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord
-from ..stack_traces import cause_first, root_causes, shortened
-from .fields import Fields, name_of, others, pick, text
-from .log_levels import LEVELS, level_in, stated_level
+from .fields import Fields, moment, name_of, others, pick, service, text
+from .log_errors import errors_in, is_error, with_errors
+from .log_levels import is_crash, level_in, stated_level
+from .log_names import LEVELS, LOG_SERVICES, LOG_TIMES, MESSAGES, PARSED, RAW
 
-MESSAGES = (
-    "msg", "message", "body", "log", "text", "event", "Message", "Body", "body.stringValue", "RenderedMessage", "@m",
-    "@message", "formattedMessage", "short_message", "MESSAGE", "textPayload", "fields.message",
-    "MessageTemplate", "@mt",
-)  # fmt: skip
-_ERROR = re.compile(
-    r"(?:(?:attributes|fields|context|extra)\.)?"
-    r"(?:(?:err|error|exception|thrown|throwable)(?P<inner>(?:\.(?:cause|innerexception))*)"
-    r"(?:[._]?(?:(?P<type>type|name|kind|class|classname)|message|msg|(?P<trace>stack(?:_?trace)?)))?"
-    r"|@x|exc_info|exc_text|(?P<bare_trace>stack(?:_?trace)?|traceback))",
-    re.IGNORECASE,
-)
-"""The names of the fields that describe an error, such as `err`, `error.message` or `exception.stacktrace`."""
-_NO_ERROR = frozenset(("", "-", "0", "false", "true", "none", "null", "nil", "<nil>", "nonetype: none"))
 _DEEPEST, _MOST_WRAPPED, _MOST_PAIRS = 8, 3, 100
 _LONGEST_PREFIX = 120
 """The most characters before the JSON of a line, such as the time and stream that a container runtime adds."""
 # Possessive, because lines are untrusted and may be long.
 _PAIR = re.compile(r'([\w.@/-]++)=("(?:[^"\\]++|\\.)*+"|[^\s"]*+)(?:\s++|$)')
+_COLOUR = re.compile(r"\x1b\[[\d;]{0,20}m")
+_OF_RUNTIME = re.compile(r"\d{4}-\d\d-\d\dT\S{8,30} std(?:out|err) [FP] ")
+"""What containerd and CRI-O write before each line."""
+_PLACEHOLDER = re.compile(r"\{[@$]?(\w{1,60})(?:[,:][^{}]{0,20})?\}")
+_MOST_PLACEHOLDERS = 20
 
 
 def read_fields(
-    fields: Fields, at: datetime, service: ServiceName, source: str = "", used: Sequence[str] = ()
+    fields: Fields,
+    at: datetime,
+    service: ServiceName,
+    source: str = "",
+    used: Sequence[str] = (),
+    around: Mapping[str, JsonValue] | None = None,
 ) -> LogRecord:
     """The record of a line's fields. Its message includes the error beside it, and begins with a trace's root cause.
 
     Args:
         used: The fields that the caller has read, which do not become attributes.
+        around: The fields that a collector stored beside the line.
     """
     level, said = None, ""
     errors: dict[str, None] = {}
     attributes: list[tuple[str, str]] = []
     # The program's own line is the innermost. A collector around it can only guess the level.
     for layer, named in layers(fields):
-        message = name_of(named, MESSAGES) or name_of(layer, ("msg", "message", "body"))
+        message = _message_in(named) or name_of(layer, ("msg", "message", "body"))
         level = stated_level(named) or level
-        said = _whole(named.get(message, layer.get(message))) if message else said
-        errors.update(dict.fromkeys(_errors(named)))
+        if message:
+            said = _whole(named.get(message, layer.get(message)))
+            said = _rendered(said, named) if message in ("@mt", "MessageTemplate") else said
+        errors.update(dict.fromkeys(errors_in(named)))
         known = set(attributes)
         attributes += [each for each in others(layer, (message, name_of(named, LEVELS), *used)) if each not in known]
-    level = level or ("ERROR" if errors else level_in(text(said)))
-    return LogRecord(at, service, level, text(_with_errors(said, tuple(errors))), tuple(attributes), source)
+    if around:
+        named = dict(flat(around))
+        level = level or stated_level(named)
+        errors.update(dict.fromkeys(errors_in(named)))
+        attributes += others(dict(around), (*LEVELS, *dict(attributes)))
+    # A runtime writes its crash past the logger, so a collector gives it the default level.
+    if level is None or (level == "INFO" and is_crash(said)):
+        level = "ERROR" if errors else level_in(text(said))
+    return LogRecord(at, service, level, text(with_errors(said, tuple(errors))), tuple(attributes), source)
+
+
+def time_in(fields: Fields) -> tuple[str, datetime | None]:
+    """The first field with a valid time, and that time; else the first time field, if there is one, and None."""
+    invalid = ""
+    for _, named in layers(fields):
+        for name in LOG_TIMES:
+            if named.get(name) is not None:
+                if at := moment(named[name]):
+                    return name, at
+                invalid = invalid or name
+    return invalid, None
+
+
+def service_in(fields: Fields, *otherwise: Sequence[str]) -> tuple[str, ServiceName | None]:
+    """The field that identifies a line's service, and the service; None if there is none.
+
+    Args:
+        otherwise: Lists of other fields, for a line that has none of the usual ones.
+    """
+    unnamed: tuple[str, ServiceName | None] = "", None
+    for names in (LOG_SERVICES, *otherwise):
+        for _, named in layers(fields):
+            for name in names:
+                if name in named and (found := service(named[name])):
+                    if not found.startswith("unknown_service"):  # OpenTelemetry's default
+                        return name, ServiceName(found.removeprefix("/") or found)  # Docker's names begin with one
+                    unnamed = name, found
+    return unnamed
 
 
 def layers(fields: Fields) -> Iterator[tuple[Fields, Fields]]:
@@ -62,9 +98,11 @@ def layers(fields: Fields) -> Iterator[tuple[Fields, Fields]]:
     for _ in range(_MOST_WRAPPED):
         named = dict(flat(fields)) if any(isinstance(value, dict) for value in fields.values()) else fields
         yield fields, named
-        message = pick(named, MESSAGES) or pick(fields, (*MESSAGES, "jsonPayload"))
-        inner = fields_in(message) if isinstance(message, str) else message
-        if not isinstance(inner, dict) or not _is_line(inner):
+        message = named.get(_message_in(named))
+        inner = fields_in(message) if isinstance(message, str) else None
+        if inner is None and named is not fields:
+            inner = _parsed(fields, PARSED if message else (*MESSAGES, *PARSED))
+        if inner is None or not is_line(inner):
             return
         fields = inner
 
@@ -79,7 +117,8 @@ def fields_in(line: str) -> Fields | None:
     except (ValueError, RecursionError):
         return _logfmt(line)
     # After other text, an object is more often data that the line quotes.
-    return read if not line[:start].strip() or (name_of(read, MESSAGES) and name_of(read, LEVELS)) else None
+    is_whole = not line[:start].strip() or _OF_RUNTIME.fullmatch(line[:start])
+    return read if is_whole or (name_of(read, MESSAGES) and name_of(read, LEVELS)) else None
 
 
 def flat(document: Mapping[str, JsonValue], before: str = "", depth: int = 0) -> Iterator[tuple[str, JsonValue]]:
@@ -91,51 +130,36 @@ def flat(document: Mapping[str, JsonValue], before: str = "", depth: int = 0) ->
             yield f"{before}{name}", value
 
 
-def _is_line(fields: Fields) -> bool:
-    """Whether an object is a log line of its own, and not other data."""
-    return any(name in MESSAGES or name in LEVELS or _ERROR.fullmatch(name) for name in fields)
+def is_line(value: JsonValue) -> bool:
+    """Whether a value is an object with a log line of its own, and not other data."""
+    return isinstance(value, dict) and any(name in MESSAGES or name in LEVELS or is_error(name) for name in value)
 
 
-def _with_errors(said: str, errors: tuple[str, ...]) -> str:
-    """The message with the errors that it does not contain yet after its first line."""
-    if not errors:
-        return cause_first(said)
-    first, newline, rest = cause_first(said).partition("\n")
-    parts = [first.rstrip()] if first else []
-    for error in errors:
-        if error not in rest and not any(error in part for part in parts):
-            parts.append(error)
-    return ": ".join(parts) + newline + rest
+def _message_in(named: Fields) -> str:
+    """The name of the field with the message; empty if there is none."""
+    return name_of(named, MESSAGES) or next((name for name in RAW if isinstance(named.get(name), str)), "")
 
 
-def _errors(named: Fields) -> Iterator[str]:
-    """What the error fields say, without the frames of their stack traces: types first, then messages, then traces."""
-    found = [(match, value) for name, value in named.items() if value and (match := _ERROR.fullmatch(name))]
-    found.sort(key=lambda each: (len(each[0]["inner"] or ""), not each[0]["type"], bool(each[0]["trace"])))
-    for match, value in found:
-        for written in _texts(value):
-            if written.strip().lower() in _NO_ERROR:
-                continue
-            # A trace repeats the message in its first line, or has only frames (zap), unless it is the only field.
-            is_trace = match["trace"] or match["bare_trace"]
-            first = written.strip().partition("\n")[0]
-            if not first.startswith("Traceback ") and (not is_trace or (len(found) == 1 and ": " in first)):
-                yield shortened(first)
-            yield from root_causes(written)
-
-
-def _texts(value: JsonValue) -> list[str]:
-    """The texts in an error field. Structlog writes a list of exceptions."""
-    if isinstance(value, list):
-        raised = [each for each in value[:_DEEPEST] if isinstance(each, dict) and "exc_type" in each]
-        return [f"{text(each['exc_type'])}: {text(each.get('exc_value'))}" for each in raised]
-    # An exported record has the error in its message already, and the error's object as JSON in an attribute.
-    return [value] if isinstance(value, str) and not value.startswith(('{"', '[{"')) else []
+def _parsed(fields: Fields, names: Sequence[str]) -> Fields | None:
+    """The first of these fields that is a log line of its own."""
+    return next((each for name in names if isinstance(each := fields.get(name), dict) and is_line(each)), None)
 
 
 def _whole(value: JsonValue) -> str:
-    """A value as text. A text is not shortened yet, since the cause is at the end of a trace."""
-    return value if isinstance(value, str) else text(value)
+    """A value as text without colours. A text is not shortened yet, since the cause is at the end of a trace."""
+    if not isinstance(value, str):
+        return text(value)
+    value = (_COLOUR.sub("", value) if "\x1b" in value else value).rstrip("\r\n")
+    return value[before.end() :] if (before := _OF_RUNTIME.match(value)) else value
+
+
+def _rendered(template: str, named: Fields) -> str:
+    """A message template of Serilog with the values of its properties."""
+
+    def value(place: re.Match[str]) -> str:
+        return text(pick(named, (place[1], f"Properties.{place[1]}"))) or place[0]
+
+    return _PLACEHOLDER.sub(value, template, _MOST_PLACEHOLDERS)
 
 
 def _logfmt(line: str) -> Fields | None:

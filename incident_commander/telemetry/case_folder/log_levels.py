@@ -8,69 +8,94 @@ from typing import Literal
 from pydantic import JsonValue
 
 from .fields import Fields, name_of, number
+from .log_names import LEVELS, OPENTELEMETRY_NUMBERS, SYSLOG_NUMBERS
 
 Level = Literal["DEBUG", "INFO", "WARN", "ERROR", "FATAL"]
-
-LEVELS = (
-    "severity_text", "severityText", "SeverityText", "severity", "severity.text", "levelname", "level_name", "level",
-    "log.level", "loglevel", "log_level", "LogLevel", "Level", "@l", "@level", "lvl",
-    "severity_number", "severityNumber", "SeverityNumber", "levelno", "PRIORITY",
-)  # fmt: skip
-"""The fields that may hold the level. Only the first one present counts, since `level` may mean something else."""
 
 _WORDS: tuple[tuple[Level, tuple[str, ...]], ...] = (
     ("FATAL", ("FATAL", "FTL", "CRIT", "EMERG", "ALERT", "PANIC", "DPANIC")),
     ("ERROR", ("ERR", "SEVERE", "FAIL", "EXCEPTION")),
     ("WARN", ("WARN", "WRN")),
-    ("DEBUG", ("DEBUG", "DBG", "TRACE", "FINE", "VERBOSE")),
+    ("DEBUG", ("DEBUG", "DBG", "TRACE", "FINE", "VERBOSE", "SILLY")),
     ("INFO", ("INF", "NOTICE")),
 )
 _RISING: tuple[Level, ...] = ("DEBUG", "INFO", "WARN", "ERROR", "FATAL")
 # The numbers at which INFO, WARN, ERROR and FATAL begin. Syslog counts downwards, so its numbers are negated.
 _PINO, _PYTHON, _OPENTELEMETRY = (30, 40, 50, 60), (20, 30, 40, 50), (9, 13, 17, 21)
-_MONOLOG, _SYSLOG = (200, 300, 400, 500), (-6, -4, -3, -2)
+_MONOLOG, _GOOGLE, _SYSLOG = (200, 300, 400, 500), (200, 400, 500, 600), (-6, -4, -3, -2)
 _LOWEST_OF_PINO, _LOWEST_OF_MONOLOG = 10, 100
+
+_UNSET = ("", "default", "unknown", "unspecified", "severity_number_unspecified")
+"""What Google Cloud, Loki and OpenTelemetry write if nobody gave a level."""
+_LETTERS: dict[str, Level] = {level[0]: level for level in _RISING}
+_DECORATION = re.compile(r"\x1b\[[\d;]*m|SEVERITY_NUMBER_|^\W+")
 
 _BEGINNING = 160
 _WORD = re.compile(
-    r"\b(FATAL|CRITICAL|PANIC|ERROR|ERR|SEVERE|WARN|WARNING|INFO|NOTICE|DEBUG|TRACE|(?-i:FTL|WRN|INF|DBG))\b",
+    r"\b(FATAL|CRITICAL|PANIC|ERROR|ERR|SEVERE|WARN|WARNING|INFO|NOTICE|DEBUG|(?-i:TRACE|FTL|WRN|INF|DBG)"
+    r"|(?<=\[)(?:trace|crit|alert|emerg)(?=\])|^(?:fail|crit)(?=: ))\b",
     re.IGNORECASE,
 )
 _KLOG = re.compile(r"([IWEF])\d{4} \d\d:\d\d:\d\d")
+_PRIORITY = re.compile(r"<(\d{1,3})>")
+_CRASH = re.compile(
+    r"\s*+(?:(?P<fatal>(?:PHP )?(?i:fatal error): |panic: )"
+    r"|Traceback \(most|Exception in thread |Unhandled exception|Out of memory\.|Stack overflow\."
+    r"|thread '.{0,80} panicked at|memory allocation of \d|terminate called |Segmentation fault|SIG(?:SEGV|ABRT|BUS): "
+    r"|\S{1,200}:\d+:in .{0,400}\([A-Z][\w:]*\)$"
+    r"|(?P<exception>Caused by: |[\w.:$]{1,200}(?:Error|Exception)(?:: | \[| \(|$)))",
+    re.MULTILINE,
+)
+"""How Go, Node.js, PHP, Python, the JVM, .NET, Rust, C++ and Ruby begin the report of a crash; or any exception."""
 _FAILED = re.compile(
     r"exception|traceback|panic:|panicked at|task timed out|errortype|segfault|out of memory|bytes failed|"
-    r"^caused by:|^[\w.:]+error\b",
+    r"^caused by:|^[\w.:]+error\b|(?-i:[a-z]Error\b)|^killed$|\n(?:fatal )?error: ",
     re.IGNORECASE,
 )
 
 
 def stated_level(fields: Fields) -> Level | None:
-    """The level that a line's fields state; None if they have none, or a number on an unknown scale."""
+    """The level that a line's fields state; None if they have none, or a number on an unknown scale.
+
+    Only the first field that is set counts, since `level` may mean something else beside `severity`.
+    """
     name = name_of(fields, LEVELS)
+    if name and _is_unset(fields[name]):
+        name = next((each for each in LEVELS if not _is_unset(fields.get(each))), "")
     given = fields.get(name) if name else None
     if isinstance(given, str) and not given.isdigit():
-        return level_of(given) if given else None
+        return level_of(given)
     value = number(given)
     if value is None:
         return None
-    if name.lower().endswith("number"):
+    if name in OPENTELEMETRY_NUMBERS:
         return _RISING[bisect_right(_OPENTELEMETRY, value)] if value else None
     if name == "levelno":
         return _RISING[bisect_right(_PYTHON, value)]
-    if name == "PRIORITY" or "short_message" in fields:  # journald and GELF
+    if name in SYSLOG_NUMBERS or "short_message" in fields or "facility" in fields:  # the last two are GELF's
         return _RISING[bisect_right(_SYSLOG, -value)]
     if value >= _LOWEST_OF_MONOLOG:
-        return _RISING[bisect_right(_MONOLOG, value)]
+        return _RISING[bisect_right(_GOOGLE if name == "severity" else _MONOLOG, value)]
     return _RISING[bisect_right(_PINO, value)] if value >= _LOWEST_OF_PINO else None
 
 
 def level_in(line: str) -> Level:
-    """The level that a line of text shows: by a word near its beginning, or as the report of a crash."""
+    """The level that a line of text shows: as the report of a crash, or by a word near its beginning."""
+    if crash := _CRASH.match(line):
+        return "FATAL" if crash["fatal"] else "ERROR"
     if lettered := _KLOG.match(line):
-        return next(level for level in _RISING if level.startswith(lettered[1]))
+        return _LETTERS[lettered[1]]
     if found := _WORD.search(line[:_BEGINNING]):
         return level_of(found[1])
+    if (priority := _PRIORITY.match(line)) and int(priority[1]) % 8 <= -_SYSLOG[1]:
+        return _RISING[bisect_right(_SYSLOG, -(int(priority[1]) % 8))]
     return "ERROR" if _FAILED.search(line) else "INFO"
+
+
+def is_crash(line: str) -> bool:
+    """Whether a line begins as a runtime's report of a crash does."""
+    crash = _CRASH.match(line)
+    return crash is not None and not crash["exception"]
 
 
 def level_of(given: JsonValue) -> Level:
@@ -78,7 +103,11 @@ def level_of(given: JsonValue) -> Level:
     return _level_named(given) if isinstance(given, str) else "INFO"
 
 
+def _is_unset(given: JsonValue) -> bool:
+    return given is None or (isinstance(given, str) and given.lower() in _UNSET)
+
+
 @lru_cache(maxsize=256)
 def _level_named(word: str) -> Level:
-    upper = word.strip().upper()
-    return next((level for level, starts in _WORDS if upper.startswith(starts)), "INFO")
+    upper = _DECORATION.sub("", word).strip().upper()
+    return _LETTERS.get(upper) or next((level for level, starts in _WORDS if upper.startswith(starts)), "INFO")

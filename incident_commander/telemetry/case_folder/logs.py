@@ -8,18 +8,11 @@ from pydantic import JsonValue
 
 from ...domain.telemetry import LogRecord, LogSummary
 from .documents import Skipped, read_entries, read_lines
-from .fields import SERVICES, TIMES, Fields, moment, name_of, number, pick, service, shown, text
-from .log_fields import layers, read_fields
+from .fields import SERVICES, Fields, number, pick, service, shown, text
+from .log_fields import layers, read_fields, service_in, time_in
+from .log_names import LOGGERS
 from .reading import VERBATIM, verbatim_record
 
-_TIMES = (*TIMES, "@t", "Timestamp", "asctime", "timeUnixNano", "observedTimeUnixNano", "timeMillis")
-_SERVICES = (
-    *SERVICES, "resource.service.name", "Resource.service.name", "resource.attributes.service.name", "application",
-    "Application", "Properties.Application", "app_name", "kubernetes.labels.app", "kubernetes.container_name",
-    "container_name",
-)  # fmt: skip
-_LOGGER = ("name",)
-"""The service for Pino and Bunyan. It counts last, since other loggers write the name of a module there."""
 _TEMPLATES = ("signature", "template", "pattern", "message")
 _NEGATIVE = frozenset(("negative", "bad", "error", "warn", "warning", "critical"))
 _DELTA = re.compile(r"^\s*([+-]?)\s*([0-9][0-9,_]*\.?[0-9]*)\s*(%|x)?\s*$")
@@ -31,10 +24,9 @@ def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
     records: list[LogRecord] = []
     for entry in read_lines(path, skipped):
         for fields in _unbatched(entry.fields):
-            clock, written = _field(fields, _TIMES)
-            owner, name = _field(fields, _SERVICES, _LOGGER)
-            at, named = moment(written), service(name)
+            (clock, at), (owner, named) = time_in(fields), service_in(fields, LOGGERS)
             if at is None:
+                written = next((each[clock] for _, each in layers(fields) if clock in each), None)
                 skipped.skip(entry.place, f"the time {shown(written)} cannot be read")
             elif named is None:
                 skipped.skip(entry.place, "the line names no service")
@@ -63,19 +55,10 @@ def read_patterns(path: Path) -> tuple[tuple[LogSummary, ...], Skipped]:
     return tuple(summaries), skipped
 
 
-def _field(fields: Fields, *choices: tuple[str, ...]) -> tuple[str, JsonValue]:
-    """The name and value of the first of these fields, in the line itself or in a line that its message contains."""
-    for names in choices:
-        for _, named in layers(fields):
-            if name := name_of(named, names):
-                return name, named[name]
-    return "", None
-
-
 def _unbatched(fields: Fields) -> Iterator[Fields]:
-    """The line itself, or the records of a batch in OTLP/JSON, as the OpenTelemetry Collector writes to a file."""
+    """The line itself, the document of an OpenSearch hit, or the records of a batch in OTLP/JSON."""
     if "resourceLogs" not in fields:
-        yield fields
+        yield document if isinstance(document := fields.get("_source"), dict) else fields
     for batch in _objects(fields.get("resourceLogs")):
         resource = batch.get("resource")
         owner = _attributes(resource).get("service.name") if isinstance(resource, dict) else None
@@ -91,7 +74,10 @@ def _attributes(owner: Fields) -> Fields:
 
 def _plain(value: JsonValue) -> JsonValue:
     """The content of an OTLP value such as `{"stringValue": "..."}`."""
-    return next(iter(value.values()), None) if isinstance(value, dict) else value
+    content = next(iter(value.values()), None) if isinstance(value, dict) else value
+    if isinstance(value, dict) and "kvlistValue" in value and isinstance(content, dict):
+        return _attributes({"attributes": content.get("values")})
+    return content
 
 
 def _objects(value: JsonValue) -> list[Fields]:

@@ -8,13 +8,15 @@ from collections.abc import Callable, Sequence
 from ...domain.base import ServiceName
 from ...domain.telemetry import Gap, LogRecord
 from ..case_folder.fields import Fields, moment, pick, text
-from ..case_folder.log_fields import MESSAGES, read_fields
+from ..case_folder.log_fields import read_fields
+from ..case_folder.log_names import MESSAGES
 from ..log_pages import A_PAGE, LogPages, Page
+from ..log_words import BEGINNINGS, INSIDE, PHRASES
 from .client import DatadogClient, LogAttributes
 
+_WORDS = (*(f"*{word}*" for word in INSIDE), *(f"{word}*" for word in BEGINNINGS), *map(json.dumps, PHRASES))
 QUERY = (
-    "(status:(emergency OR alert OR critical OR error OR warn) OR error OR exception OR fatal OR panic OR failed"
-    " OR timeout OR refused OR denied OR unavailable OR exhausted)"
+    f"(status:(emergency OR alert OR critical OR error OR warn) OR @level:(40 OR 50 OR 60) OR {' OR '.join(_WORDS)})"
 )
 """Many lines have the status `info` because their text was not parsed, so their words are searched too."""
 

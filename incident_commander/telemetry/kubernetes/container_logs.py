@@ -12,8 +12,8 @@ from ...domain.telemetry import LAST_WORDS, LogRecord, Window
 from ...kube.client import Kube
 from ...kube.errors import KubeError
 from ...kube.redaction import Redactors
-from ..case_folder.fields import TIMES, moment, pick
-from ..case_folder.log_fields import fields_in
+from ..case_folder.fields import moment
+from ..case_folder.log_fields import fields_in, time_in
 from ..log_line import read_line
 from .states import chronic_pods, has_failed
 
@@ -132,7 +132,7 @@ def _dated(text: str, undated: datetime, latest: datetime) -> Iterator[tuple[dat
     for line in text.rstrip().rsplit("\n", _LINES)[-_LINES:]:
         if line.strip() and not line.startswith(_NO_LOG):
             stamped = _STAMPED.match(line)
-            at = moment(stamped[1] if stamped else pick(fields_in(line) or {}, TIMES)) or at
+            at = (moment(stamped[1]) if stamped else time_in(fields_in(line) or {})[1]) or at
             yield min(at, latest), stamped[2] if stamped else line
 
 

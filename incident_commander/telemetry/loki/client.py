@@ -90,15 +90,20 @@ class LokiClient:
         """
         return await self._names(f"label/{quote(label, safe='')}/values", {"query": selector, **_span(start, end)})
 
-    async def lines(self, query: str, start: int, end: int, most: int) -> Sequence[Stream]:
+    async def lines(self, query: str, start: int, end: int, most: int, warnings: set[str]) -> Sequence[Stream]:
         """The first lines of `start <= t < end` that match a LogQL query, `most` of them.
+
+        Args:
+            warnings: What Loki says about a partial answer is added to these.
 
         Raises:
             LokiError: the request failed.
         """
         asked = {"query": query, **_span(start, end), "limit": str(most), "direction": "forward"}
         document = await self._ask("query_range", asked, heavy=True)
-        return (await asyncio.to_thread(self._read, _LinesAnswer, document)).data.result
+        answer = await asyncio.to_thread(self._read, _LinesAnswer, document)
+        warnings.update(answer.warnings or ())
+        return answer.data.result
 
     async def _names(self, path: str, parameters: Mapping[str, str]) -> Sequence[str]:
         answer = self._read(_NamesAnswer, await self._ask(path, parameters))
@@ -174,6 +179,7 @@ class _Lines(BaseModel):
 class _LinesAnswer(BaseModel):
     status: Literal["success"]
     data: _Lines
+    warnings: list[str] | None = None
 
 
 class _NamesAnswer(BaseModel):

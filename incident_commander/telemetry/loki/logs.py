@@ -8,13 +8,14 @@ import asyncio
 import math
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from ...domain.texts.messages import some_of
+from ..log_words import PATTERN
 from ..ttl_cache import TtlCache
 from .client import LokiClient, LokiError, Stream
 from .lines import DETECTED, read_stream
@@ -33,6 +34,8 @@ SAMPLE_LINES = 200
 """The length of such a moment, and the most lines from it."""
 MOST_AFFECTED = 20
 """The most services that are sampled: those with the most errors and warnings."""
+CHECKED_SECONDS = 300
+"""The time span of the queries of a check."""
 READ_SECONDS = 25.0
 """How long reading a window may take; what is not read by then is a gap."""
 AGAIN_SECONDS = 12.0
@@ -43,16 +46,11 @@ _NAMED = 3
 _SECONDS = 60
 _LEVELS = ("level", "severity", "severity_text", DETECTED)
 _BAD = "(?i)(warn|err|crit|fatal|panic|severe|alert|emerg).*"
-_WORDS = (
-    "(?i)(error|exception|traceback|fatal|panic|fail|critical|severe|warn|time(d )?-?out|refused|denied|forbidden|"
-    "unauthori[sz]ed|throttl|unavailable|exhausted|too many|out of|no space|killed|oom|reset by|deadlock|corrupt|"
-    "invalid|certificate|expired|abort|level.: ?[456]0)"
-)
 _BY_LEVEL = "| " + " or ".join(f"{name}=~`{_BAD}`" for name in _LEVELS)
 _NOT_BY_LEVEL = "| " + " and ".join(f"{name}!~`{_BAD}`" for name in _LEVELS)
-COMPLAINTS = (_BY_LEVEL, f"|~ `{_WORDS}` {_NOT_BY_LEVEL}")
+COMPLAINTS = (_BY_LEVEL, f"|~ `{PATTERN}` {_NOT_BY_LEVEL}")
 """Filters for errors and warnings: by the level that Loki knows, and by the words in other lines."""
-OTHERS = f"!~ `{_WORDS}` {_NOT_BY_LEVEL}"
+OTHERS = f"!~ `{PATTERN}` {_NOT_BY_LEVEL}"
 """A filter for all other lines."""
 
 
@@ -62,11 +60,13 @@ class _Read:
 
     Attributes:
         cut: The services, by the group's label, of which lines were left out.
+        warnings: What Loki said about partial answers.
     """
 
     group: StreamGroup
     streams: tuple[Stream, ...]
     cut: tuple[str, ...] = ()
+    warnings: Collection[str] = ()
 
 
 class LokiLogs:
@@ -91,14 +91,24 @@ class LokiLogs:
         start, end = math.ceil(window.start.timestamp()), int(min(window.end.timestamp(), self._now()))
         return await self._cache.get((start, end // _SECONDS), lambda: self._read(start, end))
 
-    async def found(self) -> dict[str, int]:
-        """The number of services with logs in the last hour, by the label that names them.
+    async def probe(self) -> tuple[dict[str, int], list[Gap]]:
+        """Send each query for errors once, as for an incident.
+
+        Returns:
+            The number of services with logs in the last hour, by the label that names them, and what failed.
 
         Raises:
-            SourceUnavailable: the server does not answer, or no label names a service.
+            SourceUnavailable: no query succeeds, or no label names a service.
         """
-        now = int(self._now())
-        return {group.label: len(group.values) for group in await self._groups(now - 3600, now)}
+        now, deadline = int(self._now()), time.monotonic() + READ_SECONDS
+        groups = await self._groups(now - 3600, now)
+        gaps: list[Gap] = []
+        queries = ((f"{group.only(())} {kind}", group) for group in groups for kind in COMPLAINTS)
+        if not await self._all(
+            [self._sample(*each, now - CHECKED_SECONDS, now, 1) for each in queries], deadline, gaps
+        ):
+            raise SourceUnavailable(*gaps)
+        return {group.label: len(group.values) for group in groups}, gaps
 
     def close(self) -> None:
         """Cancel running reads."""
@@ -140,21 +150,22 @@ class LokiLogs:
         found: list[Stream] = []
         others: list[Stream] = []
         loud: list[str] = []
+        warnings: set[str] = set()
         rounds = MOST_ROUNDS
         while True:
             rounds -= 1
             try:
-                streams = await self._client.lines(f"{group.without(loud)} {kind}", *part, MOST_LINES)
+                streams = await self._client.lines(f"{group.without(loud)} {kind}", *part, MOST_LINES, warnings)
             except LokiError:
                 if not loud:
                     raise
-                return _Read(group, (*found, *others), (*loud, *_sizes(group, others)))
+                return _Read(group, (*found, *others), (*loud, *_sizes(group, others)), warnings)
             sizes = _sizes(group, streams)
             if sizes.total() < MOST_LINES:
-                return _Read(group, (*found, *streams), tuple(loud))
+                return _Read(group, (*found, *streams), tuple(loud), warnings)
             most = [name for name, size in sizes.items() if size >= _LOUD * MOST_LINES]
             if not rounds or not most or time.monotonic() > until:
-                return _Read(group, (*found, *streams), (*loud, *sizes))
+                return _Read(group, (*found, *streams), (*loud, *sizes), warnings)
             found += [each for each in streams if each.labels.get(group.label) in most]
             others = [each for each in streams if each.labels.get(group.label) not in most]
             loud += most
@@ -174,8 +185,9 @@ class LokiLogs:
             for first, last in _parts(start, end, SAMPLES):
                 yield self._sample(f"{group.only(names)} {OTHERS}", group, max(first, last - SAMPLE_SECONDS), last)
 
-    async def _sample(self, query: str, group: StreamGroup, start: int, end: int) -> _Read:
-        return _Read(group, tuple(await self._client.lines(query, start, end, SAMPLE_LINES)))
+    async def _sample(self, query: str, group: StreamGroup, start: int, end: int, most: int = SAMPLE_LINES) -> _Read:
+        warnings: set[str] = set()
+        return _Read(group, tuple(await self._client.lines(query, start, end, most, warnings)), warnings=warnings)
 
     async def _all(self, reads: Sequence[Awaitable[_Read]], deadline: float, gaps: list[Gap]) -> list[_Read]:
         """The answers until the deadline. Adds a gap for each way to fix those that failed."""
@@ -199,6 +211,8 @@ class LokiLogs:
         if late:
             reason = f"{self._client.name}: {len(late)} of {len(tasks)} queries had no answer after {READ_SECONDS:g} s"
             failed.setdefault("restrict what is read with IC_LOKI_MATCH", reason)
+        for warning in sorted({warning for read in found for warning in read.warnings})[:1]:
+            failed["check its limits and its own log"] = f"{self._client.name} answered in part: {warning[:300]}"
         gaps += [_gap(reason, remedy) for remedy, reason in failed.items()]
         return found
 

@@ -85,9 +85,11 @@ class LokiSource:
     async def check(self) -> SourceState:
         """See Source."""
         try:
-            labels = await self._logs.found()
+            labels, gaps = await self._logs.probe()
         except SourceUnavailable as error:
             return self._last.note("down", f"{error.gap.reason}; {error.gap.remedy}")
+        if gaps:
+            return self._last.note("degraded", f"{gaps[0].reason}; {gaps[0].remedy}")
         named = ", ".join(f"{count} named by the label {label}" for label, count in labels.items())
         return self._last.note("ok", f"services with logs: {named}")
 

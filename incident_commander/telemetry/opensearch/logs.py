@@ -8,76 +8,133 @@ from dataclasses import dataclass
 from ...domain.telemetry import Gap, LogRecord
 from ..json_api import ApiError
 from ..log_pages import A_PAGE, LogPages, Page
-from .documents import TIME, record_of
-from .search import Found, Hit, Search
+from .documents import record_of
+from .queries import TIME
+from .search import Clock, Found, Hit, Search
 
 _PATTERN = "set IC_OPENSEARCH_INDEX to the indexes with your logs"
+_CHECKED_LINES = 20
 
 
 @dataclass(frozen=True, slots=True)
 class Before:
-    """Where the next page begins.
+    """Where the next page of the documents with one time field begins.
 
     Attributes:
         end: In Unix milliseconds; not included.
         seen: Documents in that millisecond that were already read.
     """
 
+    clock: Clock
     end: int
     seen: frozenset[tuple[str, str]] = frozenset()
 
 
-class OpenSearchLogs(LogPages[Before]):
+class OpenSearchLogs(LogPages[tuple[Before, ...]]):
     """See LogsPort."""
 
     def __init__(self, search: Search, now: Callable[[], float] = time.time) -> None:
         super().__init__(search.name, "view the rest in OpenSearch, or list fewer indexes in IC_OPENSEARCH_INDEX", now)
         self._search = search
 
-    async def _page(self, start: int, end: int, cursor: Before | None) -> Page[Before]:
-        before = cursor or Before(end)
-        found = await self._search.complaints(start, before.end, A_PAGE)
-        if not found.shards.total:
-            raise ApiError(f"{self.name} has no index {self._search.index}", _PATTERN)
-        gaps = []
-        if found.trouble:
-            gaps.append(self._gap(f"{self.name}: {found.trouble}", "check the health of its indexes"))
-        if cursor is None and not found.hits.hits and not found.trouble:
+    async def probe(self, seconds: int) -> tuple[int, bool, tuple[Gap, ...]]:
+        """Search the last seconds as for an incident, and read a few lines of any kind.
+
+        Returns:
+            The number of lines, whether there are more than that, and what a reading would miss.
+
+        Raises:
+            ApiError: a request failed.
+        """
+        end = int(self._now() * 1000)
+        start = end - seconds * 1000
+        gaps: list[Gap] = []
+        counts = []
+        for clock in await self._clocks(start, end, gaps):
+            complaints = await self._complaints(Before(clock, end), start, _CHECKED_LINES, gaps)
+            lines = await self._search.lines(clock, start, end, _CHECKED_LINES)
+            gaps += self._partial(lines.trouble)
+            self._records(complaints.hits.hits or lines.hits.hits, gaps)
+            counts.append(lines.count)
+        return sum(count for count, _ in counts), any(more for _, more in counts), tuple(gaps)
+
+    async def _page(self, start: int, end: int, cursor: tuple[Before, ...] | None) -> Page[tuple[Before, ...]]:
+        gaps: list[Gap] = []
+        hits: list[Hit] = []
+        following: list[Before] = []
+        places = cursor or [Before(clock, end) for clock in await self._clocks(start, end, gaps)]
+        for before in places:
+            found = await self._complaints(before, start, A_PAGE, gaps)
+            hits += [hit for hit in found.hits.hits if (hit.index, hit.id) not in before.seen]
+            following += _next(before.clock, found)
+        if cursor is None and len(places) == 1 and not hits and not gaps:
             gaps += await self._silence(start, end)
-        hits = [hit for hit in found.hits.hits if (hit.index, hit.id) not in before.seen]
-        records, unreadable = await asyncio.to_thread(self._records, hits)
-        if unreadable:
-            reason = f"{self.name}: {unreadable} lines have no time or name no service"
-            gaps.append(self._gap(reason, "add the field service.name where the lines are collected"))
-        following = _next(found)
-        if following is not None and not following.seen:
+        if any(not each.seen for each in following):
             reason = f"{self.name} has over {A_PAGE:,} lines in one millisecond, and only those were read"
             gaps.append(self._gap(reason, "let the collector write times with milliseconds"))
-        return Page(records, following, tuple(gaps))
+        records = await asyncio.to_thread(self._records, hits, gaps)
+        return Page(records, tuple(following) or None, tuple(gaps))
+
+    async def _clocks(self, start: int, end: int, gaps: list[Gap]) -> tuple[Clock, ...]:
+        others, trouble = await self._search.other_clocks(start, end)
+        gaps += self._partial(trouble)
+        return self._search.usual, *others
+
+    async def _complaints(self, before: Before, start: int, size: int, gaps: list[Gap]) -> Found:
+        """A page of errors and warnings. If the server cannot search inside words, it is searched for whole ones."""
+        try:
+            found = await self._search.complaints(before.clock, start, before.end, size)
+            trouble = found.trouble
+        except ApiError as error:
+            if error.status not in (400, 500):
+                raise
+            found, trouble = None, error.reason.removeprefix(f"{self.name} ")
+        if found is None or trouble:
+            cheap = await self._search.complaints(before.clock, start, before.end, size, cheap=True)
+            if found is None or not cheap.trouble:
+                reason = (
+                    f"{self.name} was searched only for whole words, so lines without a level may be missing; "
+                    f"the full search failed ({trouble})"
+                )
+                gaps.append(self._gap(reason, "allow search.allow_expensive_queries, or check the cluster's load"))
+                found = cheap
+        if not found.shards.total and not found.trouble:
+            raise ApiError(f"{self.name} has no index {self._search.index}", _PATTERN)
+        gaps += self._partial(found.trouble)
+        return found
+
+    def _partial(self, trouble: str) -> list[Gap]:
+        return [self._gap(f"{self.name}: {trouble}", "check the health of its indexes")] if trouble else []
 
     async def _silence(self, start: int, end: int) -> list[Gap]:
         """A gap if there are no lines at all, which does not mean that there were no errors."""
-        if (await self._search.lines(start, end)).count[0]:
+        if (await self._search.lines(self._search.usual, start, end)).count[0]:
             return []
         return [
             self._gap(f"{self.name} has no log lines with {TIME} for this period in {self._search.index}", _PATTERN)
         ]
 
-    def _records(self, hits: Sequence[Hit]) -> tuple[tuple[LogRecord, ...], int]:
+    def _records(self, hits: Sequence[Hit], gaps: list[Gap]) -> tuple[LogRecord, ...]:
         read = [record_of(hit.document, hit.sort[0] if hit.sort else None, self.name) for hit in hits]
         records = tuple(record for record in read if record is not None)
-        return records, len(read) - len(records)
+        if nameless := read.count(None):
+            reason = f"{self.name}: {nameless} lines have no time or name no service"
+            gaps.append(self._gap(reason, "add the field service.name where the lines are collected"))
+        if empty := sum(not record.message for record in records):
+            reason = f"{self.name}: {empty} lines have no message"
+            gaps.append(self._gap(reason, "store the text of each line in the field message"))
+        return records
 
 
-def _next(found: Found) -> Before | None:
-    """Where the next page begins: in the millisecond of the last document, which may have more of them."""
+def _next(clock: Clock, found: Found) -> list[Before]:
+    """Where the next page begins, if any: in the millisecond of the last document, which may have more of them."""
     hits = found.hits.hits
     first, last = (_milliseconds(hits[place]) if hits else None for place in (0, -1))
     if len(hits) < A_PAGE or first is None or last is None:
-        return None
+        return []
     if first == last:  # a whole page within one millisecond: the others in it are skipped
-        return Before(last)
-    return Before(last + 1, frozenset((hit.index, hit.id) for hit in hits if _milliseconds(hit) == last))
+        return [Before(clock, last)]
+    return [Before(clock, last + 1, frozenset((hit.index, hit.id) for hit in hits if _milliseconds(hit) == last))]
 
 
 def _milliseconds(hit: Hit) -> int | None:

@@ -4,27 +4,33 @@ https://docs.opensearch.org/latest/api-reference/search-apis/search/ and
 https://www.elastic.co/docs/api/doc/elasticsearch/operation/operation-search
 """
 
+from dataclasses import dataclass
 from urllib.parse import quote
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from ..json_api import JsonApi
-from .documents import LEVELS, NUMBERS, SEARCHED, TIME, UNUSED
+from .documents import UNUSED
+from .queries import OTHER_TIMES, TIME, between, complains
 
 REACH = "check the server, the network and IC_OPENSEARCH_URL"
+MOST_INDEXES = 40
+"""The most indexes that are read by a time field other than `@timestamp`; their names are part of the URL."""
 
-_LEVEL_WORDS = "error err severe warn warning fatal critical crit alert emergency emerg panic"
-_WORDS = (
-    "error* exception* fatal panic* fail* timeout* timed refused denied forbidden unauthorized throttl* oom killed"
-    " unavailable exhausted deadlock* corrupt* expired abort*"
-)
-# A level is often indexed as a keyword, which matches only in the same case.
-_LEVELS = " ".join((*(f"{word} {word.upper()} {word.capitalize()}" for word in _LEVEL_WORDS.split()), *NUMBERS))
-_SECONDS = 9
+_SECONDS = 6
+"""The server's time for a search. It is shorter than that of a request, so that a partial answer still arrives."""
+
+
+@dataclass(frozen=True, slots=True)
+class Clock:
+    """The field with the time of some documents, and the indexes that have them."""
+
+    field: str
+    index: str
 
 
 class Search:
-    """Searches one index pattern.
+    """Searches one index pattern. Time spans are in Unix milliseconds, without their end.
 
     Args:
         index: An index, alias or data stream, or several with commas and wildcards.
@@ -32,43 +38,64 @@ class Search:
 
     def __init__(self, api: JsonApi, index: str) -> None:
         self._api = api
-        self._path = f"/{quote(index, safe='*,')}/_search"
         self.name = api.name
         self.index = index
+        self.usual = Clock(TIME, index)
 
-    async def complaints(self, start: int, end: int, size: int) -> "Found":
-        """The newest error and warning lines of a time span in Unix milliseconds, without its end.
+    async def complaints(self, clock: Clock, start: int, end: int, size: int, *, cheap: bool = False) -> "Found":
+        """The newest error and warning lines of a time span.
 
-        Raises:
-            ApiError: the request failed.
-        """
-        either: list[JsonValue] = [_matches(_LEVELS, LEVELS), _matches(_WORDS, SEARCHED)]
-        complains: JsonValue = {"bool": {"should": either, "minimum_should_match": 1}}
-        order: JsonValue = {TIME: {"order": "desc", "unmapped_type": "date", "numeric_type": "date"}}
-        more: dict[str, JsonValue] = {
-            "size": size,
-            "sort": [order],
-            "track_total_hits": False,
-            "_source": {"excludes": list(UNUSED)},
-        }
-        return await self._ask([_between(start, end), complains], more)
-
-    async def lines(self, start: int, end: int) -> "Found":
-        """How many lines of any kind a time span has; from 10,000 on, they are not all counted.
+        Args:
+            cheap: Search only for whole words, which every server allows.
 
         Raises:
             ApiError: the request failed.
         """
-        return await self._ask([_between(start, end)], {"size": 0})
+        return await self._newest(clock, [between(clock.field, start, end), complains(cheap=cheap)], size, total=False)
+
+    async def lines(self, clock: Clock, start: int, end: int, size: int = 0) -> "Found":
+        """The newest lines of any kind in a time span, and their number; from 10,000 on, they are not all counted.
+
+        Raises:
+            ApiError: the request failed.
+        """
+        return await self._newest(clock, [between(clock.field, start, end)], size, total=True)
+
+    async def other_clocks(self, start: int, end: int) -> tuple[tuple[Clock, ...], str]:
+        """The time fields of the lines in a time span that have no `@timestamp`, and why some may be missing.
+
+        Raises:
+            ApiError: the request failed.
+        """
+        spans: dict[str, JsonValue] = {field: between(field, start, end) for field in OTHER_TIMES}
+        indexes: JsonValue = {"indexes": {"terms": {"field": "_index", "size": MOST_INDEXES}}}
+        found = await self._ask(
+            self.index,
+            [{"bool": {"should": list(spans.values()), "minimum_should_match": 1}}],
+            {"size": 0, "aggs": {field: {"filter": span, "aggs": indexes} for field, span in spans.items()}},
+        )
+        listed = {field: each.indexes for field, each in found.aggregations.items() if each.indexes.buckets}
+        clocks = (Clock(field, ",".join(sorted(each.key for each in of.buckets))) for field, of in listed.items())
+        cut = any(each.sum_other_doc_count for each in listed.values())
+        return tuple(clocks), found.trouble or (f"only {MOST_INDEXES} indexes without {TIME} were read" if cut else "")
 
     async def close(self) -> None:
         """Close the connections."""
         await self._api.close()
 
-    async def _ask(self, filters: list[JsonValue], more: dict[str, JsonValue]) -> "Found":
+    async def _newest(self, clock: Clock, filters: list[JsonValue], size: int, *, total: bool) -> "Found":
+        more: dict[str, JsonValue] = {
+            "size": size,
+            "sort": [{clock.field: {"order": "desc", "unmapped_type": "date", "numeric_type": "date"}}],
+            "_source": {"excludes": list(UNUSED)},
+            **({} if total else {"track_total_hits": False}),
+        }
+        return await self._ask(clock.index, filters, more)
+
+    async def _ask(self, index: str, filters: list[JsonValue], more: dict[str, JsonValue]) -> "Found":
         body: dict[str, JsonValue] = {"query": {"bool": {"filter": filters}}, "timeout": f"{_SECONDS}s", **more}
         query = {"ignore_unavailable": "true", "allow_no_indices": "true"}
-        return await self._api.ask(Found, "POST", self._path, query=query, body=body)
+        return await self._api.ask(Found, "POST", f"/{quote(index, safe='*,')}/_search", query=query, body=body)
 
 
 def refusal(name: str, status: int, body: bytes) -> tuple[str, str]:
@@ -88,24 +115,18 @@ def refusal(name: str, status: int, body: bytes) -> tuple[str, str]:
     return reason, REACH
 
 
-def _between(start: int, end: int) -> JsonValue:
-    return {"range": {TIME: {"gte": start, "lt": end, "format": "epoch_millis"}}}
-
-
-def _matches(words: str, fields: tuple[str, ...]) -> JsonValue:
-    asked: dict[str, JsonValue] = {"query": words, "fields": list(fields), "default_operator": "or", "lenient": True}
-    return {"simple_query_string": asked}
-
-
 class Reason(BaseModel):
     """An error of the server."""
 
     type: str = ""
     reason: str | None = None
+    root_cause: list["Reason"] = []
 
     @property
     def text(self) -> str:
-        """Its kind and what it says."""
+        """Its kind and what it says; of its cause if it has one, since a failed search only says that it failed."""
+        if self.root_cause:
+            return self.root_cause[0].text
         return ": ".join(each for each in (self.type, self.reason) if each)
 
 
@@ -120,6 +141,7 @@ class _Failure(BaseModel):
 
 class _Shards(BaseModel):
     total: int
+    successful: int | None = None
     failed: int = 0
     failures: list[_Failure] = []
 
@@ -143,12 +165,35 @@ class _Hits(BaseModel):
     hits: list[Hit] = []
 
 
+class _Bucket(BaseModel):
+    key: str
+
+
+class _Indexes(BaseModel):
+    buckets: list[_Bucket] = []
+    sum_other_doc_count: int = 0
+
+
+class _ByIndex(BaseModel):
+    indexes: _Indexes = _Indexes()
+
+
+class _Clusters(BaseModel):
+    """The outcome of a search across clusters."""
+
+    skipped: int = 0
+    partial: int = 0
+    failed: int = 0
+
+
 class Found(BaseModel):
     """The answer to a search."""
 
     timed_out: bool = False
     shards: _Shards = Field(alias="_shards")
+    clusters: _Clusters = Field(default=_Clusters(), alias="_clusters")
     hits: _Hits
+    aggregations: dict[str, _ByIndex] = {}
 
     @property
     def count(self) -> tuple[int, bool]:
@@ -165,4 +210,9 @@ class Found(BaseModel):
             first = self.shards.failures[0] if self.shards.failures else _Failure()
             why = f" ({first.index or 'an index'}: {first.reason.text[:200]})" if first.reason.text else ""
             return f"{self.shards.failed} of {self.shards.total} shards failed{why}"
+        # A shard that no node has does not count as failed.
+        if self.shards.successful is not None and (missing := self.shards.total - self.shards.successful) > 0:
+            return f"{missing} of {self.shards.total} shards are not available"
+        if missing := self.clusters.skipped + self.clusters.partial + self.clusters.failed:
+            return f"{missing} of the remote clusters did not answer in full"
         return "the search timed out" if self.timed_out else ""

@@ -3,6 +3,7 @@
 import re
 import time
 from base64 import b64encode
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from urllib.parse import urlsplit
@@ -41,12 +42,19 @@ class OpenSearchSource:
     Args:
         seconds: How long one request may take.
         breaker: The circuit breaker for a server that is down; None: a new one.
+        now: The current time in Unix seconds; nothing later is read.
 
     Raises:
         SourceMisconfigured: a setting is not valid.
     """
 
-    def __init__(self, at: OpenSearchAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
+    def __init__(
+        self,
+        at: OpenSearchAt,
+        seconds: float = REQUEST_SECONDS,
+        breaker: Breaker | None = None,
+        now: Callable[[], float] = time.time,
+    ) -> None:
         url = checked_url("IC_OPENSEARCH_URL", at.url, "https://127.0.0.1:9200")
         if not _INDEX.match(at.index):
             raise SourceMisconfigured(f"IC_OPENSEARCH_INDEX is {at.index!r}; give names with commas, such as logs-*")
@@ -63,7 +71,7 @@ class OpenSearchSource:
             breaker=breaker,
         )
         self._search = Search(api, at.index)
-        self._logs = OpenSearchLogs(self._search)
+        self._logs = OpenSearchLogs(self._search, now)
         self._last = LastSeen(name)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
@@ -85,14 +93,12 @@ class OpenSearchSource:
 
     async def check(self) -> SourceState:
         """See Source."""
-        now = int(time.time() * 1000)
         try:
-            found = await self._search.lines(now - CHECKED_MINUTES * 60_000, now)
+            count, more, gaps = await self._logs.probe(CHECKED_MINUTES * 60)
         except ApiError as error:
             return self._last.note("down", f"{error.reason}; {error.remedy}")
-        count, more = found.count
-        if found.trouble:
-            return self._last.note("degraded", f"{found.trouble}; check the health of its indexes")
+        if gaps:
+            return self._last.note("degraded", f"{gaps[0].reason}; {gaps[0].remedy}")
         if not count:
             detail = f"{self._search.index} has no lines of the last {CHECKED_MINUTES} minutes; set IC_OPENSEARCH_INDEX"
             return self._last.note("degraded", detail)

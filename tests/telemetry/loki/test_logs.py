@@ -47,6 +47,18 @@ async def test_the_level_and_trace_of_opentelemetry_are_beside_the_line(loki: Fa
     assert ("trace_id", "c3") in found[0].attributes
 
 
+async def test_an_exception_in_the_metadata_is_read_and_a_guessed_level_yields(
+    loki: FakeLoki, source: LokiSource
+) -> None:
+    metadata = {"severity_text": "ERROR", "exception_type": "PoolTimeout", "exception_message": "none is free"}
+    loki.push(ago(5), "card was not charged", metadata, service_name="payment")
+    loki.push(ago(4), '{"level":40,"msg":"error page served"}', {"detected_level": "error"}, service_name="payment")
+    assert [(each.level, each.message) for each in await source.logs(window())] == [
+        ("ERROR", "card was not charged: PoolTimeout: none is free"),
+        ("WARN", "error page served"),
+    ]
+
+
 @pytest.mark.parametrize(
     ("labels", "service"),
     [

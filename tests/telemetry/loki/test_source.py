@@ -51,6 +51,18 @@ async def test_a_wrong_answer_is_one_gap_with_its_remedy(
     assert gap.signal == "logs"
     assert reason in gap.reason
     assert remedy in gap.remedy
+    assert (await source.check()).state == "down"
+
+
+async def test_an_answer_with_a_warning_is_partial(loki: FakeLoki, source: LokiSource) -> None:
+    loki.push(ago(1), "error", app="cart")
+    warning = b'{"warnings": ["a limit was reached"], '
+    loki.answer = lambda asked: Reply(warning + str(loki.reply(asked).body)[1:].encode())
+    found, state = await source.logs(window()), await source.check()
+    assert len(found) == 1
+    assert isinstance(found, Incomplete)
+    assert ["answered in part: a limit was reached" in gap.reason for gap in found.gaps] == [True]
+    assert state.state == "degraded"
 
 
 async def test_an_empty_loki_is_a_gap_and_not_good_news(source: LokiSource) -> None:

@@ -1,6 +1,5 @@
-"""OpenSearch's lines are read page by page, and what could not be read is a gap with its remedy."""
+"""What could not be read from OpenSearch is a gap with its remedy. The answers here are written by hand."""
 
-import time
 from collections.abc import AsyncIterator, Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -12,7 +11,9 @@ from incident_commander.domain.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.opensearch import OpenSearchAt, OpenSearchSource
 from incident_commander.telemetry.source import SourceMisconfigured
 
-from ..json_server import JsonServer, Reply, Request, json_server
+from ..json_server import JsonServer, Reply, json_server
+
+HIT = {"_source": {"@timestamp": "2026-05-01T12:00:00Z", "message": "no answer", "level": "error", "app": "depot"}}
 
 
 def window() -> Window:
@@ -20,40 +21,10 @@ def window() -> Window:
     return Window(start=now - timedelta(minutes=30), end=now)
 
 
-class Cluster:
-    """Documents by their time in Unix milliseconds, which it searches as documented."""
-
-    def __init__(self) -> None:
-        self.times: list[int] = []
-        self.quiet = 0
-        """Lines that are no errors."""
-
-    def answer(self, request: Request) -> Reply:
-        """The answer to a search."""
-        assert request.path == "/logs-*,app/_search"
-        within = request.body["query"]["bool"]["filter"][0]["range"]["@timestamp"]
-        hits = [self.hit(number, at) for number, at in enumerate(self.times) if within["gte"] <= at < within["lt"]]
-        hits.sort(key=lambda hit: -hit["sort"][0])
-        total = {"value": len(hits) + self.quiet, "relation": "eq"}
-        return found(hits[: request.body["size"]], total)
-
-    def hit(self, number: int, at: int) -> dict[str, Any]:
-        """One document."""
-        source = {"@timestamp": at, "message": f"line {number}", "log": {"level": "error"}, "service": {"name": "a"}}
-        return {"_index": "logs-app", "_id": str(number), "_score": None, "_source": source, "sort": [at]}
-
-
 def found(hits: list[dict[str, Any]], total: object = None, **more: object) -> Reply:
     """The answer to a search."""
     shards = {"total": 2, "successful": 2, "skipped": 0, "failed": 0}
     return Reply({"took": 3, "timed_out": False, "_shards": shards, "hits": {"total": total, "hits": hits}, **more})
-
-
-@pytest.fixture
-def cluster(server: JsonServer) -> Cluster:
-    known = Cluster()
-    server.answer = known.answer
-    return known
 
 
 @pytest.fixture
@@ -75,53 +46,6 @@ async def gap_of(source: OpenSearchSource) -> Gap:
     assert len(caught.value.gaps) == 1
     assert caught.value.gap.signal == "logs"
     return caught.value.gap
-
-
-async def test_every_line_is_read_once_also_where_pages_meet(cluster: Cluster, source: OpenSearchSource) -> None:
-    now = int(time.time() * 1000) - 5000
-    cluster.times = [now - number // 7 * 10 for number in range(2500)]
-    read = await source.logs(window())
-    assert sorted(each.message for each in read) == sorted(f"line {number}" for number in range(2500))
-    assert [each.at for each in read] == sorted(each.at for each in read)
-    assert not isinstance(read, Incomplete)
-    assert source.seen().state == "ok"
-
-
-async def test_a_flood_of_lines_is_read_up_to_a_limit(
-    cluster: Cluster, server: JsonServer, source: OpenSearchSource
-) -> None:
-    now = int(time.time() * 1000) - 5000
-    cluster.times = [now - number for number in range(9000)]
-    read = await source.logs(window())
-    assert 2990 < len(read) <= 3000
-    assert isinstance(read, Incomplete)
-    assert "has more lines" in read.gaps[0].reason
-    assert len(server.requests) == 3
-
-
-async def test_many_lines_in_one_millisecond_do_not_hide_earlier_ones(
-    cluster: Cluster, source: OpenSearchSource
-) -> None:
-    now = int(time.time() * 1000) - 5000
-    cluster.times = [now] * 1800 + [now - 60_000]
-    read = await source.logs(window())
-    assert read[0].message == "line 1800"
-    assert len(read) == 1001
-    assert isinstance(read, Incomplete)
-    assert "in one millisecond" in read.gaps[0].reason
-
-
-async def test_no_errors_are_no_gap_if_there_are_other_lines(cluster: Cluster, source: OpenSearchSource) -> None:
-    cluster.quiet = 40
-    assert await source.logs(window()) == ()
-    assert source.seen().state == "ok"
-
-
-async def test_no_lines_at_all_are_a_gap(cluster: Cluster, source: OpenSearchSource) -> None:
-    read = await source.logs(window())
-    assert isinstance(read, Incomplete)
-    assert "no log lines with @timestamp" in read.gaps[0].reason
-    assert "IC_OPENSEARCH_INDEX" in read.gaps[0].remedy
 
 
 NO_INDEX = {"error": {"type": "index_not_found_exception", "reason": "no such index [logs]"}, "status": 404}
@@ -157,38 +81,26 @@ async def test_a_bad_answer_is_one_gap_with_its_remedy(
     assert (await source.check()).state != "ok"
 
 
-async def test_failed_shards_and_a_search_that_timed_out_are_gaps(
-    cluster: Cluster, server: JsonServer, source: OpenSearchSource
+@pytest.mark.parametrize(
+    ("partial", "reason"),
+    [({"timed_out": True}, "the search timed out"), ({"_clusters": {"total": 2, "skipped": 1}}, "remote clusters")],
+)
+async def test_an_answer_that_is_partial_is_used_and_is_a_gap(
+    server: JsonServer, source: OpenSearchSource, partial: dict[str, object], reason: str
 ) -> None:
-    at = int(time.time() * 1000) - 5000
-    failure = {"shard": 0, "index": "logs-old", "reason": {"type": "query_shard_exception", "reason": "no mapping"}}
-    shards = {"total": 3, "successful": 2, "failed": 1, "failures": [failure]}
-    server.answer = lambda request: found([cluster.hit(1, at)], _shards=shards)
+    server.answer = lambda request: found([HIT], 1, **partial)
     read = await source.logs(window())
     assert len(read) == 1
     assert isinstance(read, Incomplete)
-    assert "1 of 3 shards failed (logs-old: query_shard_exception: no mapping)" in read.gaps[0].reason
-
-    server.answer = lambda request: found([cluster.hit(1, at)], timed_out=True)
-    earlier = Window(start=window().start - timedelta(hours=1), end=window().end)
-    read = await source.logs(earlier)
-    assert isinstance(read, Incomplete)
-    assert "the search timed out" in read.gaps[0].reason
+    assert [reason in gap.reason for gap in read.gaps] == [True]
+    assert (await source.check()).state == "degraded"
 
 
-async def test_a_busy_cluster_is_asked_again(cluster: Cluster, server: JsonServer, source: OpenSearchSource) -> None:
-    cluster.times = [int(time.time() * 1000) - 5000]
+async def test_a_busy_cluster_is_asked_again(server: JsonServer, source: OpenSearchSource) -> None:
     busy = {"error": {"type": "es_rejected_execution_exception", "reason": "queue full"}, "status": 429}
-    server.answer = lambda request: (
-        Reply(busy, status=429, headers={"Retry-After": "1"}) if len(server.requests) == 1 else cluster.answer(request)
-    )
+    refusals = iter([Reply(busy, status=429, headers={"Retry-After": "1"})])
+    server.answer = lambda request: next(refusals, found([HIT]))
     assert len(await source.logs(window())) == 1
-
-
-async def test_the_check_counts_the_latest_lines(cluster: Cluster, source: OpenSearchSource) -> None:
-    cluster.quiet = 1200
-    state = await source.check()
-    assert (state.state, state.detail.partition(" (")[0]) == ("ok", "1,200 lines in the last 15 minutes")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,84 @@
+"""Reads the error that a structured logger wrote beside its message, in fields such as `err` or `exception.message`."""
+
+import re
+from collections.abc import Iterator
+from functools import lru_cache
+from typing import NamedTuple
+
+from pydantic import JsonValue
+
+from ..stack_traces import cause_first, led_by, root_causes, summary
+from .fields import Fields, pick, text
+
+_ERROR = re.compile(
+    r"(?:(?:attr(?:ibutes)?|fields|context|extra|meta(?:data)?|data|details|payload|properties|record|log)\.){0,2}_?"
+    r"(?:(?:err|errors?|exc?|exceptions?|thrown|throwable|cause)"
+    r"(?P<inner>(?:\.(?:cause|inner_?exception|previous|parent|original|(?:aggregate)?errors))*)"
+    r"(?:[._@]?(?:(?P<type>type|name|kind|class|classname)|message|msg|value|details?|(?P<trace>stack(?:_?trace)?)))?"
+    r"|@x|exc_info|exc_text|(?P<bare_trace>stack(?:_?trace)?|traceback|backtrace|full_message))",
+    re.IGNORECASE,
+)
+_NO_ERROR = frozenset(("", "-", "0", "false", "true", "none", "null", "nil", "<nil>", "nonetype: none", "[]", "{}"))
+_RAISED = re.compile(r": |(?:Error|Exception)$")
+_TYPES, _MESSAGES = ("exc_type", "type", "Type", "name", "class"), ("exc_value", "message", "Message", "msg", "value")
+_MOST_LISTED = 8
+
+
+class _Role(NamedTuple):
+    """What a field says about an error. Sorted, the outer error comes first, and its type before its message."""
+
+    depth: int
+    is_text: bool
+    is_trace: bool
+
+
+def errors_in(named: Fields) -> Iterator[str]:
+    """What a line's error fields say, without the frames of their stack traces."""
+    found = [(role, value) for name, value in named.items() if value and (role := _role(name))]
+    for role, value in sorted(found, key=lambda each: each[0]):
+        for written in _texts(value, role):
+            if written.strip().lower() in _NO_ERROR:
+                continue
+            # A trace may begin with its exception, or have only frames (zap).
+            if (said := summary(written)) and (not role.is_trace or _RAISED.search(said)):
+                yield said
+            yield from root_causes(written)
+
+
+def with_errors(said: str, errors: tuple[str, ...]) -> str:
+    """The message with the errors that it does not contain yet after its first line."""
+    if not errors:
+        return cause_first(said)
+    first, newline, rest = cause_first(said).partition("\n")
+    parts = [first.rstrip()] if first else []
+    for error in errors:
+        # The first line of a trace repeats the type and the message.
+        kind, _, message = error.partition(": ")
+        known = ": ".join(parts)
+        is_repeated = message and message in known and (kind == "Error" or kind.rpartition(".")[2] in known)
+        if error not in known and error not in rest and not is_repeated:
+            parts.append(error)
+    return led_by(parts[:0:-1], ": ".join(parts) + newline + rest)
+
+
+def is_error(name: str) -> bool:
+    """Whether a field describes an error."""
+    return _role(name) is not None
+
+
+@lru_cache(maxsize=1024)
+def _role(name: str) -> _Role | None:
+    match = _ERROR.fullmatch(name)
+    return match and _Role(len(match["inner"] or ""), not match["type"], bool(match["trace"] or match["bare_trace"]))
+
+
+def _texts(value: JsonValue, role: _Role) -> list[str]:
+    """The texts in an error field, which may be a list of exceptions or of the lines of a trace."""
+    if not isinstance(value, list):
+        # An exported record has the error in its message already, and the error's object as JSON in an attribute.
+        return [value] if isinstance(value, str) and not value.startswith(('{"', '[{"', '["')) else []
+    lines = [each for each in value if isinstance(each, str)]
+    if role.is_trace or len(lines) > _MOST_LISTED:
+        return ["\n".join(lines)]
+    raised = (each for each in value[:_MOST_LISTED] if isinstance(each, dict) and pick(each, _MESSAGES))
+    return [*lines, *(": ".join(filter(None, (text(pick(e, _TYPES)), text(pick(e, _MESSAGES))))) for e in raised)]

@@ -1,0 +1,28 @@
+"""The words by which every log store is searched for errors, because many lines are stored without a level."""
+
+INSIDE = ("error", "exception")
+"""These count anywhere in a word, as in `java.lang.NullPointerException` and `KeyError`."""
+BEGINNINGS = (
+    "fatal", "panic", "fail", "critical", "severe", "warn", "emerg", "traceback", "segfault", "sigsegv", "timeout",
+    "refused", "denied", "forbidden", "unauthori", "throttl", "unavailable", "exhausted", "killed", "oom", "deadlock",
+    "corrupt", "invalid", "certificate", "expired", "abort", "exceed", "enospc", "emfile", "bad_alloc",
+)  # fmt: skip
+"""These count at the beginning of a word."""
+PHRASES = (
+    "timed out", "time-out", "out of", "too many", "no space", "reset by", "caused by", "could not", "couldn't",
+    "unable to", "not yet valid", "no more connections", "connection slots", "segmentation fault",
+)  # fmt: skip
+
+PATTERN = "(?i)({})".format(
+    "|".join(
+        (
+            *INSIDE,
+            *(r"\boom" if word == "oom" else word for word in BEGINNINGS),  # not `room`
+            *PHRASES,
+            r"\b(err|wrn|ftl|crit)\b",
+            r"level\W{1,4}[456]0",  # Pino, Bunyan and Monolog
+            r"^[ewf]\d{4} ",  # klog
+        )
+    )
+)
+"""All of them as a regular expression that RE2 and Java understand."""

@@ -1,0 +1,73 @@
+"""The conditions of a search for log lines, in the query DSL. They must not fail on any mapping of a field."""
+
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+
+from pydantic import JsonValue
+
+from ..case_folder.log_names import LEVEL_NAMES, OPENTELEMETRY_NUMBERS, PARSED, SYSLOG_NUMBERS, TEXTS
+from ..log_words import BEGINNINGS, INSIDE, PHRASES
+
+TIME = "@timestamp"
+OTHER_TIMES = ("time", "timestamp", "observedTimestamp", "observedTime")
+"""The time fields of Data Prepper and Vector, then OpenTelemetry's for a line whose own time is unknown."""
+
+_EPOCH = datetime.fromtimestamp(0, UTC)
+_NEVER_SET, _LATEST = 86_400_000, 7_258_118_400_000
+"""In Unix milliseconds. OpenTelemetry's exporters write 1970 for an unknown time."""
+_PARSED_TEXTS = tuple(f"{place}.{name}" for place in PARSED for name in ("msg", "message"))
+_ERRORS = ("error", "error.message", "error.type", "err", "err.message", "exception", "stack_trace", "exc_info", "@x")
+_EXCEPTIONS = ("attributes.exception.type", "log.attributes.exception@type", "error.stack_trace")
+_LEVEL_WORDS = ("error", "err", "severe", "warn", "warning", "fatal", "critical", "crit", "alert", "emergency", "emerg")
+_NODE_LEVELS = ("40", "50", "60")
+"""Warnings and errors in Pino and Bunyan."""
+
+
+def between(field: str, start: int, end: int) -> JsonValue:
+    """The documents whose first valid time field is this one, and lies in a span of Unix milliseconds."""
+    order = (TIME, *OTHER_TIMES)
+    earlier = [_range(each, _NEVER_SET, _LATEST) for each in order[: order.index(field)]]
+    within = _range(field, start, end)
+    return {"bool": {"filter": within, "must_not": earlier}} if earlier else within
+
+
+def complains(*, cheap: bool) -> JsonValue:
+    """The errors and warnings: by their level, by an exception beside the message, or by the words of their text.
+
+    Args:
+        cheap: Leave out the search inside words. It reads all the words of an index, and a server may forbid it.
+    """
+    # A level is often indexed as a keyword, which matches only in the same case.
+    names = (each for word in (*_LEVEL_WORDS, "panic") for each in (word, word.upper(), word.capitalize()))
+    # The tokenizer makes `level` and `50` of the JSON that a collector has not parsed.
+    phrases = (f'"{each}"' for each in (*PHRASES, *(f"level {number}" for number in _NODE_LEVELS)))
+    words = (*INSIDE, "errors", "failed", "failure", "warning", "err", "wrn", "ftl", "crit", *BEGINNINGS, *phrases)
+    gravest = [str(number) for number in range(5)]
+    either: list[JsonValue] = [
+        _any_of((*names, *_NODE_LEVELS), (*LEVEL_NAMES, *(f"{place}.level" for place in PARSED))),
+        _any_of(map(str, range(13, 25)), OPENTELEMETRY_NUMBERS),
+        _any_of(("30", "40", "50"), ("levelno",)),
+        _any_of(gravest, SYSLOG_NUMBERS),
+        {"bool": {"filter": [{"exists": {"field": "short_message"}}, _any_of(gravest, ("level",))]}},  # GELF
+        *({"exists": {"field": field}} for field in _EXCEPTIONS),
+        _any_of(words, (*TEXTS, *_PARSED_TEXTS, *_ERRORS)),
+    ]
+    if not cheap:
+        # `java.lang.NullPointerException` is one word for the tokenizer. The server compiles the expression once for
+        # each field and shard, so it has to stay short: one with all the words exhausts a small heap.
+        inside: JsonValue = {"value": f".*({'|'.join(INSIDE)}).*", "case_insensitive": True}
+        either += [{"regexp": {field: inside}} for field in TEXTS]
+        either.append(_any_of((f"{word}*" for word in BEGINNINGS), (*TEXTS, *_PARSED_TEXTS, *_ERRORS)))
+    return {"bool": {"should": either, "minimum_should_match": 1}}
+
+
+def _range(field: str, start: int, end: int) -> JsonValue:
+    if field == TIME:
+        return {"range": {TIME: {"gte": start, "lt": end, "format": "epoch_millis"}}}
+    # Elsewhere the same name may be a number or a duration, on which a range query would fail.
+    first, last = ((_EPOCH + timedelta(milliseconds=at)).isoformat(timespec="milliseconds") for at in (start, end))
+    return {"query_string": {"query": f'{field}:["{first}" TO "{last}"}}', "lenient": True}}
+
+
+def _any_of(words: Iterable[str], fields: Iterable[str]) -> JsonValue:
+    return {"simple_query_string": {"query": " ".join(words), "fields": list(fields), "lenient": True}}
