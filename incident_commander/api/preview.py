@@ -10,14 +10,15 @@ from pydantic import BaseModel, JsonValue
 from starlette.types import Message
 
 from ..domain.alert import Alert, AlertStatus, Severity
-from ..domain.change import Change
+from ..domain.telemetry import Change
 from ..ingest import BadAlert, Parsed
 from ..ingest.deployments import Ignored, parse_deployment
 from ..ingest.heartbeats import is_trial, meant_for_alerting
 from ..ingest.identity import identify
+from ..ingest.opsgenie.alerts import read_alert
 from ..ingest.other_formats import recognise
 from ..ingest.sources import ENDPOINTS, Post, any_sender, prometheus
-from ..ingest.sources.pagerduty import parse_pagerduty, parse_pagerduty_change
+from ..ingest.sources.pagerduty import integration, parse_pagerduty, parse_pagerduty_change
 from ..ingest.sources.sns import parse_sns
 from ..ingest.webhooks.conversion import missing_fields, recognise_sender
 from ..ingest.webhooks.sender_file import Sender, built_in_senders
@@ -87,9 +88,12 @@ def preview(raw: bytes, headers: Mapping[str, str], senders: Sequence[Sender], e
 
 
 def _endpoint_for(post: Post) -> str:
-    """The endpoint that the others would name in their refusal."""
-    remedy = "" if recognise_sender(post.body, post.senders) else recognise(post.body)[1]
-    named = remedy.removeprefix("send it to ").partition(" ")[0]
+    """The endpoint for a body's format, which the other endpoints name in their refusals."""
+    if recognise_sender(post.body, post.senders):
+        return _GENERIC
+    if isinstance(post.body, dict) and {"alias", "message"} <= post.body.keys() and "name" not in post.body:
+        return "/v2/alerts"
+    named = recognise(post.body)[1].removeprefix("send it to ").partition(" ")[0]
     return named if named in READERS else _GENERIC
 
 
@@ -163,10 +167,18 @@ def _change(post: Post) -> Parsed:
     return Parsed((), changes=(change or parse_pagerduty_change(post.body, post.received_at),))
 
 
+def _opsgenie(post: Post) -> Parsed:
+    notes: list[str] = []
+    key = integration(post.headers.get("authorization", "").rpartition(" ")[2])
+    alert = read_alert(post.body, key, post.received_at, notes)
+    return Parsed((alert,), notes=tuple(notes))
+
+
 READERS: dict[str, Callable[[Post], Parsed]] = {
     **{endpoint.path: endpoint.read for endpoint in ENDPOINTS},
     "/api/v1/alerts": prometheus.ENDPOINT.read,
     "/api/alerts/sns": _sns,
+    "/v2/alerts": _opsgenie,
     "/v2/enqueue": _pagerduty,
     "/v2/change/enqueue": _change,
 }

@@ -38,7 +38,8 @@ def try_(
     """
     if file.suffix.lower() == ".toml" or file.is_dir():
         raise typer.Exit(0 if _check_examples(file, as_json=as_json) else 1)
-    path = next((path for path in READERS if endpoint and path.endswith(f"/{endpoint.strip('/')}")), "")
+    asked = f"/{endpoint.strip('/')}"
+    path = asked if asked in READERS else next((path for path in READERS if path.endswith(asked)), "")
     if endpoint and not path:
         raise typer.BadParameter(f"{endpoint!r} is not one of {', '.join(READERS)}", param_hint="--endpoint")
     senders = load_senders([*(sender or ()), *read_settings().alert_senders])

@@ -39,6 +39,7 @@ def test_every_endpoint_can_be_tried() -> None:
     [
         ("/api/alerts/generic", {"name": "Lift stands"}),
         ("/api/alerts/alertmanager", {"version": "4", "alerts": [{"status": "firing", "labels": LABELS}]}),
+        ("/v2/alerts", {"message": "Lift stands", "alias": "lift-3"}),
         ("/api/v2/alerts", [{"labels": LABELS}]),
         (
             "/api/alerts/sns",
@@ -83,6 +84,7 @@ def test_a_refusal_exits_with_1_and_says_why_an_own_file_does_not_apply() -> Non
     refused = tried("--sender", "probes.toml", body={"probe": {"id": 3}})
     assert refused.exit_code == 1
     assert "probes.toml does not apply, because the body has no state." in refused.stdout
+    assert "needs a message" in tried("--endpoint", "/v2/alerts", body={"alias": "lift-3"}).stdout
     assert "send it to /api/v2/alerts" in tried("--endpoint", "alertmanager", body=[{"labels": LABELS}]).stdout
 
 

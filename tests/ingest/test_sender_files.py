@@ -92,6 +92,12 @@ def test_netdatas_nodes_and_sentrys_kinds_of_alerts_are_kept_apart() -> None:
     assert len({read(body).alerts[0].fingerprint for body in bodies}) == 4
 
 
+def test_the_words_of_an_errors_title_do_not_resolve_its_alert() -> None:
+    body = example("sentry-issues")
+    body["data"]["event"]["title"] = "[Recovered] panic in the seat search"
+    assert read(body).alerts[0].status == "firing"
+
+
 def test_a_known_webhook_at_another_endpoint_is_sent_to_the_generic_one() -> None:
     with pytest.raises(BadAlert, match="Azure Monitor") as refused:
         parse_alertmanager(example("azure-monitor"), NOW)

@@ -121,6 +121,8 @@ class _Entry:
             "annotations": {**self._table("annotations", alert.annotations), **links, "source": sender.name.lower()},
             **({"expires_after": expires_after} if expires_after else {"resolves": True}),
         }
+        if not status and not fields["ends_at"]:
+            fields["status"] = "firing"  # otherwise the generic format would look for a status in the title
         if not fields["id"] and (alert.id is not None or not fields["name"]):
             fields |= self._without_identity(bool(fields["name"]))
         return {name: value for name, value in fields.items() if value not in (None, "", [], {})}

@@ -96,7 +96,7 @@ def _check_calls(node: Mapping[str, Any]) -> None:
     """Check functions and patterns, which JMESPath itself checks only when a body reaches them."""
     children = [child for child in node["children"] if isinstance(child, dict)]
     if node["type"] == "function_expression":
-        name, known = node["value"], _Functions.FUNCTION_TABLE  # type: ignore[attr-defined]
+        name, known = node["value"], _Functions.FUNCTION_TABLE
         if name not in known:
             raise ValueError(f"there is no function {name}(); use one of {', '.join(sorted(known))}")
         wanted = known[name]["signature"]
