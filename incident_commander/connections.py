@@ -14,7 +14,7 @@ from .domain.base import ServiceName
 from .domain.ports import ChangesPort, Clock, Environment, Policy
 from .domain.settings import Settings
 from .ingest import Intake
-from .notify import Slack, SlackOverHttps, channels_of
+from .notify import SlackOverHttps, channels_of
 from .notify.on_call import OnCall
 from .notify.routing import Routing
 from .notify.routing_file import load_routing
@@ -118,7 +118,7 @@ def routing_of(settings: Settings, saved: Saved = NOTHING_SAVED) -> Routing:
     return Routing(always, file, OnCall(file.schedules, file.people, folder, settings.pagerduty_api_url, token))
 
 
-def slack_of(settings: Settings) -> Slack | None:
+def slack_of(settings: Settings) -> SlackOverHttps | None:
     """The client for Slack; None if there is none. Raises BadSlack if its settings are incomplete."""
     if settings.slack_webhook_url is None and settings.slack_bot_token is None:
         return None

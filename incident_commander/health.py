@@ -14,7 +14,7 @@ from .response.notifying.service import Notifications
 from .response.slack.questions import SlackAsking
 from .response.workers import Workers
 from .store import Database, DatabaseClosed, shown_url
-from .telemetry.source import SourceState
+from .telemetry.source import NOT_ASKED, SourceState
 
 if TYPE_CHECKING:
     from .ingest.sqs import QueueState, SqsConsumers
@@ -72,7 +72,7 @@ def _slack(settings: Settings, asking: SlackAsking | None) -> HealthRow:
         return HealthRow(name="slack", state="off", detail="Approval requests are not sent to Slack.", link=_ACTIONS)
     if asking.trouble:
         return HealthRow(name="slack", state="degraded", detail=asking.trouble)
-    if settings.slack_signing_secret is None:
+    if not settings.slack_signing_secret:
         detail = "Approval requests are sent, but their buttons do not work until IC_SLACK_SIGNING_SECRET is set."
         return HealthRow(name="slack", state="degraded", detail=detail, link=_ACTIONS)
     return HealthRow(name="slack", state="ok", detail="Approval requests can be answered in Slack.")
@@ -88,7 +88,12 @@ def telemetry_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
 
 def queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
     """A row for each queue."""
-    return tuple(HealthRow(name=each.name, state=each.state, detail=each.detail) for each in states)
+    return tuple(
+        HealthRow.untested(each.name, each.detail)
+        if each.detail == NOT_ASKED
+        else HealthRow(name=each.name, state=each.state, detail=each.detail)
+        for each in states
+    )
 
 
 def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:

@@ -13,7 +13,8 @@ def intake_row(settings: Settings) -> HealthRow:
     name = "alert intake"
     if settings.alert_secrets:
         return HealthRow.valid(name, f"senders need a secret ({len(settings.alert_secrets)} configured)")
-    for host in (*map(host_name, public_addresses(settings)), settings.host):
+    addresses = (*public_addresses(settings), *settings.allowed_origins)
+    for host in (*filter(None, map(host_name, addresses)), settings.host):
         if not is_loopback(host):
             detail = f"anybody who can reach this server at {host} can send alerts and page people; {_REMEDY}"
             return HealthRow(name=name, state="degraded", detail=detail)

@@ -12,6 +12,9 @@ from .checks.report import examine
 def doctor(
     json: bool = typer.Option(False, "--json", help="Print one JSON object."),
     aws: bool = typer.Option(False, "--aws", help="Call each AWS AI service that is switched on. Costs a little."),
+    deliver: bool = typer.Option(
+        False, "--deliver", help="Send a low-priority test message to every channel and person, and to Slack."
+    ),
     record: str | None = typer.Option(
         None, "--record", metavar="FOLDER", help="With --aws: also read telemetry, and write AWS's answers, masked."
     ),
@@ -39,6 +42,10 @@ def doctor(
         raise typer.BadParameter("--cluster and --service-account belong to --kubernetes; give that too")
     if kubernetes and (iam or aws or services or json):
         raise typer.BadParameter("--kubernetes prints roles; give it without --iam, --aws, --services and --json")
+    if deliver and (iam or aws or services or kubernetes):
+        raise typer.BadParameter(
+            "--deliver tests the channels; give it without --iam, --aws, --services and --kubernetes"
+        )
     settings = read_settings()
     if kubernetes:
         from .checks.clusters import print_roles
@@ -60,7 +67,7 @@ def doctor(
         if record is not None:
             raise typer.Exit(0 if record_answers(settings, Path(record).expanduser(), as_json=json) else 1)
         raise typer.Exit(0 if print_services(settings, as_json=json) else 1)
-    rows = examine(settings)
+    rows = examine(settings, deliver=deliver)
     if json:
         typer.echo(dumps({"checks": [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]}))
     else:

@@ -332,7 +332,7 @@ def _configuration(settings: Settings, *, with_ai: bool) -> str:
 
 
 def _slack_app(settings: Settings, slack: Slack | None) -> SlackApp | None:
-    if settings.slack_signing_secret is None:
+    if not settings.slack_signing_secret:
         return None
     return SlackApp(SlackSignatures(settings.slack_signing_secret), slack, frozenset(settings.slack_approvers))
 

@@ -4,7 +4,7 @@ import asyncio
 from datetime import datetime
 
 import httpx
-from pydantic import BaseModel, SecretStr, ValidationError
+from pydantic import AliasPath, BaseModel, Field, SecretStr, ValidationError
 
 from ..domain.base import UtcDatetime
 from .schedules.ical_events import MOST_SHIFTS, shifts_in
@@ -71,9 +71,22 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
             raise CalendarUnreadable(f"the answer of {url.host} is not a list of who is on call") from error
         found += page.oncalls
         if not page.more or not page.oncalls:
-            shifts = (Shift(start=each.start or since, end=each.end or until, names=each.user.names) for each in found)
-            return Reading(shifts=tuple(shifts))
-    raise CalendarUnreadable(f"{url.host} lists more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
+            break
+    else:
+        raise CalendarUnreadable(f"{url.host} lists more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
+    if not found:
+        # That list has only schedules that an escalation policy uses. The schedule itself lacks the email addresses.
+        url = _url(f"{api.rstrip('/')}/schedules/{schedule}")
+        body, _ = await _get(
+            url.copy_merge_params({key: query[key] for key in ("since", "until")}), headers, redirects=0
+        )
+        try:
+            found = _Schedule.model_validate_json(body).entries
+        except ValidationError as error:
+            raise CalendarUnreadable(f"the answer of {url.host} is not a schedule") from error
+    # A shift is listed once for each escalation policy and level that uses the schedule.
+    shifts = (Shift(start=each.start or since, end=each.end or until, names=each.user.names) for each in found)
+    return Reading(shifts=tuple(dict.fromkeys(shifts)))
 
 
 class _User(BaseModel):
@@ -96,6 +109,12 @@ class _OnCall(BaseModel):
 class _OnCalls(BaseModel):
     oncalls: list[_OnCall]
     more: bool = False
+
+
+class _Schedule(BaseModel):
+    entries: list[_OnCall] = Field(
+        validation_alias=AliasPath("schedule", "final_schedule", "rendered_schedule_entries")
+    )
 
 
 def _url(address: str) -> httpx.URL:
@@ -127,11 +146,18 @@ def _redirected(url: httpx.URL, location: str) -> httpx.URL:
     target = _url(str(url.join(location)))
     if target.scheme != "https" and not (target.scheme == "http" and {url.host, target.host} <= set(_LOOPBACK)):
         raise CalendarUnreadable(f"{url.host} redirects to an address without HTTPS, which is not followed")
+    if not target.userinfo and (target.scheme, target.netloc) == (url.scheme, url.netloc):
+        return target.copy_with(userinfo=url.userinfo)  # the password goes to no other server
     return target
 
 
 async def _body(answer: httpx.Response) -> bytes:
     host = answer.url.host
+    if answer.status_code == httpx.codes.UNAUTHORIZED and "basic" in answer.headers.get("www-authenticate", "").lower():
+        remedy = (
+            "check the user and the password" if answer.url.userinfo else "write it as https://USER:PASSWORD@HOST/PATH"
+        )
+        raise CalendarUnreadable(f"{host} answered 401 because the schedule's address needs a login; {remedy}")
     if not answer.is_success:
         raise CalendarUnreadable(
             f"{host} answered {answer.status_code}; check the schedule's address or id and the key"

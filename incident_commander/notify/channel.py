@@ -16,6 +16,7 @@ from ..domain.alert import Severity
 from .message import COMMAND, NO_COMMAND, fitted
 from .message import Message as Message
 from .pagerduty import acknowledge
+from .probes import Probed, probe
 
 TIMEOUT_SECONDS = 10.0
 """How long a channel may take before the message counts as not delivered."""
@@ -93,6 +94,10 @@ class Channel:
     def acknowledges(self) -> bool:
         """Whether its incidents can be acknowledged from here."""
         return self._pagerduty is not None
+
+    async def probe(self) -> Probed:
+        """Test the channel as far as that is possible without sending a message."""
+        return await asyncio.get_running_loop().run_in_executor(self._threads, probe, self._plugin, self._schema)
 
     async def send(self, message: Message) -> str:
         """Send a message. Returns an empty string if the channel accepted it, otherwise the reason, without the URL."""

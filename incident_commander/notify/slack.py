@@ -1,5 +1,6 @@
 """Posts messages to one Slack channel, through an incoming webhook or as a bot, and replies to pressed buttons."""
 
+import re
 from typing import Protocol
 from urllib.parse import urlsplit
 
@@ -7,11 +8,24 @@ import httpx
 from pydantic import SecretStr, TypeAdapter, ValidationError
 
 from ..domain.base import JsonObject
+from ..domain.health import HealthRow
 
 TIMEOUT_SECONDS = 10.0
 REPLIES_HOST = "hooks.slack.com"
 """The host for replies to pressed buttons. Reply URLs on other hosts are rejected."""
 
+LONGEST_WAIT_SECONDS = 900.0
+"""A longer Retry-After is taken for a mistake."""
+
+_ABOUT_THE_MESSAGE = ("invalid_blocks", "invalid_payload", "msg_too_long", "msg_blocks_too_long", "no_text")
+_REMEDIES = {
+    ("invalid_auth", "not_authed", "token_revoked", "token_expired", "account_inactive"): "renew IC_SLACK_BOT_TOKEN",
+    ("invalid_token", "no_service", "no_team"): "create a new webhook and set IC_SLACK_WEBHOOK_URL to it",
+    ("channel_not_found", "not_in_channel"): "set IC_SLACK_CHANNEL to the channel's id, and invite the app to it",
+    ("is_archived", "channel_is_archived"): "unarchive the channel, or use another one",
+    ("missing_scope",): "add the scope chat:write to the app and install it again",
+}
+"""By Slack's error codes."""
 _OBJECT: TypeAdapter[JsonObject] = TypeAdapter(JsonObject)
 
 
@@ -20,7 +34,22 @@ class BadSlack(ValueError):
 
 
 class SlackRefused(Exception):
-    """Slack did not accept a message; the message says why, without secrets."""
+    """Slack did not accept a message; the message says why, without secrets.
+
+    Attributes:
+        code: Slack's error code; empty if it gave none.
+        wait_seconds: How long Slack asks to wait before the next message; 0 if it does not say.
+    """
+
+    def __init__(self, reason: str, code: str = "", wait_seconds: float = 0.0) -> None:
+        super().__init__(reason + next((f"; {remedy}" for codes, remedy in _REMEDIES.items() if code in codes), ""))
+        self.code = code
+        self.wait_seconds = wait_seconds
+
+    @property
+    def is_about_the_message(self) -> bool:
+        """Whether Slack may accept other messages."""
+        return self.code.startswith(_ABOUT_THE_MESSAGE)
 
 
 class Slack(Protocol):
@@ -54,7 +83,8 @@ class SlackOverHttps:
             raise BadSlack("Slack is reached by IC_SLACK_WEBHOOK_URL, or by IC_SLACK_BOT_TOKEN and IC_SLACK_CHANNEL")
         self._bot_token = bot_token
         self._channel = channel
-        self._url = SecretStr(f"{api_url.rstrip('/')}/chat.postMessage") if bot_token else webhook_url or SecretStr("")
+        self._api_url = api_url.rstrip("/")
+        self._url = SecretStr(f"{self._api_url}/chat.postMessage") if bot_token else webhook_url or SecretStr("")
         if not is_secure(self._url.get_secret_value()):
             name = "IC_SLACK_API_URL" if bot_token else "IC_SLACK_WEBHOOK_URL"
             raise BadSlack(f"{name} is not an https address; copy it from the app's pages at Slack")
@@ -64,14 +94,37 @@ class SlackOverHttps:
         if self._bot_token is None:
             await self._send(self._url.get_secret_value(), message)
             return
-        headers = {"Authorization": f"Bearer {self._bot_token.get_secret_value()}"}
-        answer = await self._send(self._url.get_secret_value(), {**message, "channel": self._channel}, headers)
+        await self._call("chat.postMessage", {**message, "channel": self._channel})
+
+    async def check(self) -> HealthRow:
+        """Test the token, its scope and the channel without posting. A webhook cannot be tested in this way.
+
+        Raises:
+            SlackRefused: Slack would not accept a message.
+        """
+        if self._bot_token is None:
+            return HealthRow.untested("slack", "Approval requests go to a webhook.")
+        _, scopes = await self._call("auth.test")
+        if scopes and not scopes & {"chat:write", "chat:write:bot", "chat:write:user", "bot"}:
+            raise SlackRefused("Slack accepted the token, but it may not post", "missing_scope")
+        untested = HealthRow.untested("slack", "Slack accepted the token, but the channel could not be tested.")
+        if not re.fullmatch("[CG][A-Z0-9]+", self._channel):  # messages may go to a name, which cannot be looked up
+            return untested
         try:
-            body = _OBJECT.validate_json(answer.content)
-        except ValidationError as error:
-            raise SlackRefused("Slack's answer is not JSON; check IC_SLACK_API_URL") from error
-        if body.get("ok") is not True:
-            raise SlackRefused(f"Slack answered {str(body.get('error'))[:80]!r}")
+            channel = (await self._call("conversations.info", query={"channel": self._channel}))[0].get("channel")
+        except SlackRefused as refusal:
+            if refusal.code == "channel_not_found":
+                raise
+            return untested  # usually for lack of the scope channels:read, which posting does not need
+        if not isinstance(channel, dict):
+            return untested
+        if channel.get("is_archived"):
+            raise SlackRefused(f"The Slack channel {self._channel} is archived", "is_archived")
+        if not channel.get("is_member") and "chat:write.public" not in scopes:
+            raise SlackRefused(f"The app is not a member of the Slack channel {self._channel}", "not_in_channel")
+        return HealthRow(
+            name="slack", state="ok", detail=f"Slack accepted the token, which may post to {self._channel}."
+        )
 
     async def reply(self, url: str, message: JsonObject) -> None:
         """See the Slack protocol. Replies may also go to the host that messages are posted to, as GovSlack needs."""
@@ -82,16 +135,43 @@ class SlackOverHttps:
             raise SlackRefused(f"the reply URL has the host {asked.hostname!r}, which is not Slack's; nothing was sent")
         await self._send(url, message)
 
-    async def _send(self, url: str, message: JsonObject, headers: dict[str, str] | None = None) -> httpx.Response:
+    async def _call(
+        self, method: str, body: JsonObject | None = None, query: dict[str, str] | None = None
+    ) -> tuple[JsonObject, set[str]]:
+        """Call a method of the Web API. Returns the answer, and the token's scopes if Slack states them."""
+        headers = {"Authorization": f"Bearer {self._bot_token.get_secret_value() if self._bot_token else ''}"}
+        answer = await self._send(f"{self._api_url}/{method}", body, headers, query)
+        try:
+            found = _OBJECT.validate_json(answer.content)
+        except ValidationError as error:
+            raise SlackRefused("Slack's answer is not JSON; check IC_SLACK_API_URL") from error
+        if found.get("ok") is not True:
+            code = str(found.get("error"))[:80]
+            raise SlackRefused(f"Slack answered {code!r}", code, _wait_seconds(answer))
+        return found, set(answer.headers.get_list("x-oauth-scopes", split_commas=True))
+
+    async def _send(
+        self,
+        url: str,
+        message: JsonObject | None,
+        headers: dict[str, str] | None = None,
+        query: dict[str, str] | None = None,
+    ) -> httpx.Response:
         try:
             async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS) as client:
-                answer = await client.post(url, json=message, headers=headers)
-        except (httpx.HTTPError, httpx.InvalidURL) as error:
+                answer = await client.post(url, json=message, headers=headers, params=query)
+        except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
             # The error's text may contain the URL, which is a secret.
             raise SlackRefused(f"Slack was not reached: {type(error).__name__}") from None
         if not answer.is_success:
-            raise SlackRefused(f"Slack answered {answer.status_code}: {answer.text[:80]!r}")
+            code = answer.text[:80]
+            raise SlackRefused(f"Slack answered {answer.status_code}: {code!r}", code, _wait_seconds(answer))
         return answer
+
+
+def _wait_seconds(answer: httpx.Response) -> float:
+    asked = answer.headers.get("retry-after", "")
+    return min(float(asked), LONGEST_WAIT_SECONDS) if asked.isdecimal() else 0.0
 
 
 def is_secure(url: str) -> bool:

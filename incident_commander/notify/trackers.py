@@ -9,9 +9,10 @@ from typing import Protocol, TypeVar
 from urllib.parse import urlsplit
 
 import httpx
-from pydantic import BaseModel, Field, JsonValue, RootModel, SecretStr, ValidationError
+from pydantic import AliasChoices, BaseModel, Field, JsonValue, RootModel, SecretStr, ValidationError
 
 from ..domain.base import JsonObject
+from ..domain.health import HealthRow
 from ..domain.settings import BadSettings, Settings
 from .slack import is_secure
 
@@ -19,6 +20,12 @@ TIMEOUT_SECONDS = 15.0
 PAGE_SIZE = 100
 MOST_PAGES = 20
 WEB_ADDRESS = r"^https?://[^\s<>\"]+$"
+ROW = "issues"
+
+_JIRA_GATEWAY = re.compile(r"/ex/jira/[\w-]+$")
+"""The end of the address at api.atlassian.com, which is the only one that accepts tokens with scopes."""
+_JIRA_FIELDS = ("project", "issuetype", "summary", "description", "reporter")
+"""The fields that a new issue has. Jira sets the reporter."""
 
 M = TypeVar("M", bound=BaseModel)
 
@@ -58,6 +65,10 @@ class Tracker(Protocol):
 
     async def find(self, reference: str, since: datetime) -> str:
         """The URL of the issue with a reference, which is not older than `since`; empty if there is none."""
+        ...
+
+    async def check(self) -> HealthRow:
+        """Find out whether an issue could be created, with requests that only read."""
         ...
 
 
@@ -100,6 +111,23 @@ class GitHubIssues:
                 return url
         raise TrackerError(f"GitHub has too many changed issues to read; search there for {reference}")
 
+    async def check(self) -> HealthRow:
+        """See Tracker. GitHub states the scopes of classic tokens only."""
+        answer = await self._api.send("GET", "")
+        repository = self._api.read(_GitHubRepository, answer)
+        name = repository.full_name
+        if repository.archived or not repository.has_issues:
+            problem = "is archived" if repository.archived else "has issues turned off"
+            raise TrackerRefused(f"The repository {name} {problem}; change that, or IC_GITHUB_ISSUES_REPOSITORY")
+        self._api.read(RootModel[list[_GitHubIssue]], await self._api.send("GET", "/issues", query={"per_page": "1"}))
+        if "x-oauth-scopes" not in answer.headers:
+            detail = f"The token can read the issues of {name}. Create one action item to test that it can write them."
+            return HealthRow.untested(ROW, detail)
+        scopes = answer.headers.get_list("x-oauth-scopes", split_commas=True)
+        if "repo" not in scopes and (repository.private or "public_repo" not in scopes):
+            raise TrackerRefused(f"The token may not create issues in {name}; give it the scope repo")
+        return HealthRow(name=ROW, state="ok", detail=f"GitHub allows the token to create issues in {name}.")
+
 
 class Jira:
     """The issues of a project in Jira Cloud or Data Center."""
@@ -116,7 +144,14 @@ class Jira:
         basic = base64.b64encode(f"{settings.jira_user}:{token}".encode()).decode()
         authorization = SecretStr(f"Basic {basic}" if settings.jira_user else f"Bearer {token}")
         remedy = "check IC_JIRA_PROJECT, IC_JIRA_ISSUE_TYPE, IC_JIRA_USER and IC_JIRA_TOKEN"
-        self._api = _Api(self.name, f"{self._url}/rest/api/2", authorization, remedy)
+        self._site = "" if _JIRA_GATEWAY.search(self._url) else self._url
+        unauthorized = "check IC_JIRA_USER and IC_JIRA_TOKEN"
+        if self._site and settings.jira_user:
+            unauthorized += (
+                "; for a token with scopes, set IC_JIRA_URL to https://api.atlassian.com/ex/jira/CLOUD_ID, "
+                f"with the id that {self._site}/_edge/tenant_info shows"
+            )
+        self._api = _Api(self.name, f"{self._url}/rest/api/2", authorization, remedy, unauthorized)
 
     async def create(self, issue: NewIssue) -> str:
         """See Tracker."""
@@ -127,8 +162,9 @@ class Jira:
             "summary": issue.title,
             "description": f"{{noformat}}\n{text}\n{{noformat}}\n\n{issue.link}\n\nReference: {issue.reference}",
         }
+        site = await self._site_url()
         answer = await self._api.send("POST", "/issue", body={"fields": fields})
-        return f"{self._url}/browse/{self._api.read(_JiraIssue, answer).key}"
+        return f"{site}/browse/{self._api.read(_JiraIssue, answer).key}"
 
     async def find(self, reference: str, since: datetime) -> str:
         """See Tracker."""
@@ -136,7 +172,39 @@ class Jira:
         answer = await self._api.send("GET", "/search/jql", query=query)
         if answer.status_code == httpx.codes.NOT_FOUND:  # Data Center has only the older endpoint
             answer = await self._api.send("GET", "/search", query=query)
-        return next((f"{self._url}/browse/{each.key}" for each in self._api.read(_JiraIssues, answer).issues), "")
+        issues = self._api.read(_JiraIssues, answer).issues
+        return f"{await self._site_url()}/browse/{issues[0].key}" if issues else ""
+
+    async def check(self) -> HealthRow:
+        """See Tracker. Jira lists the issue types only to those who may create issues."""
+        path, query = f"/issue/createmeta/{self._project}/issuetypes", {"maxResults": "200"}
+        types = self._api.read(_JiraPage, await self._api.send("GET", path, query=query)).entries
+        chosen = next((each for each in types if each.name.casefold() == self._issue_type.casefold()), None)
+        if chosen is None:
+            raise TrackerRefused(
+                f"The account cannot create issues of the type {self._issue_type!r} in {self._project}; its types are "
+                f"{', '.join(each.name for each in types) or 'none'}; check IC_JIRA_ISSUE_TYPE and its permissions"
+            )
+        fields = self._api.read(_JiraPage, await self._api.send("GET", f"{path}/{chosen.id}", query=query)).entries
+        unset = [each for each in fields if each.required and not each.has_default and each.id not in _JIRA_FIELDS]
+        if unset:
+            raise TrackerRefused(
+                f"The issue type {chosen.name!r} requires {', '.join(each.name for each in unset)}; "
+                "give each of these fields a default in Jira, or change IC_JIRA_ISSUE_TYPE"
+            )
+        detail = (
+            f"The account may create issues of the type {chosen.name!r} in {self._project} at {await self._site_url()}."
+        )
+        return HealthRow(name=ROW, state="ok", detail=detail)
+
+    async def _site_url(self) -> str:
+        """The address of Jira's pages. The gateway serves only the API, and says where they are."""
+        if not self._site:
+            try:
+                self._site = self._api.read(_JiraServer, await self._api.send("GET", "/serverInfo")).url.rstrip("/")
+            except TrackerError as error:
+                raise TrackerRefused(str(error)) from None
+        return self._site
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,6 +213,7 @@ class _Api:
     url: str
     authorization: SecretStr
     remedy: str
+    if_unauthorized: str = "check that the token has not expired"
 
     async def send(
         self, method: str, path: str, body: JsonObject | None = None, query: Mapping[str, str] | None = None
@@ -162,8 +231,16 @@ class _Api:
         answered = f"{self.name} answered {answer.status_code}"
         if answer.is_server_error:
             raise TrackerError(answered)
-        if answer.status_code == httpx.codes.TOO_MANY_REQUESTS:
+        if answer.status_code == httpx.codes.TOO_MANY_REQUESTS or (
+            answer.status_code == httpx.codes.FORBIDDEN  # as GitHub also reports its rate limits
+            and ("retry-after" in answer.headers or answer.headers.get("x-ratelimit-remaining") == "0")
+        ):
             raise TrackerRefused(f"{answered}; try again later")
+        # Jira may treat a request with a wrong token as anonymous, and answer that the project does not exist.
+        if answer.status_code == httpx.codes.UNAUTHORIZED or "FAILED" in answer.headers.get("x-seraph-loginreason", ""):
+            raise TrackerRefused(f"{answered} and did not accept the token; {self.if_unauthorized}")
+        if answer.is_redirect:
+            raise TrackerRefused(f"{answered}, because the repository or site has moved; set its new name or address")
         if not answer.is_success:
             raise TrackerRefused(f"{answered}{_rejected_fields(answer)}; {self.remedy}")
         try:
@@ -175,6 +252,30 @@ class _Api:
 class _GitHubIssue(BaseModel):
     html_url: str = Field(pattern=WEB_ADDRESS)
     body: str | None = None
+
+
+class _GitHubRepository(BaseModel):
+    full_name: str
+    has_issues: bool = True
+    archived: bool = False
+    private: bool = True
+
+
+class _JiraServer(BaseModel):
+    url: str = Field(alias="baseUrl", pattern=WEB_ADDRESS)
+
+
+class _JiraEntry(BaseModel):
+    """An issue type, or a field of one."""
+
+    id: str = Field(validation_alias=AliasChoices("fieldId", "id"))
+    name: str
+    required: bool = False
+    has_default: bool = Field(default=False, alias="hasDefaultValue")
+
+
+class _JiraPage(BaseModel):
+    entries: list[_JiraEntry] = Field(validation_alias=AliasChoices("issueTypes", "fields", "values", "results"))
 
 
 class _JiraIssue(BaseModel):

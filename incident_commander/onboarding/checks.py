@@ -86,12 +86,13 @@ async def discover(sources: Sources) -> Discovery:
 
 def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
     """A row for each state of a telemetry source."""
-    return tuple(
-        HealthRow.untested(each.name, as_sentence(each.detail))
-        if each.detail == NOT_ASKED
-        else HealthRow(name=each.name, state=each.state, detail=as_sentence(each.detail))
-        for each in states
-    )
+
+    def row(of: SourceState) -> HealthRow:
+        if of.state == "ok" and (of.is_file or of.detail == NOT_ASKED):
+            return (HealthRow.valid if of.is_file else HealthRow.untested)(of.name, as_sentence(of.detail))
+        return HealthRow(name=of.name, state=of.state, detail=as_sentence(of.detail))
+
+    return tuple(map(row, states))
 
 
 def policy_row(path: Path | None) -> HealthRow:

@@ -1,7 +1,7 @@
 """The state that every telemetry source reports, for `doctor` and /health."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Literal, Protocol
 
@@ -22,6 +22,8 @@ class SourceState:
     name: str
     state: State
     detail: str
+    is_file: bool = False
+    """Whether it is only a file that was read, so that `ok` proves no connection."""
 
 
 class Source(Protocol):
@@ -60,8 +62,8 @@ def told(gaps: Sequence[Gap]) -> str:
 class LastSeen:
     """Stores the state of a source after its last use."""
 
-    def __init__(self, name: str) -> None:
-        self._state = SourceState(name, "ok", NOT_ASKED)
+    def __init__(self, name: str, *, is_file: bool = False) -> None:
+        self._state = SourceState(name, "ok", NOT_ASKED, is_file)
 
     @property
     def state(self) -> SourceState:
@@ -71,5 +73,5 @@ class LastSeen:
     def note(self, state: State, detail: str) -> SourceState:
         """Store the present state."""
         at = datetime.now(UTC)
-        self._state = SourceState(self._state.name, state, f"{detail} (at {at:%H:%M:%S} UTC)")
+        self._state = replace(self._state, state=state, detail=f"{detail} (at {at:%H:%M:%S} UTC)")
         return self._state

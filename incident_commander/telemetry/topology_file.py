@@ -47,7 +47,7 @@ class TopologyFile:
     """
 
     def __init__(self, path: Path) -> None:
-        self._last = LastSeen(f"topology file {path.name}")
+        self._last = LastSeen(f"topology file {path.name}", is_file=True)
         written = _read(path)
         calls = dict.fromkeys(
             (ServiceName(caller), ServiceName(callee))

@@ -74,10 +74,10 @@ def test_a_typo_in_a_reviewed_file_refuses_the_start_with_its_line(
 
 
 def test_doctor_says_who_would_be_notified_now(tmp_path: Path) -> None:
-    people = "".join(f'[people.{name}]\nnotify = "json://{name}.example"\n' for name in ("ana", "ben"))
+    people = "".join(f'[people.{name}]\nnotify = "pagerduty://{name * 8}@token"\n' for name in ("ana", "ben"))
     (tmp_path / "notify.toml").write_text(f'{people}[[routes]]\nnotify = "ana"\nthen = "ben"\n')
     told = run(tmp_path, "doctor", IC_NOTIFY_FILE="notify.toml").stdout
-    assert "A critical alert would notify ana: json://ana.example; then ben: json://ben.example" in told
+    assert "A critical alert would notify ana: pagerduty (1); then ben: pagerduty (1)" in told
 
 
 def test_a_data_folder_that_cannot_be_is_down(tmp_path: Path) -> None:

@@ -39,7 +39,10 @@ class Tracked:
         self.loses_response = False
         jira = {"jira_url": server.url, "jira_project": "OPS", "jira_token": "hidden"}
         github = {"github_url": server.url, "github_issues_repository": "acme/shop", "github_token": "hidden"}
-        settings = {"github": github, "cloud": {**jira, "jira_user": "ana"}, "data center": jira}[kind]
+        gateway = {**jira, "jira_url": f"{server.url}/ex/jira/1-a"}
+        settings = {"gateway": gateway, "github": github, "cloud": {**jira, "jira_user": "ana"}, "data center": jira}[
+            kind
+        ]
         self.items = ActionItems(database, tracker_of(Settings(**settings)), "https://ic.example/ops")
         self.url = f"{server.url}/{'acme/shop/issues/1' if kind == 'github' else 'browse/OPS-1'}"
         server.answer = self.answer
@@ -47,7 +50,9 @@ class Tracked:
     def answer(self, request: Request) -> Reply:
         if request.headers["authorization"] != ("Basic YW5hOmhpZGRlbg==" if self.kind == "cloud" else "Bearer hidden"):
             return Reply(status=401)
-        match self.kind, request.path, request.body:
+        match self.kind, request.path.removeprefix("/ex/jira/1-a" if self.kind == "gateway" else ""), request.body:
+            case "gateway", "/rest/api/2/serverInfo", None:
+                return Reply({"baseUrl": self.server.url})
             case "github", "/repos/acme/shop/issues", {"title": str(), "body": text}:
                 self.issues.append(text)
                 return Reply({"html_url": self.url}, 201, cut=self.loses_response)
@@ -57,7 +62,7 @@ class Tracked:
             case _, "/rest/api/2/issue", {"fields": {"project": {"key": "OPS"}, "summary": str(), "description": text}}:
                 self.issues.append(text)
                 return Reply({"id": "1", "key": "OPS-1"}, 201, cut=self.loses_response)
-            case ("cloud", "/rest/api/2/search/jql", None) | ("data center", "/rest/api/2/search", None):
+            case ("cloud" | "gateway", "/rest/api/2/search/jql", None) | ("data center", "/rest/api/2/search", None):
                 (word,) = re.findall("ic[0-9a-f]{16}", request.query)
                 return Reply({"issues": [{"key": "OPS-1"} for text in self.issues if word in text]})
         return Reply(status=404)
@@ -66,7 +71,7 @@ class Tracked:
         return await self.items.create(ONE, action_items(await load_record(self.database, ONE))[0].id, "Ana")
 
 
-@pytest.fixture(params=["github", "cloud", "data center"])
+@pytest.fixture(params=["github", "cloud", "gateway", "data center"])
 async def tracked(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterator[Tracked]:
     with json_server() as server:
         async with opened(tmp_path) as database:

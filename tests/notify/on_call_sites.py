@@ -20,6 +20,7 @@ class Site:
     redirects: dict[str, str] = field(default_factory=dict)
     people: tuple[str, ...] = ()
     down: bool = False
+    in_policy: bool = True
 
 
 def calendar(*shifts: tuple[str, datetime], rule: str = "") -> str:
@@ -45,10 +46,13 @@ def site() -> Iterator[Site]:
             if asked.path == "/oncalls":
                 refused = refused or self.headers["Authorization"] != "Token token=k3y"
                 users = [{"id": f"P{number}", "summary": name} for number, name in enumerate(held.people)]
-                wanted = parse_qs(asked.query)["schedule_ids[]"] == ["PSHOP"]
+                wanted = parse_qs(asked.query)["schedule_ids[]"] == ["PSHOP"] and held.in_policy
                 first = int(parse_qs(asked.query).get("offset", ["0"])[0])
                 page = [{"user": user, "start": None, "end": None} for user in users[first : first + 100] if wanted]
                 body = json.dumps({"oncalls": page, "more": len(users) > first + 100})
+            if asked.path == "/schedules/PSHOP":
+                entries = [{"user": {"id": "P0", "summary": name}} for name in held.people]
+                body = json.dumps({"schedule": {"final_schedule": {"rendered_schedule_entries": entries}}})
             sent = body if isinstance(body, bytes) else body.encode()
             self.send_response(503 if refused else 302 if asked.path in held.redirects else 200)
             if asked.path in held.redirects:

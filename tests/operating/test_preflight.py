@@ -92,6 +92,7 @@ def test_a_variable_of_reflex_in_the_env_file_is_reported_unless_it_is_exported(
         ({"IC_PUBLIC_URL": "http://localhost:8000"}, "off"),
         ({"IC_PUBLIC_URL": "https://name.reflex.run"}, "degraded"),
         ({"IC_HOST": "0.0.0.0"}, "degraded"),
+        ({"IC_ALLOWED_ORIGINS": '["https://ic.shop.example"]'}, "degraded"),
         ({"IC_HOST": "0.0.0.0", "IC_ALERT_SECRETS": json.dumps({"default": "s" * 20})}, "ok"),
     ],
 )

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from sqlalchemy.exc import SQLAlchemyError
 
@@ -11,7 +11,12 @@ from ...domain.health import HealthRow
 from ...domain.manual import Silence
 from ...domain.notification import Notification
 from ...domain.settings import Settings
+from ...domain.texts.messages import some_of
+from ...domain.texts.wording import counted
 from ...notify import BadChannel
+from ...notify.channel import Channel
+from ...notify.message import Message
+from ...notify.probes import Probed
 from ...notify.routing import Routing
 from ...notify.routing_file import RoutingError
 from ...onboarding.saved import NOTHING_SAVED, Saved
@@ -20,15 +25,63 @@ from ...response.on_call.overrides import load_overrides
 from ...response.people.silences import silences
 from ..installed import existing_database
 
+_MOST_NAMED = 3
+_TEST_MESSAGE = Message(
+    "TEST: This is a test message",
+    "Somebody ran `incident-commander doctor --deliver` to test this channel. You do not need to do anything.",
+    "low",
+    urgent=False,
+)
 
-def notifications(settings: Settings, saved: Saved = NOTHING_SAVED) -> tuple[HealthRow, ...]:
-    """The rows for notifications. Reads the on-call schedules and notifies nobody."""
+
+def notifications(
+    settings: Settings, saved: Saved = NOTHING_SAVED, test: Literal["", "connect", "deliver"] = ""
+) -> tuple[HealthRow, ...]:
+    """The rows for notifications. Reads the on-call schedules.
+
+    Args:
+        test: How the channels are tested. Only `deliver` sends a message.
+    """
     try:
         routing = routing_of(settings, saved)
     except (BadChannel, RoutingError) as error:
         return (HealthRow(name=NAME, state="down", detail=str(error)),)
 
-    return notification_rows(routing, asyncio.run(stored_state(settings, routing)).waiting)
+    first, *others = notification_rows(routing, asyncio.run(stored_state(settings, routing)).waiting)
+    if not test or not routing.channels:
+        return (first, *others)
+    return (*asyncio.run(_tested(first, routing.channels, deliver=test == "deliver")), *others)
+
+
+async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver: bool) -> tuple[HealthRow, ...]:
+    """The row with what the tests add to it, and a row for each channel that failed."""
+
+    async def tested(channel: Channel) -> Probed:
+        if not deliver:
+            return await channel.probe()
+        failure = await channel.send(_TEST_MESSAGE)
+        return Probed(failure, proved=not failure)
+
+    results = dict(zip(channels, await asyncio.gather(*map(tested, channels.values())), strict=True))
+    failed = [
+        HealthRow(name="channel", state="down" if deliver else "degraded", detail=f"{name}: {each.failure}.")
+        for name, each in results.items()
+        if each.failure
+    ]
+    proved = sum(each.proved for each in results.values())
+    untested = [name for name, each in results.items() if each == Probed()]
+    said = [known.detail]
+    if proved:
+        said.append(f"{counted(proved, 'channel')} accepted {'a test message' if deliver else 'the login'}.")
+    if failed:
+        said.append(f"{counted(len(failed), 'channel')} failed the test.")
+    if untested:
+        said.append(f"Nothing was sent to {some_of(untested, _MOST_NAMED)}.")
+        said.append("Test all channels with `doctor --deliver`, or page one with `notify test NAME`.")
+    detail = " ".join(said)
+    if failed or known.state != "ok":
+        return (HealthRow(name=NAME, state="degraded", detail=detail), *failed)
+    return (HealthRow.untested(NAME, detail) if untested else HealthRow(name=NAME, state="ok", detail=detail),)
 
 
 class Stored(NamedTuple):

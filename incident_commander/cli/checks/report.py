@@ -11,13 +11,18 @@ from ..installed import saved_settings
 from .ai import ai_rows
 from .costs import cost_row
 from .intake import intake_rows
+from .integrations import integration_rows
 from .machine import machine_rows
 from .notifications import notifications
 from .sources import source_checks
 
 
-def examine(settings: Settings) -> tuple[HealthRow, ...]:
-    """Check the configuration and all dependencies. A reason why `up` would not start replaces the row of its name."""
+def examine(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ...]:
+    """Check the configuration and all dependencies. A reason why `up` would not start replaces the row of its name.
+
+    Args:
+        deliver: Whether to send a test message to each channel and to Slack.
+    """
     refused = tuple(_refusals(settings))
     saved = saved_settings(settings)
     rows = (
@@ -28,7 +33,8 @@ def examine(settings: Settings) -> tuple[HealthRow, ...]:
         resources_row(settings.resources_file, settings.runbook_secrets),
         *asyncio.run(account_rows(settings.resources_file)),
         *intake_rows(settings),
-        *notifications(settings, saved),
+        *notifications(settings, saved, "deliver" if deliver else "connect"),
+        *integration_rows(settings, deliver=deliver),
         *source_checks(settings, saved),
         *asyncio.run(cluster_action_rows(settings.kubernetes_file)),
         *ai_rows(settings),

@@ -13,7 +13,7 @@ from ...domain.hours import HoursList
 MOST_LAYERS = 20
 LONGEST_TURN = timedelta(days=366)
 _YEARS = range(1970, 2200)
-_URL = re.compile(r"(webcals?|https)://\S+|http://(127\.0\.0\.1|localhost)[:/]\S*")
+_URL = re.compile(r"(webcals?|https)://\S+|http://([^\s/?#@]+@)?(127\.0\.0\.1|localhost)(:\d+)?([/?]\S*)?")
 
 
 def _zone(name: str) -> str:

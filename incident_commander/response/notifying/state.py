@@ -71,6 +71,8 @@ def _on_call(routing: Routing) -> HealthRow:
         for name in (on_call.schedules if on_call else ())
         if on_call and (found := on_call.problems(name, now))
     ]
+    if not problems and on_call and all(each.layers for each in on_call.schedules.values()):
+        return HealthRow.valid("on call", f"{detail}.")  # there is no calendar to read
     if not problems:
         return HealthRow(name="on call", state="ok", detail=f"{detail}.")
     return HealthRow(name="on call", state="degraded", detail=f"{detail}. {' '.join(problems)}")

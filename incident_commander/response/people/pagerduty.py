@@ -2,6 +2,7 @@
 
 import hmac
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import datetime
 
 from pydantic import BaseModel, Field, JsonValue, SecretStr
 
@@ -15,7 +16,16 @@ from .events import NotPossible
 
 ACKNOWLEDGED = "acknowledged in PagerDuty"
 UNACKNOWLEDGED = "no longer acknowledged in PagerDuty"
-EVENT_TYPES = ("incident.acknowledged", "incident.unacknowledged", "incident.resolved")
+REASSIGNED = "reassigned in PagerDuty"
+RESOLVED = "resolved in PagerDuty"
+REOPENED = "reopened in PagerDuty"
+_REASONS = (ACKNOWLEDGED, UNACKNOWLEDGED, REASSIGNED, RESOLVED, REOPENED)
+_ALSO_OURS = ("incident.acknowledged", "incident.resolved")
+"""The events that come back when this installation acknowledges or resolves, with the integration as their agent."""
+EVENT_TYPES = (
+    *_ALSO_OURS, "incident.unacknowledged", "incident.reopened",
+    "incident.reassigned", "incident.escalated", "incident.delegated",
+)  # fmt: skip
 LONGEST_NAME = 40
 _ID = "^[A-Za-z0-9-]{1,64}$"
 
@@ -25,11 +35,20 @@ class _Agent(BaseModel):
     type: str
     summary: str | None = None
 
+    @property
+    def person(self) -> str:
+        if self.type not in ("user", "user_reference"):
+            return ""
+        name = one_line(self.summary or "", LONGEST_NAME) or "Somebody"
+        return f"{name} (PagerDuty {one_line(self.id, LONGEST_NAME)})"
+
 
 class _Incident(BaseModel):
     id: str = Field(pattern=_ID)
     incident_key: str | None = None
     resolve_reason: JsonValue = None
+    status: str | None = None
+    assignees: list[_Agent] | None = None
 
 
 class WebhookEvent(BaseModel):
@@ -44,10 +63,15 @@ class WebhookEvent(BaseModel):
     @property
     def person(self) -> str:
         """The name and PagerDuty id of the user who caused it; empty if an integration or a time-out did."""
-        if self.agent is None or self.agent.type not in ("user", "user_reference"):
-            return ""
-        name = one_line(self.agent.summary or "", LONGEST_NAME) or "Somebody"
-        return f"{name} (PagerDuty {one_line(self.agent.id, LONGEST_NAME)})"
+        return self.agent.person if self.agent else ""
+
+    @property
+    def holder(self) -> str:
+        """Who has acknowledged the incident after this event; empty if it waits for somebody."""
+        if self.event_type == "incident.acknowledged":
+            return self.person
+        assignees = self.data.assignees if self.data.status == "acknowledged" else None
+        return assignees[0].person if assignees else ""
 
 
 class PagerDutyWebhooks:
@@ -76,9 +100,8 @@ class PagerDutyWebhooks:
         return any(hmac.compare_digest(sent.strip().encode(), each) for sent in signatures.split(",") for each in valid)
 
     async def apply(self, event: WebhookEvent) -> str:
-        """Take, release or close the event's incidents, and return what was done. Raises AlertsUnreadable."""
-        # Our own acknowledge and resolve events come back with the integration as their agent.
-        if not event.person and event.event_type != "incident.unacknowledged":
+        """Change the event's incidents, and return what was done. Raises AlertsUnreadable."""
+        if not event.person and event.event_type in _ALSO_OURS:
             return "ignored: no person did this"
         reason = event.data.resolve_reason
         if isinstance(reason, dict) and reason.get("type") == "merge_resolve_reason":
@@ -91,30 +114,39 @@ class PagerDutyWebhooks:
 
     async def _apply(self, event: WebhookEvent, incident_id: IncidentId) -> str:
         name = f"pagerduty/{incident_id}/{event.id}"
+        newest_name = f"pagerduty/{incident_id}/newest"
         async with self._database.read() as unit:
             if await unit.values.get(name) is not None:
                 return "ignored: it was received before"
+            newest = await unit.values.get(newest_name)
+            if newest and datetime.fromisoformat(str(newest["at"])) > event.occurred_at:
+                return "ignored: a later event was received before it"
             if any(_overrides(each, event) for each in await unit.ledger.of_incident(incident_id)):
                 return f"ignored: {incident_id} has changed since"
         try:
-            outcome = await self._change(event, incident_id)
+            outcome = f"{await self._change(event, incident_id)} {incident_id}"
         except NotPossible as refusal:
-            return f"ignored: {refusal}"
+            outcome = f"ignored: {refusal}"
         # After a crash before this write PagerDuty repeats the event, which then changes nothing.
         async with self._database.write() as unit:
             await unit.values.put(name, {"outcome": outcome})
-        return f"{outcome} {incident_id}"
+            await unit.values.put(newest_name, {"at": event.occurred_at.isoformat()})
+        return outcome
 
     async def _change(self, event: WebhookEvent, incident_id: IncidentId) -> str:
         by = event.person or "PagerDuty"
-        if event.event_type == "incident.acknowledged":
-            await take(self._database, incident_id, by, by, ACKNOWLEDGED)
-            return "took"
-        if event.event_type == "incident.unacknowledged":
-            await release(self._database, incident_id, by, UNACKNOWLEDGED)
-            return "released"
-        await self._manual.close(incident_id, by, "resolved in PagerDuty")
-        return "closed"
+        if event.event_type == "incident.resolved":
+            await self._manual.close(incident_id, by, RESOLVED)
+            return "closed"
+        reopened = event.event_type == "incident.reopened"
+        if reopened:
+            await self._manual.reopen(incident_id, by, REOPENED)
+        if event.holder:
+            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED)
+        else:
+            reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED
+            await release(self._database, incident_id, by, reason)
+        return "reopened" if reopened else "took" if event.holder else "released"
 
 
 def reopens(event: Event) -> bool:
@@ -124,8 +156,11 @@ def reopens(event: Event) -> bool:
 
 def _overrides(ours: Event, theirs: WebhookEvent) -> bool:
     """Whether a later change here makes a delayed webhook obsolete."""
-    if ours.recorded_at <= theirs.occurred_at:
+    from_pagerduty = str(ours.payload.get("reason")).endswith(_REASONS)
+    if ours.recorded_at <= theirs.occurred_at or from_pagerduty:
         return False
-    if ours.kind in ("incident.taken", "incident.released") and theirs.event_type != "incident.resolved":
-        return ours.payload.get("reason") not in (ACKNOWLEDGED, UNACKNOWLEDGED)
+    if theirs.event_type == "incident.reopened":
+        return ours.kind == "incident.status_changed" and ours.payload.get("to") in ("resolved", "closed")
+    if ours.kind in ("incident.taken", "incident.released"):
+        return theirs.event_type != "incident.resolved"
     return reopens(ours)

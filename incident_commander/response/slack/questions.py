@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
@@ -18,9 +19,9 @@ from .escalations import Escalations
 from .message import question
 
 LOOK_SECONDS = 30.0
-"""How often to look for requests when no commit announces one, and after Slack rejected one."""
-PAUSE_SECONDS = 0.5
-"""Pause after each look, so that a burst of commits is handled at once."""
+"""How often to look for requests when no commit announces one, and the longest wait after Slack rejected one."""
+PAUSE_SECONDS = 1.0
+"""Pause after each look and between requests. Slack allows one message a second for a channel."""
 
 log = structlog.get_logger(__name__)
 
@@ -48,6 +49,10 @@ class SlackAsking:
         self._escalations = Escalations(database, slack, page)
         self._look_seconds = look_seconds
         self._pause_seconds = pause_seconds
+        self._wait_seconds = 0.0
+        self._resume_at = 0.0
+        self._rejected: dict[str, tuple[float, str]] = {}
+        """By request whose content Slack rejected: when to try it again, and the reason."""
         self.trouble = ""
         """Why Slack rejected a message in the last look; empty if it rejected none."""
 
@@ -68,7 +73,9 @@ class SlackAsking:
                 except Exception as error:  # keep posting once the error is fixed
                     self.trouble = f"approval requests could not be read: {type(error).__name__}"
                     log.exception("approval requests could not be read")
-                await asyncio.sleep(self._pause_seconds)
+                await asyncio.sleep(max(self._pause_seconds, self._resume_at - time.monotonic()))
+                if self._wait_seconds:
+                    continue
                 # Not `wait_for`, which may swallow a cancellation in Python 3.11.
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(self._look_seconds):
@@ -77,30 +84,48 @@ class SlackAsking:
             unsubscribe()
 
     async def look(self) -> None:
-        """Post what was not posted yet, unless its incident is snoozed or silenced."""
-        now, trouble = datetime.now(UTC), ""
+        """Post what was not posted yet, unless its incident is snoozed or silenced.
+
+        If Slack refuses a message for a reason other than its content, nothing is posted for as long as Slack asks,
+        or else for a time that doubles with each refusal.
+        """
+        if time.monotonic() < self._resume_at:
+            return
+        now, waited, self._wait_seconds = datetime.now(UTC), self._wait_seconds, 0.0
+        try:
+            await self._ask(now)
+            await self._escalations.post(now)
+        except SlackRefused as refusal:
+            self._wait_seconds = refusal.wait_seconds or min(max(2 * waited, self._pause_seconds), self._look_seconds)
+            self._resume_at = time.monotonic() + self._wait_seconds
+            self.trouble = str(refusal)
+            log.warning("reason=<%s>, wait_seconds=<%g> | Slack rejected a message", refusal, self._wait_seconds)
+        else:
+            self.trouble = next((reason for _, reason in self._rejected.values()), "")
+
+    async def _ask(self, now: datetime) -> None:
+        self._rejected = {name: each for name, each in self._rejected.items() if each[0] > time.monotonic()}
+        pause_seconds = 0.0
         for asked in await self._pending():
             name = f"slack/{asked.incident_id}/{asked.plan}"
             async with self._database.read() as unit:
-                if await unit.values.get(name) is not None:
+                if name in self._rejected or await unit.values.get(name) is not None:
                     continue
                 if await unit.incident_list.group_of(asked.incident_id, await moment(unit, now)) == "quiet":
                     continue
+            await asyncio.sleep(pause_seconds)
+            pause_seconds = self._pause_seconds
             try:
                 await self._slack.post(question(asked, self._page))
             except SlackRefused as refusal:
-                trouble = str(refusal)
+                if not refusal.is_about_the_message:
+                    raise
+                self._rejected[name] = time.monotonic() + self._look_seconds, str(refusal)
                 log.warning(
                     "incident=<%s>, reason=<%s> | Slack rejected an approval request", asked.incident_id, refusal
                 )
                 continue
             await despite_outages(partial(self._record, name, asked))
-        try:
-            await self._escalations.post(now)
-        except SlackRefused as refusal:
-            trouble = str(refusal)
-            log.warning("reason=<%s> | Slack rejected a message about an escalated incident", refusal)
-        self.trouble = trouble
 
     async def _record(self, name: str, asked: PendingApproval) -> None:
         async with self._database.write() as unit:

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
+from pydantic import BaseModel
+
 from ...aws import Account, Aws, AwsError, Handlers
 from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
@@ -24,7 +26,7 @@ from ...domain.telemetry import (
     Window,
 )
 from ..merging import MergedLogs
-from ..source import LastSeen, SourceState
+from ..source import LastSeen, SourceState, State
 from .alarm_signals import AlarmSignals
 from .alarms import AlarmHistory
 from .changes import AwsChanges
@@ -40,6 +42,10 @@ from .topology import AwsTopology
 from .xray import ServiceGraph, XRayTraces
 
 T = TypeVar("T")
+
+
+class _Anything(BaseModel):
+    """An answer whose content does not matter."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,13 +163,18 @@ class AwsSource:
         return self._last.state
 
     async def check(self) -> SourceState:
-        """See Source. Makes one free call that needs no permission."""
+        """See Source. Asks who the credentials belong to, and for one page of metrics."""
+        failed: State = "down"
         try:
             await self._place.account()
+            failed = "degraded"  # logs and changes may still be readable
+            await self._place.read(_Anything, "cloudwatch", "ListMetrics", {"Namespace": "AWS/Usage"})
         except AwsError as error:
             gap = self._place.gap("metrics", error)
-            return self._last.note("down", f"{gap.reason}; {gap.remedy}")
-        return self._last.note("ok", f"the credentials are valid; {await self._place.source('sts')}")
+            return self._last.note(failed, f"{gap.reason}; {gap.remedy}")
+        return self._last.note(
+            "ok", f"the credentials are valid and may list metrics; {await self._place.source('sts')}"
+        )
 
     async def close(self) -> None:
         """See Source."""

@@ -20,7 +20,7 @@ def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Co
             rx.el.span(row.name, class_name="check-name"),
             rx.el.span(row.detail, " ", rx.cond(row.link != "", link), class_name="check-detail"),
             state if with_state else rx.fragment(),
-            data_state=row.state,
+            data_state=rx.cond(row.unproven == "untested", "untested", row.state),
         )
 
     return rows(items, line, class_name="checks-list")

@@ -14,6 +14,7 @@ from incident_commander.notify import calendars
 from incident_commander.notify.on_call import OnCall
 from incident_commander.notify.routing_file import load_routing
 
+from ...telemetry.json_server import Reply, json_server
 from ..on_call_sites import Site, site
 from .teams import ALWAYS, WEEKLY, event, ics, on_call_of, routes_file
 
@@ -96,6 +97,28 @@ async def test_all_pages_of_pagerduty_are_read(tmp_path: Path, there: Site) -> N
     assert (people, "'Ben Adler' is not in the routes file" in problems) == (("ana",), True)
 
 
+async def test_a_schedule_that_no_escalation_policy_uses_is_read(tmp_path: Path, there: Site) -> None:
+    there.people, there.in_policy = ("Ana Lopez",), False
+    file = load_routing(routes_file(tmp_path, '[schedules.shop]\npagerduty = "PSHOP"'))
+    assert await state(OnCall(file.schedules, file.people, tmp_path, there.url, SecretStr("k3y"))) == (("ana",), "")
+
+
+@pytest.mark.parametrize("elsewhere", [False, True])
+async def test_a_redirect_takes_the_login_only_to_the_same_server(tmp_path: Path, elsewhere: bool) -> None:
+    with json_server() as first, json_server() as second:
+        target = second if elsewhere else first
+        moved = Reply(status=301, headers={"Location": f"{target.url}/shifts/"})
+        first.answer = second.answer = lambda request: Reply(ics(event("ana"))) if request.path[-1] == "/" else moved
+        address = first.url.replace("//", "//team:secret@")
+        assert await state(on_call_of(tmp_path, f'[schedules.shop]\nical = "{address}/shifts"')) == (("ana",), "")
+    assert ("authorization" in target.requests[-1].headers) != elsewhere
+
+
+def test_a_user_named_localhost_does_not_make_an_address_local(tmp_path: Path) -> None:
+    with pytest.raises(ValueError, match="must begin with https"):
+        load_routing(routes_file(tmp_path, '[schedules.shop]\nical = "http://localhost:secret@calendar.example/a"'))
+
+
 def doctor(folder: Path, schedules: str) -> tuple[str, str]:
     settings = Settings(data_dir=folder / "data", notify_file=routes_file(folder, schedules))
     row = next(row for row in notifications(settings) if row.name == "on call")
@@ -108,6 +131,7 @@ def doctor(folder: Path, schedules: str) -> tuple[str, str]:
         ([event("ben", *ALWAYS, "STATUS:CANCELLED")], "cleo", "Nobody is on call from now"),
         ([event("On Call - Ben Adler - Shop")], "cleo", "'Ben Adler' is not in the routes file"),
         ([event("Draft", "UID:1"), event("ana")], "ana", "The event 'Draft' is skipped"),
+        ([event("ana", "DTSTART;TZID=Ours:20200101T090000", "DURATION:P1D", "RRULE:FREQ=DAILY")], "ana", "is unknown"),
     ],
 )
 def test_doctor_names_each_problem(tmp_path: Path, there: Site, events: list[str], paged: str, says: str) -> None:

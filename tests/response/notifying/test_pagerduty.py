@@ -19,6 +19,7 @@ from incident_commander.api.pagerduty_webhook import pagerduty_webhook_router
 from incident_commander.api.problems import map_errors
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.incident import Incident
+from incident_commander.ingest import Intake, parse_alertmanager
 from incident_commander.notify import channels_of
 from incident_commander.notify.pagerduty import alert_keys
 from incident_commander.notify.routing import Routing
@@ -30,6 +31,7 @@ from incident_commander.response.people.pagerduty import PagerDutyWebhooks
 from incident_commander.store import Database
 
 from ...api.served import assert_refused, client_of
+from ...ingest.worlds import Worlds
 from ...store.databases import incident, opened
 from ...telemetry.json_server import JsonServer, Reply, json_server
 from .outage import diagnosis
@@ -186,3 +188,30 @@ async def test_an_event_without_a_key_is_matched_by_its_alerts(linked: Linked) -
     assert (await linked.post(body)).json() == {"outcome": "took inc-1"}
     request = linked.server.requests[-1]
     assert (request.path, request.headers["authorization"]) == ("/incidents/Q1/alerts", "Token token=token")
+
+
+@pytest.mark.parametrize(
+    ("kind", "agent", "status", "holder"),
+    [
+        ("reassigned", ANA, "triggered", ""),
+        ("escalated", None, "triggered", ""),
+        ("delegated", ANA, "triggered", ""),
+        ("reassigned", ANA, "acknowledged", "Ben (PagerDuty PBEN)"),
+    ],
+)
+async def test_an_incident_that_is_passed_on_leaves_its_holder(linked: Linked, kind, agent, status, holder) -> None:
+    await breaks(linked.database, ONE)
+    await linked.post(event("acknowledged"))
+    await linked.post(event(kind, agent, status=status, assignees=[ANA | {"id": "PBEN", "summary": "Ben"}]))
+    assert (await linked.incident()).taken_by == holder
+
+
+@pytest.mark.parametrize(("order", "is_open"), [("01", True), ("10", True), ("012", False), ("021", False)])
+async def test_reopening_counts_in_whichever_order_the_events_arrive(linked: Linked, order: str, is_open: bool) -> None:
+    alert = parse_alertmanager({"alerts": [{"status": "firing", "labels": {"alertname": "Errors"}}]}, datetime.now(UTC))
+    (outcome,) = (await Intake(linked.database, Worlds(), AsyncMock()).accept(alert.alerts)).outcomes
+    events = [event(kind, incident_key=outcome.incident_id) for kind in ("resolved", "reopened", "resolved")]
+    for number in order:
+        await linked.post(events[int(number)])
+    async with linked.database.read() as unit:
+        assert ((await unit.incidents.get(outcome.incident_id)).ended_at is None) == is_open

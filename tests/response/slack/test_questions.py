@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from pydantic import SecretStr
 
 from incident_commander.domain.base import Digest, JsonObject
 from incident_commander.notify import SlackOverHttps
@@ -19,6 +20,7 @@ from incident_commander.store import Database
 from ...api.acting import PLAN, asked
 from ...loopback.slack import LoopbackSlack, fault_of, slack
 from ...store.databases import incident, opened
+from ...telemetry.json_server import Reply, json_server
 
 PAGE = "https://commander.example/ops"
 
@@ -126,3 +128,20 @@ def _buttons(message: JsonObject) -> list[JsonObject]:
     elements = actions["elements"]
     assert isinstance(elements, list)
     return [element for element in elements if isinstance(element, dict)]
+
+
+@pytest.mark.parametrize(
+    ("refusal", "attempts"),
+    [(Reply("rate_limited", 429, {"Retry-After": "60"}), 1), (Reply("invalid_blocks", 400), 3)],
+)
+async def test_after_a_refusal_nothing_is_posted_again_at_once(tmp_path: Path, refusal: Reply, attempts: int) -> None:
+    waiting = Questions(*(asked().model_copy(update={"plan": Digest(letter * 64)}) for letter in "abc"))
+    async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(incident())
+        with json_server() as server:
+            server.answer = lambda _: refusal
+            ours = SlackAsking(database, waiting, SlackOverHttps(SecretStr(server.url), None, "", ""), PAGE, 600, 0)
+            for _ in range(3):
+                await ours.look()
+    assert (len(server.requests), refusal.body in ours.trouble) == (attempts, True)

@@ -80,11 +80,18 @@ async def test_a_denial_shows_on_the_source_until_it_is_mended(cloud: Cloud, sou
     await sources.close()
 
 
-async def test_who_is_asked_how_it_is_makes_one_call_that_costs_nothing(cloud: Cloud, sources: Sources) -> None:
+async def test_a_check_asks_for_the_identity_and_for_metrics(cloud: Cloud, sources: Sources) -> None:
     states = await sources.check()
     await sources.close()
     assert [each.state for each in states] == ["ok", "ok"]
-    assert cloud.front.calls == ["sts:GetCallerIdentity"] * 2
+    assert sorted(cloud.front.calls) == ["cloudwatch:ListMetrics"] * 2 + ["sts:GetCallerIdentity"] * 2
+
+
+async def test_valid_credentials_that_may_not_read_are_degraded(cloud: Cloud, sources: Sources) -> None:
+    cloud.front.trouble("cloudwatch:ListMetrics", "deny", times=2)
+    states = await sources.check()
+    await sources.close()
+    assert {(each.state, "ListMetrics" in each.detail) for each in states} == {("degraded", True)}
 
 
 async def test_expired_credentials_are_down_with_their_remedy(cloud: Cloud, sources: Sources) -> None:

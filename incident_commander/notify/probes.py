@@ -1,0 +1,64 @@
+"""Tests a notification channel as far as that is possible without sending a message."""
+
+import smtplib
+import socket
+import ssl
+from functools import partial
+from typing import NamedTuple
+from urllib.request import getproxies, proxy_bypass
+
+from apprise import NotifyBase
+from apprise.plugins.email import NotifyEmail
+
+CONNECT_SECONDS = 5
+_OWN_SERVERS = frozenset({"json", "xml", "form", "mmost", "gotify", "rocket", "apprise", "ntfy"})
+"""Services whose URL names a server. In most others, the place of the host holds a token."""
+
+
+class Probed(NamedTuple):
+    """The result of a test. If both fields are empty, nothing is wrong and nothing is proved."""
+
+    failure: str = ""
+    proved: bool = False
+
+
+def probe(service: NotifyBase, schema: str) -> Probed:
+    """Log in to a mail server, or connect to a self-hosted service. Blocks. The failure has no secrets."""
+    if isinstance(service, NotifyEmail):
+        return _log_in(service)
+    if schema.removesuffix("s") not in _OWN_SERVERS or getattr(service, "mode", "") == "cloud":
+        return Probed()
+    if getproxies().keys() & {"https" if service.secure else "http", "all"} and not proxy_bypass(service.host):
+        return Probed()  # only the proxy may be able to reach it
+    address = (service.host.strip("[]"), service.port or (443 if service.secure else 80))
+    try:
+        socket.create_connection(address, CONNECT_SECONDS).close()
+    except (OSError, UnicodeError, OverflowError) as error:
+        return _unreached(error)
+    return Probed()
+
+
+def _log_in(mail: NotifyEmail) -> Probed:
+    context = ssl.create_default_context()
+    if not mail.verify_certificate:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    connect = partial(smtplib.SMTP_SSL, context=context) if mail.secure_mode == "ssl" else smtplib.SMTP
+    try:
+        with connect(mail.smtp_host, mail.port or 0, timeout=CONNECT_SECONDS) as session:
+            if mail.secure_mode == "starttls":
+                session.starttls(context=context)
+            if not (mail.user and mail.password):
+                return Probed()
+            session.login(mail.user, mail.password)
+            return Probed(proved=True)
+    except smtplib.SMTPAuthenticationError as error:
+        return Probed(f"the mail server rejected the login with {error.smtp_code}; check the user and the password")
+    except smtplib.SMTPException as error:
+        return Probed(f"the mail server refused the session ({type(error).__name__}); check the URL's port and mode")
+    except (OSError, UnicodeError, OverflowError) as error:
+        return _unreached(error)
+
+
+def _unreached(error: Exception) -> Probed:
+    cause = getattr(error, "strerror", None) or type(error).__name__
+    return Probed(f"its server cannot be reached ({cause}); check the host and the port in its URL")
