@@ -142,8 +142,11 @@ class PrometheusClient:
         asked, when = time.time(), {} if at is None else {"time": f"{at:.3f}"}
         document = await self._ask("query", {"query": query, **when, **self._patience(seconds)})
         answer = await asyncio.to_thread(self._read, _ScalarAnswer, document)
-        at, value = answer.data.result
-        return Moment(value=_number(value), at=at, ahead=at - (asked + time.time()) / 2)
+        ours, data = (asked + time.time()) / 2, answer.data
+        # VictoriaMetrics gives a scalar as a vector, which is empty if there is no value.
+        nothing = (ours if at is None else at, "NaN")
+        then, value = data.result if isinstance(data, _Scalar) else next((each.value for each in data.result), nothing)
+        return Moment(value=_number(value), at=then, ahead=then - ours)
 
     async def vector(self, query: str) -> tuple[list[dict[str, str]], Warnings]:
         """The current label sets of an expression.
@@ -339,6 +342,15 @@ class _Scalar(BaseModel):
     result: tuple[float, str]
 
 
+class _Value(BaseModel):
+    value: tuple[float, str]
+
+
+class _ScalarAsVector(BaseModel):
+    kind: Literal["vector"] = Field(alias="resultType")
+    result: list[_Value] = Field(max_length=1)
+
+
 class _Vector(BaseModel):
     kind: Literal["vector"] = Field(alias="resultType")
     result: list[_Sample]
@@ -356,7 +368,7 @@ class _Answer(BaseModel):
 
 
 class _ScalarAnswer(_Answer):
-    data: _Scalar
+    data: _Scalar | _ScalarAsVector
 
 
 class _VectorAnswer(_Answer):

@@ -11,6 +11,7 @@ from .naming import Label
 from .queries import Queries
 
 _BY_PATTERN = re.compile(r'\{\$match,__name__=~"([^"\\]+)"\}')
+_WITH_RANGE = re.compile(rf"(last_over_time\()?{_BY_PATTERN.pattern}(?(1)(\[\w+\]\)))")
 _SERVICE_NAME = Label(label="@resource.service.name", take="(?:.*/)?(.+)")
 
 
@@ -29,7 +30,8 @@ def by_exact_names(promql: str, names: Iterable[str]) -> str:
     """Replace each such selector by the union of the server's metrics that it matches."""
 
     def union(found: re.Match[str]) -> str:
-        matching = sorted(name for name in names if re.fullmatch(found[1], name)) or ["ic_no_such_metric"]
-        return "(" + " or ".join(f"{{$match,__name__={json.dumps(name)}}}" for name in matching) + ")"
+        matching = sorted(name for name in names if re.fullmatch(found[2], name)) or ["ic_no_such_metric"]
+        before, after = found[1] or "", found[3] or ""
+        return "(" + " or ".join(f"{before}{{$match,__name__={json.dumps(name)}}}{after}" for name in matching) + ")"
 
-    return _BY_PATTERN.sub(union, promql)
+    return _WITH_RANGE.sub(union, promql)

@@ -152,8 +152,7 @@ def relabelled(expression: str, name: str, label: Label) -> str:
         return _replaced(expression, name, label.label, label.take)
     tested, condition = ((label.when.label,), f"(?:{label.when.matches})\n") if label.when else ((), "")
     joined = _joined(expression, name, (*tested, label.label, *label.otherwise))
-    # The last alternative empties the label of a series that does not match.
-    return _replaced(joined, name, name, f"(?-s:{condition}\n*(?:{label.take})){_REST}|(?s:.*)")
+    return _replaced(joined, name, name, f"(?-s:{condition}\n*(?:{label.take})){_REST}")
 
 
 def first_value(expression: str, labels: Sequence[str], name: str) -> str:
@@ -173,7 +172,9 @@ def _joined(expression: str, name: str, labels: Sequence[str]) -> str:
 
 
 def _replaced(expression: str, name: str, source: str, pattern: str, replacement: str = "$1") -> str:
-    return f'label_replace({expression},"{name}",{json.dumps(replacement)},"{source}",{json.dumps(pattern)})'
+    """Set a label, or empty it if the pattern does not match: VictoriaMetrics 1.79 would leave a stale value."""
+    always = json.dumps(f"(?:{pattern})|(?s:.*)")
+    return f'label_replace({expression},"{name}",{json.dumps(replacement)},"{source}",{always})'
 
 
 def _with_word(words: Sequence[str]) -> str:

@@ -1,8 +1,8 @@
 """What a Prometheus measured earlier, made up for these tests, and a real Prometheus that has it."""
 
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -76,10 +76,17 @@ def remembering(folder: Path, write: Callable[[Past], None], rules: Sequence[Rul
         yield past, server.url
 
 
-async def read(url: str, window: Window, world: str, queries: Path | None = None) -> tuple[MetricSeries, ...]:
-    """The metrics of one world."""
-    source = PrometheusSource(PrometheusAt(url, match=f'world="{world}"', queries=queries))
+@asynccontextmanager
+async def source_at(url: str, world: str = "", queries: Path | None = None) -> AsyncIterator[PrometheusSource]:
+    """A source for one world, or for all."""
+    source = PrometheusSource(PrometheusAt(url, match=f'world="{world}"' if world else "", queries=queries))
     try:
-        return await source.metrics(window)
+        yield source
     finally:
         await source.close()
+
+
+async def read(url: str, window: Window, world: str, queries: Path | None = None) -> tuple[MetricSeries, ...]:
+    """The metrics of one world."""
+    async with source_at(url, world, queries) as source:
+        return await source.metrics(window)

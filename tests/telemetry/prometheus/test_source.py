@@ -255,6 +255,15 @@ async def test_a_clock_that_is_wrong_moves_no_sample_and_is_told(
     assert "NTP" in found.gaps[0].remedy
 
 
+@pytest.mark.parametrize("has_value", [True, False])
+async def test_a_scalar_may_come_as_a_vector(server: Impostor, source: PrometheusSource, has_value: bool) -> None:
+    result = [{"metric": {}, "value": [time.time(), "15"]}] * has_value
+    vector = Reply(json.dumps({"status": "success", "data": {"resultType": "vector", "result": result}}))
+    server.answer = but(lambda: vector, "query", "scalar(")
+    state = await source.check()
+    assert f"scraped every {15 if has_value else 60} s" in state.detail
+
+
 async def test_a_server_that_does_not_list_its_names_is_asked_for_everything(
     server: Impostor, source: PrometheusSource
 ) -> None:
