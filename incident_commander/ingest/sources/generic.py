@@ -43,7 +43,7 @@ from .generic_identity import recognition_of
 
 GENERIC_FIELDS = (
     "id", "source", "name", "service", "severity", "status", "labels", "annotations", "summary", "starts_at", "ends_at",
-    "url", "expires_after", "resolves", "environment", "tags", "details", "earlier_id",
+    "url", "expires_after", "resolves", "environment", "tags", "details", "earlier_id", "scope",
 )  # fmt: skip
 """The fields of an alert. Any other field is stored as an annotation."""
 
@@ -230,6 +230,6 @@ def _read_annotations(fields: dict[str, JsonValue], path: str, source: str, note
     others = {name: value for name, value in fields.items() if name not in GENERIC_FIELDS}
     for name in others:
         notes.append(f"{path}{ascii(name[:40])[1:-1]} is not a field of an alert, and was kept as an annotation")
-    kept = {name: fields.get(name) for name in ("tags", "details")}
+    kept = {name: fields.get(name) for name in ("tags", "details", "scope")}
     own: dict[str, JsonValue] = {**others, **kept, "summary": fields.get("summary"), "source": source}
     return read_annotations(fields.get("annotations"), f"{path}annotations", notes) | read_annotations(own, path, notes)
