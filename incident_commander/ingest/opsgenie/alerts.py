@@ -203,6 +203,7 @@ def _severity(priority: str, labelled: Sequence[Mapping[str, str]], notes: list[
     """The priority or, without one, the worst severity that labels state."""
     if priority and (level := severity_of(priority[:100])):
         return level
-    level = min(filter(None, map(stated_severity, labelled)), key=SEVERITIES.index, default=UNSTATED)
-    note_severity(priority[:100], "priority", level, notes)
-    return level
+    stated: list[Severity] = [level for labels in labelled if (level := stated_severity(labels))]
+    worst: Severity = min(stated, key=SEVERITIES.index) if stated else UNSTATED
+    note_severity(priority[:100], "priority", worst, notes)
+    return worst
