@@ -60,7 +60,7 @@ LOGGERS: dict[str, dict[str, JsonValue]] = {
     },
     "winston's metadata": {"timestamp": NOW, "app": "billing", "message": "x", "meta": {"error": {"message": FULL}}},
     "zerolog": {"level": "error", "time": NOW, "service": "billing", "message": "x", "errors": ["first", FULL]},
-    "serilog's template": {"@t": NOW, "@l": "Error", "@mt": "Not saved: {Why:l}", "Why": FULL, "app": "billing"},
+    "serilog's template": {"@t": NOW, "@l": "Error", "@mt": "Not saved: {Reason:l}", "Reason": FULL, "app": "billing"},
     "log4j2": {
         "instant": {"epochSecond": int(AT.timestamp())}, "level": "ERROR", "app": "billing", "message": "not saved",
         "thrown": {"name": "a.Wrapper", "message": LONG, "cause": {"name": "java.io.IOException", "message": FULL}},
@@ -166,6 +166,11 @@ def test_a_long_repetitive_line_is_read(start: str, part: str) -> None:
     """A pattern that backtracks would take minutes."""
     line = start + part * (100_000 // len(part))
     assert len(read_line(json.dumps({"@mt": line, "err": line}), AT, BILLING).message) <= 20_000
+
+
+def test_other_properties_of_a_template_stay_in_their_fields() -> None:
+    record = read_line('{"@mt": "Signed in with {Password}", "Password": "hunter2"}', AT, BILLING)
+    assert record.message == "Signed in with {Password}"
 
 
 def test_a_batch_of_the_opentelemetry_collector_is_read(tmp_path: Path) -> None:

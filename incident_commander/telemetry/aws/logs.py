@@ -36,14 +36,18 @@ QUERY = f"""fields @timestamp, @log, @logStream, @message
 | filter @message like /{log_words.PATTERN}/
 | sort @timestamp desc
 | limit {MOST_LINES}"""
+_IN_ANY_CASE = ("error", "exception", "fatal", "fail", "warn", "severe", "timeout", "traceback")
 PATTERN = " ".join(
-    f"?{word}"
-    for word in (
-        "ERROR", "Error", "error", "Exception", "exception", "FATAL", "Fatal", "fatal", "panic", "FAIL", "Fail", "fail",
-        "WARN", "warn", "timeout", "refused", "denied", "unavailable", "memory", "exhausted", "Traceback",
+    f'?"{term}"' if not term.isalpha() else f"?{term}"
+    for term in (
+        *log_words.INSIDE,
+        *(word for word in log_words.BEGINNINGS if word != "oom"),
+        *log_words.PHRASES,
+        *(spelled for word in _IN_ANY_CASE for spelled in (word.upper(), word.capitalize())),
+        "memory",
     )
-)  # fmt: skip
-"""The same for FilterLogEvents, which matches whole, case-sensitive terms."""
+)
+"""The same for FilterLogEvents, whose terms are case-sensitive and may have 1,024 characters in all."""
 
 
 class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):

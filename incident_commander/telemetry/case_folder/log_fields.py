@@ -22,7 +22,10 @@ _PAIR = re.compile(r'([\w.@/-]++)=("(?:[^"\\]++|\\.)*+"|[^\s"]*+)(?:\s++|$)')
 _COLOUR = re.compile(r"\x1b\[[\d;]{0,20}m")
 _OF_RUNTIME = re.compile(r"\d{4}-\d\d-\d\dT\S{8,30} std(?:out|err) [FP] ")
 """What containerd and CRI-O write before each line."""
-_PLACEHOLDER = re.compile(r"\{[@$]?(\w{1,60})(?:[,:][^{}]{0,20})?\}")
+_PLACEHOLDER = re.compile(
+    r"\{[@$]?(\w{0,30}(?:error|exception|reason|cause|message)\w{0,30})(?:[,:][^{}]{0,20})?\}", re.IGNORECASE
+)
+"""Other properties stay out of the message, since a secret is recognised by the name of its field."""
 _MOST_PLACEHOLDERS = 20
 
 
@@ -154,7 +157,7 @@ def _whole(value: JsonValue) -> str:
 
 
 def _rendered(template: str, named: Fields) -> str:
-    """A message template of Serilog with the values of its properties."""
+    """A message template of Serilog with the values of the properties that may explain a failure."""
 
     def value(place: re.Match[str]) -> str:
         return text(pick(named, (place[1], f"Properties.{place[1]}"))) or place[0]

@@ -110,4 +110,6 @@ def _is_unset(given: JsonValue) -> bool:
 @lru_cache(maxsize=256)
 def _level_named(word: str) -> Level:
     upper = _DECORATION.sub("", word).strip().upper()
-    return _LETTERS.get(upper) or next((level for level, starts in _WORDS if upper.startswith(starts)), "INFO")
+    if upper in _LETTERS:
+        return _LETTERS[upper]
+    return next((level for level, starts in _WORDS if upper.startswith(starts)), "INFO")

@@ -48,8 +48,8 @@ def complains(*, cheap: bool) -> JsonValue:
         _any_of(map(str, range(13, 25)), OPENTELEMETRY_NUMBERS),
         _any_of(("30", "40", "50"), ("levelno",)),
         _any_of(gravest, SYSLOG_NUMBERS),
-        {"bool": {"filter": [{"exists": {"field": "short_message"}}, _any_of(gravest, ("level",))]}},  # GELF
-        *({"exists": {"field": field}} for field in _EXCEPTIONS),
+        {"bool": {"filter": [_has("short_message"), _any_of(gravest, ("level",))]}},  # GELF
+        *map(_has, _EXCEPTIONS),
         _any_of(words, (*TEXTS, *_PARSED_TEXTS, *_ERRORS)),
     ]
     if not cheap:
@@ -67,6 +67,10 @@ def _range(field: str, start: int, end: int) -> JsonValue:
     # Elsewhere the same name may be a number or a duration, on which a range query would fail.
     first, last = ((_EPOCH + timedelta(milliseconds=at)).isoformat(timespec="milliseconds") for at in (start, end))
     return {"query_string": {"query": f'{field}:["{first}" TO "{last}"}}', "lenient": True}}
+
+
+def _has(field: str) -> JsonValue:
+    return {"exists": {"field": field}}
 
 
 def _any_of(words: Iterable[str], fields: Iterable[str]) -> JsonValue:
