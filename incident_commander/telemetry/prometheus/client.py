@@ -202,6 +202,16 @@ class PrometheusClient:
             warnings = warnings or self._warnings(answer)
         return frozenset(found), warnings
 
+    async def label_names(self, start: float, end: float) -> tuple[frozenset[str], Warnings]:
+        """The names of the labels of all series that have samples in a time span, by the server's clock.
+
+        Raises:
+            PrometheusError: the request failed.
+        """
+        document = await self._ask("labels", {"start": f"{start:.3f}", "end": f"{end:.3f}"}, method="GET")
+        answer = await asyncio.to_thread(self._read, _NamesAnswer, document)
+        return frozenset(answer.data), self._warnings(answer)
+
     async def series(
         self, selectors: Sequence[str], start: float, end: float, most: int
     ) -> tuple[list[dict[str, str]], Warnings]:

@@ -92,7 +92,7 @@ class Discovery:
             names = frozenset(name for service in several for name in listings[service].names)
             reading = self._instances.get(
                 (several, grid),
-                lambda: read_instances(self._client, self._queries.naming, self._match, server, grid, several, names),
+                lambda: read_instances(self._client, self._match, server, grid, several, names),
             )
             found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", reading))
         return Details.of(found)

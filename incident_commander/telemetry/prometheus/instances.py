@@ -8,7 +8,7 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import Details, Gap, MetricSeries
 from .client import PrometheusClient, RangeSeries, partial_gaps
 from .metrics import Server, joined
-from .naming import SERVICE, Naming
+from .naming import SERVICE
 from .pace import Grid
 from .readings import INSTANCE, RANK, VERSION, Reading
 
@@ -20,7 +20,6 @@ MOST_QUERIES = 16
 
 async def read_instances(
     client: PrometheusClient,
-    naming: Naming,
     match: str,
     server: Server,
     grid: Grid,
@@ -37,7 +36,7 @@ async def read_instances(
     """
     readings = [each for each in server.readings if not each.query and _is_among(each, names)]
     ranked = (
-        f'label_replace({each.promql(naming, by_instance=True)}, "{RANK}", "{rank}", "", "")'
+        f'label_replace({each.promql(server.naming, by_instance=True)}, "{RANK}", "{rank}", "", "")'
         for rank, each in enumerate(readings)
     )
     filled = (each.replace("$match", match).replace("$range", f"{grid.reach:g}s") for each in ranked)

@@ -14,7 +14,7 @@ from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, PrometheusError, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
-from .naming import SERVICE
+from .naming import SERVICE, Naming
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
 from .readings import RANK, Reading
@@ -30,6 +30,8 @@ READ_SECONDS = 20.0
 LONGEST_QUERY = 12_000
 """The most characters in a query, unless one definition needs more: VictoriaMetrics refuses 16 KiB."""
 NAMES_AT_ONCE = 50
+LABELS_SECONDS = 6 * 3600.0
+"""How far back labels are listed: further than an investigation reads."""
 
 _NAMED = 3
 
@@ -41,12 +43,14 @@ class Server:
     Attributes:
         recorded: The metrics that it has under our own names.
         readings: How to read the others that it has, the best first.
+        naming: How its series name their service.
         names: The metric names that it has listed; warnings: why that list is incomplete.
     """
 
     pace: Pace
     recorded: tuple[str, ...]
     readings: tuple[Reading, ...]
+    naming: Naming
     names: frozenset[str]
     warnings: Warnings = ()
 
@@ -137,7 +141,7 @@ class PrometheusMetrics:
         Raises:
             PrometheusError: the query failed.
         """
-        naming = self._queries.naming
+        naming = server.naming
         counted = (each for each in server.readings if each.metric == "request_rate" and not each.named_by)
         names = {name for each in counted for name in each.names} & server.names
         # A scraper's own metrics begin with its name, as in pushgateway_http_requests_total.
@@ -169,7 +173,20 @@ class PrometheusMetrics:
                 raise
             names, warnings = None, ()  # some servers with this API do not list names; then all are queried
         recorded = tuple(name for name in self._queries.recorded if names is None or name in names)
-        return Server(Pace.of(moment), recorded, self._queries.available(names), names or frozenset(recorded), warnings)
+        naming = await self._naming(moment.at) if names else self._queries.naming
+        readings = self._queries.available(names)
+        return Server(Pace.of(moment), recorded, readings, naming, names or frozenset(recorded), warnings)
+
+    async def _naming(self, at: float) -> Naming:
+        """The naming without the labels that the server does not have, if it lists them all."""
+        naming = self._queries.naming
+        if self._client.cloudwatch:
+            return naming
+        try:
+            present, warnings = await self._client.label_names(at - LABELS_SECONDS, at)
+        except PrometheusError:
+            return naming  # it gives the same results with longer queries; a proxy may refuse only this request
+        return naming if warnings else naming.among(present)
 
     async def _read(self, grid: Grid, server: Server) -> tuple[MetricSeries, ...]:
         if grid.empty:
@@ -197,7 +214,7 @@ class PrometheusMetrics:
         return Incomplete(series, gaps) if gaps else series
 
     def _asked(self, grid: Grid, server: Server) -> Iterator[_Query]:
-        naming = self._queries.naming
+        naming = server.naming
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
             selected = naming.named(f'{{$match,__name__=~"{pattern}"}}')

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass
 from typing import Annotated, Self
 
@@ -117,6 +117,15 @@ class Naming:
     def ending(self) -> str:
         """A regular expression for what may follow a service's name in the value of a label."""
         return f"(?:{'|'.join(self.scrapers.endings)})?" if self.scrapers.endings else ""
+
+    def among(self, present: Set[str]) -> "Naming":
+        """The same naming for series that have only these labels. Each label that is left out saves the server time."""
+        kept = [
+            each.model_copy(update={"label": names[0], "otherwise": tuple(names[1:])})
+            for each in self.labels
+            if (names := [name for name in (each.label, *each.otherwise) if name in present])
+        ]
+        return Naming(kept, self.scrapers) if kept else self
 
     def service_of(self, labels: Mapping[str, str]) -> str:
         """The service of a series, as `named` gives it; empty if no label names one."""

@@ -2,12 +2,13 @@
 
 import asyncio
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Window
+from incident_commander.domain.telemetry import MetricSeries, Window
 
 from ...telemetry.prometheus.exporters import READS, RECORDING, exporters_in, steady_values
 from ...telemetry.prometheus.past import Past, read, remembering, source_at
@@ -58,6 +59,26 @@ async def test_a_prometheus_that_scrapes_them_has_every_metric_and_shows_a_serve
         await until_read(scraper.url, down, lambda service, metric, value: value == 0, lambda: None)
 
 
+async def test_this_machine_is_read_from_the_node_exporter(tmp_path: Path) -> None:
+    collectors = [f"--collector.{name}" for name in ("disable-defaults", "cpu", "meminfo")]
+    missing = {"node_cpu_utilization", "node_memory_utilization"}
+    with ExitStack() as stack:
+        machine = Servers(tmp_path, stack)
+        machine.export("node", "node", *collectors)
+        url = stack.enter_context(prometheus(tmp_path / "prometheus", jobs=machine.jobs)).url
+        async with asyncio.timeout(WAIT_SECONDS):
+            while missing:
+                found = await recent(url)
+                missing -= {each.metric for each in found if each.service == "127.0.0.1" and 0 < each.values[-1] <= 100}
+
+
+async def recent(url: str) -> tuple[MetricSeries, ...]:
+    """The last seconds after some more scrapes, from a new source, which has no cached names."""
+    await asyncio.sleep(2)
+    now = datetime.now(UTC)
+    return await read(url, Window(start=now - timedelta(seconds=20), end=now), "")
+
+
 async def until_read(
     url: str, expected: set[tuple[str, str]], is_right: Callable[[str, str, float], bool], load: Callable[[], None]
 ) -> None:
@@ -66,10 +87,7 @@ async def until_read(
     while missing:
         assert asyncio.get_running_loop().time() < deadline, missing
         await asyncio.to_thread(load)
-        await asyncio.sleep(2)
-        now = datetime.now(UTC)
-        async with source_at(url) as source:  # a new one has no cached names
-            for each in await source.metrics(Window(start=now - timedelta(seconds=20), end=now)):
-                assert each.metric in READS[each.service]
-                if any(is_right(each.service, each.metric, value) for value in each.values.tolist()):
-                    missing.discard((each.service, each.metric))
+        for each in await recent(url):
+            assert each.metric in READS[each.service]
+            if any(is_right(each.service, each.metric, value) for value in each.values.tolist()):
+                missing.discard((each.service, each.metric))

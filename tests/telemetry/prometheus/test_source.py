@@ -274,7 +274,16 @@ async def test_a_server_that_does_not_list_its_names_is_asked_for_everything(
 async def test_what_a_server_does_not_have_is_not_asked_for(server: Impostor, source: PrometheusSource) -> None:
     server.answer = but(lambda: Reply('{"status":"success","data":["depth"]}'), where="values")
     assert [each.metric for each in await source.metrics(window())] == ["queue_depth"]
-    assert [asked.path.rpartition("/")[2] for asked in server.asked] == ["query", "values", "query_range"]
+    assert [asked.path.rpartition("/")[2] for asked in server.asked] == ["query", "values", "labels", "query_range"]
+
+
+@pytest.mark.parametrize(("more", "is_asked"), [({}, False), ({"isPartial": True}, True), ({"data": None}, True)])
+async def test_labels_are_left_out_of_queries_only_if_the_server_surely_lacks_them(
+    server: Impostor, source: PrometheusSource, more: dict[str, object], is_asked: bool
+) -> None:
+    server.answer = but(lambda: adding(Reply('{"status":"success","data":["job"]}'), more), where="labels")
+    assert len(await source.metrics(window())) == 2
+    assert ("exported_job" in server.asked[-1].query) == is_asked
 
 
 async def test_the_same_moments_are_read_once_for_stages_that_follow_each_other(
