@@ -225,6 +225,7 @@ def is_read(label: str) -> bool:
     return label.startswith(_EXPORTED) or label.replace("_", "") in _spellings()
 
 
+@lru_cache(maxsize=4096)
 def says_where(label: str) -> bool:
     """Whether a label names a service, a workload, a machine or an environment."""
     reading, name = identity_reading(), usual_label(label)

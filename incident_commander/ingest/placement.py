@@ -247,8 +247,8 @@ class Placement:
         outcomes = [await self._is_over(alert, known)] if is_known or not others else []
         for stored in others:
             # Without labels, the resolution leaves the stored details as they are.
-            bare = {"fingerprint": stored.alert.fingerprint, "severity": stored.alert.severity, "labels": {}}
-            outcomes.append(await self._is_over(alert.updated(bare), [stored]))
+            own = {"fingerprint": stored.alert.fingerprint, "severity": stored.alert.severity}
+            outcomes.append(await self._is_over(alert.updated({**own, "labels": {}}), [stored]))
         if alert.source == "generic" and self._context.run is None:
             for each in (alert, *(stored.alert for stored in (*known[:1], *others))):
                 await self._unit.senders.note_resolution(resolving_sender_of(each))

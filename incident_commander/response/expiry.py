@@ -9,9 +9,8 @@ from ..ingest import Intake
 from ..ingest.expiry import expire_alerts
 from ..notify.routing import Routing
 from ..store import Database, StoredAlert, Unit
-from .notifying.histories import read_history
+from .notifying.histories import Histories
 from .notifying.paging import page
-from .people.silences import moment
 
 LOOK_SECONDS = 2.0
 
@@ -46,34 +45,50 @@ class Expiry:
             for key, (holder, until) in self._held.items()
             if holders.get(key) == holder and now < until <= now + AFTER_ACKNOWLEDGEMENT
         }
-        waiting = [key for key in holders if key not in self._held]
-        while waiting:
-            batch, waiting = waiting[:INCIDENTS_PER_TRANSACTION], waiting[INCIDENTS_PER_TRANSACTION:]
-            live = await self._intake.live_context()
-            # The pages are judged in the transaction that ends the alerts, so that no new page can come in between.
-            async with self._database.write() as unit:
-                due: list[StoredAlert] = []
+        waiting, histories = [key for key in holders if key not in self._held], Histories()
+        for start in range(0, len(waiting), INCIDENTS_PER_TRANSACTION):
+            batch = waiting[start : start + INCIDENTS_PER_TRANSACTION]
+            # A long history is read before the write lock is taken.
+            async with self._database.read() as unit:
+                await _catch_up(unit, histories, now)
                 for key in batch:
-                    alerts = await unit.alerts.expired_of(key, now, ALERTS_PER_TRANSACTION - len(due))
-                    if alerts and (until := await self._held_until(unit, key, alerts, live.now)):
-                        self._held[key] = holders[key], until
-                        continue
+                    await histories.of(unit, key)
+            left = {key: holders[key] for key in batch}
+            while left:
+                await self._expire_some(left, histories, now)
+                await asyncio.sleep(0)
+            for key in batch:
+                histories.forget(key)
+
+    async def _expire_some(self, left: dict[IncidentId, str], histories: Histories, now: datetime) -> None:
+        """Expire alerts in one transaction, and remove the incidents that are done from `left`.
+
+        The pages are judged in the same transaction, so that no new page can come in between.
+        """
+        live = await self._intake.live_context()
+        async with self._database.write() as unit:
+            await _catch_up(unit, histories, now)
+            due: list[StoredAlert] = []
+            for key, holder in list(left.items()):
+                alerts = await unit.alerts.expired_of(key, now, ALERTS_PER_TRANSACTION - len(due))
+                if alerts and (until := await self._held_until(unit, key, alerts, histories, live.now)):
+                    self._held[key] = holder, until
+                else:
                     due += alerts
-                    if len(due) == ALERTS_PER_TRANSACTION:
-                        waiting = [*batch[batch.index(key) :], *waiting]
-                        break
-                await expire_alerts(unit, live, due, self._intake.expiry)
-            await asyncio.sleep(0)
+                if len(due) == ALERTS_PER_TRANSACTION:
+                    break
+                del left[key]
+            await expire_alerts(unit, live, due, self._intake.expiry)
 
     async def _held_until(
-        self, unit: Unit, incident_id: IncidentId, alerts: Sequence[StoredAlert], now: datetime
+        self, unit: Unit, incident_id: IncidentId, alerts: Sequence[StoredAlert], histories: Histories, now: datetime
     ) -> datetime | None:
         """Until when an incident's alerts stay at least; None if they may expire now."""
         incident, known = await unit.incidents.get(incident_id), await unit.outbox.known(incident_id)
         if incident.ended_at is not None:
             return None
-        history = await read_history(unit, incident_id, await unit.paging.newest_sequence())
-        paging = page(incident, history, known, self._routing, (await moment(unit, now)).silences, now)
+        history = await histories.of(unit, incident_id)
+        paging = page(incident, history, known, self._routing, histories.silences(now), now)
         if paging.is_unanswered or (known is not None and known.channels and not incident.taken_by):
             return now + LOOK_AGAIN_AFTER
         if history.acknowledgement is None:
@@ -81,3 +96,9 @@ class Expiry:
         shortest = min((each.alert.expires_at or now) - each.alert.received_at for each in alerts)
         until = history.acknowledgement.at + min(shortest, AFTER_ACKNOWLEDGEMENT)
         return until if until > now else None
+
+
+async def _catch_up(unit: Unit, histories: Histories, now: datetime) -> None:
+    await histories.follow(unit, now)
+    while histories.is_behind:
+        await histories.follow(unit, now)

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from itertools import chain, islice
 
 from pydantic import JsonValue
@@ -100,6 +101,7 @@ def _flat(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
         yield name, value
 
 
+@lru_cache(maxsize=4096)
 def _kind(label: str) -> str:
     reading, name = identity_reading(), usual_label(label)
     if name in reading.node:

@@ -18,10 +18,10 @@ _NAMES = ("title", "alert_name", "alertname", "rule_name", "check_name", "search
 _OTHER_NAMES = ("name", "alert_title", "event_title", *_NAMES, "alert", "alarm", "rule", "monitor", "trigger")
 """Read in any spelling and in nested objects, if none of `_NAMES` is present."""
 _SENTENCES = ("title", "message", "subject", "alerttitle", "eventtitle")
-_STATUSES = (
-    "state", "alert_status", "status", "alert_transition", "transition", "alert_state", "current_state", "new_state",
-    "service_state", "host_state", "event_status", "notification_type",
-)  # fmt: skip
+_STATUSES = ("state", "alert_status", "status", "alert_transition", "alert_state", "notification_type")
+_STATES = ("transition", "current_state", "new_state", "service_state", "host_state", "event_status")
+"""These may describe what is broken, as in `inactive` or `pending`, so such words do not count."""
+_WRAPPERS = ("data", "payload")
 _PERHAPS_STATUSES = ("severity", "level", "event_action", "action", "event_type", "event", "type")
 """These have other uses too, so only a word such as `recovered` counts."""
 _GOOD_IF_TRUE = ("resolved", "is_resolved", "recovered", "cleared", "ok", "up", "healthy")
@@ -72,7 +72,7 @@ def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], 
     title = read_title(written) if isinstance(written := renamed.get("name"), str) else Title("")
     if title.status:
         renamed["name"] = title.name
-    fill("status", _statuses(fields, found, title))
+    fill("status", _statuses(fields, title, is_wrapped=bool(named_by) and named_by not in fields))
     fill("severity", _severities(_by_plain_name(detail_fields(fields)) | found, title))
     id = as_text(fields.get("id")).strip()
     # In Datadog's default payload, each notification has another ID.
@@ -105,15 +105,20 @@ def _names(fields: Mapping[str, JsonValue], found: Mapping[str, tuple[str, str]]
     yield from ((name, text) for name, text in _among(found, _OTHER_NAMES) if text not in ("true", "false"))
 
 
-def _statuses(
-    fields: Mapping[str, JsonValue], found: Mapping[str, tuple[str, str]], title: Title
-) -> Iterator[tuple[str, str]]:
+def _statuses(fields: Mapping[str, JsonValue], title: Title, *, is_wrapped: bool) -> Iterator[tuple[str, str]]:
     """The fields that may state the status, the most reliable first.
 
-    In details and tags, a status may be that of something else, such as a unit that is `inactive`, so they never count.
+    A status in details or tags may be that of something else, such as an order that is `pending`, and never counts.
+
+    Args:
+        is_wrapped: Whether the alert is inside an object such as `data`, which otherwise holds details.
     """
-    source = as_text(fields.get("source"))
+    own = fields if is_wrapped else {name: each for name, each in fields.items() if name.lower() not in _WRAPPERS}
+    found, source = _by_plain_name(own_fields(own)), as_text(fields.get("source"))
     yield from ((name, text) for name, text in _among(found, _STATUSES) if status_of(text, source))
+    for name, text in _among(found, _STATES):
+        if status_of(text, source) == "firing" or means_recovery(text) or text.lower() == "closed":
+            yield name, text
     if means_recovery(title.status) or status_of(title.status) == "firing":
         yield "name", title.status
     yield from ((name, text) for name, text in _among(found, _PERHAPS_STATUSES) if means_recovery(text))

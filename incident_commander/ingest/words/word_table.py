@@ -1,6 +1,7 @@
 """Finds the meaning of a word that a monitoring tool uses, however it is spelled."""
 
 import re
+from functools import lru_cache
 from typing import Generic, Self, TypeVar
 
 from pydantic import PrivateAttr, model_validator
@@ -47,6 +48,7 @@ def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
     return found
 
 
+@lru_cache(maxsize=4096)
 def plain(word: str) -> str:
     """A word without spelling differences: in lower case, without spaces and punctuation."""
     return _NOT_LETTERS.sub("", word.casefold())

@@ -52,7 +52,7 @@ class Histories:
     async def of(self, unit: Unit, incident_id: IncidentId) -> History:
         """An incident's history, which is followed from now on."""
         if incident_id not in self._histories:
-            self._histories[incident_id] = await read_history(unit, incident_id, self._sequence or 0)
+            self._histories[incident_id] = await _read(unit, incident_id, self._sequence or 0)
         return self._histories[incident_id]
 
     def silences(self, now: datetime) -> tuple[Silence, ...]:
@@ -83,12 +83,11 @@ async def standing(database: Database, routing: Routing, incident_id: IncidentId
             await unit.paging.newest_sequence(),
             database.now(),
         )
-        history, known = await read_history(unit, incident_id, newest), await unit.outbox.known(incident_id)
+        history, known = await _read(unit, incident_id, newest), await unit.outbox.known(incident_id)
         return incident, page(incident, history, known, routing, (await moment(unit, now)).silences, now), newest
 
 
-async def read_history(unit: Unit, incident_id: IncidentId, last: int) -> History:
-    """An incident's history up to an event of the ledger."""
+async def _read(unit: Unit, incident_id: IncidentId, last: int) -> History:
     history = History()
     for fact in await unit.paging.of_incident(incident_id, last, KINDS):
         _fold(history, fact)
