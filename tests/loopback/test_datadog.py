@@ -75,6 +75,8 @@ class Monitored:
         return [float(each.mean()) * factor if each.size else None for each in inside]
 
     def _search(self, body: Mapping[str, Any]) -> Reply:
+        if "aggs" in body:  # all lines have @timestamp, so no other time field is found
+            return Reply({"_shards": {"total": 1}, "hits": {"hits": []}})
         within = body["query"]["bool"]["filter"][0]["range"]["@timestamp"]
         hits = [
             self._hit(number, line, int((line.at.timestamp() + self._moved) * 1000))
