@@ -1,9 +1,9 @@
-"""The whole product reads a real incident's metrics from Datadog and its logs from OpenSearch, and finds the cause."""
+"""The whole product reads a real incident's metrics from Datadog and its logs from a real OpenSearch."""
 
 import time
 from collections import defaultdict
-from collections.abc import Mapping
-from datetime import UTC, datetime
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +13,7 @@ import pytest
 
 from incident_commander.api.incidents import Timeline
 from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import FloatArray, LogRecord, MetricSeries, Window
+from incident_commander.domain.telemetry import FloatArray, MetricSeries, Window
 from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.world import DAY_SECONDS, World
 
@@ -21,6 +21,7 @@ from ..running import wait_until
 from ..telemetry.datadog.organisation import QUERY, SECOND
 from ..telemetry.json_server import Reply, Request, json_server
 from .installation import installation
+from .opensearch import opensearch, store
 from .test_prometheus import BROKE_AFTER, ended_incident, one, posted, report, whole, world_of
 
 KNOWN = {
@@ -48,13 +49,11 @@ class Monitored:
             self._series[name].append(series)
 
     def answer(self, request: Request) -> Reply:
-        """The answer of either."""
+        """The answer of Datadog."""
         if request.path == "/api/v1/metrics":
             return Reply({"metrics": [name.partition(":")[2] for name in self._series]})
         if request.path == "/api/v2/query/timeseries":
             return self._timeseries(request.body["data"]["attributes"])
-        if request.path.endswith("/_search"):
-            return self._search(request.body)
         return Reply({"data": [], "meta": {"status": "done"}})
 
     def _timeseries(self, asked: Mapping[str, Any]) -> Reply:
@@ -74,26 +73,28 @@ class Monitored:
         inside = [series.values[(at >= start) & (at < start + interval)] for start in times]
         return [float(each.mean()) * factor if each.size else None for each in inside]
 
-    def _search(self, body: Mapping[str, Any]) -> Reply:
-        if "aggs" in body:  # all lines have @timestamp, so no other time field is found
-            return Reply({"_shards": {"total": 1}, "hits": {"hits": []}})
-        within = body["query"]["bool"]["filter"][0]["range"]["@timestamp"]
-        hits = [
-            self._hit(number, line, int((line.at.timestamp() + self._moved) * 1000))
-            for number, line in enumerate(self._lines)
+    def documents(self) -> list[dict[str, object]]:
+        """The warnings and errors, as Filebeat stores them."""
+        return [
+            {
+                "@timestamp": (line.at + timedelta(seconds=self._moved)).isoformat(timespec="milliseconds"),
+                "message": line.message,
+                "log": {"level": line.level},
+                "service": {"name": line.service},
+            }
+            for line in self._lines
             if line.level != "INFO"
         ]
-        hits = [hit for hit in hits if within["gte"] <= hit["sort"][0] < within["lt"]]
-        hits.sort(key=lambda hit: -hit["sort"][0])
-        return Reply({"_shards": {"total": 1}, "hits": {"total": {"value": 9}, "hits": hits[: body["size"]]}})
 
-    def _hit(self, number: int, line: LogRecord, at: int) -> dict[str, Any]:
-        source = {"message": line.message, "log": {"level": line.level}, "service": {"name": line.service}}
-        return {"_index": "logs", "_id": str(number), "_source": {"@timestamp": at, **source}, "sort": [at]}
+
+@pytest.fixture
+def logs() -> Iterator[httpx.Client]:
+    with opensearch() as client:
+        yield client
 
 
 @pytest.mark.full
-def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(tmp_path: Path) -> None:
+def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(logs: httpx.Client, tmp_path: Path) -> None:
     world = world_of(DAY_SECONDS)
     of_checkout = next(
         each
@@ -104,6 +105,7 @@ def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(tmp_path: Path
     moved = time.time() - BROKE_AFTER - alerted
     monitored = Monitored(world, alerted - 65 * 60, alerted + BROKE_AFTER + 1200, moved)
     (tmp_path / "own.toml").write_text(monitored.own)
+    store(logs, "logs-shop", monitored.documents())
     with json_server() as server:
         server.answer = monitored.answer
         settings = {
@@ -111,7 +113,7 @@ def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(tmp_path: Path
             "IC_DATADOG_APP_KEY": "app",
             "IC_DATADOG_URL": server.url,
             "IC_DATADOG_METRICS": str(tmp_path / "own.toml"),
-            "IC_OPENSEARCH_URL": server.url,
+            "IC_OPENSEARCH_URL": str(logs.base_url),
         }
         with installation(tmp_path / "app", **settings) as url:
             for change in world.archive.changes:
@@ -134,4 +136,4 @@ def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(tmp_path: Path
     assert ("metrics", f"Datadog {place}") in cited
     assert {gap.signal for gap in diagnosis.gaps} == {"traces", "topology", "impact"}
     states = {row["name"]: row["state"] for row in health}
-    assert states[f"Datadog {place}"] == states[f"OpenSearch {place}"] == "ok"
+    assert states[f"Datadog {place}"] == states[f"OpenSearch 127.0.0.1:{logs.base_url.port}"] == "ok"
