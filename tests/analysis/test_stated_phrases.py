@@ -23,6 +23,12 @@ TOPOLOGY = Topology(
 )
 LINES: dict[FaultKind, tuple[str, ...]] = {
     "connection_pool_exhaustion": (
+        "java.sql.SQLException: Acquisition timeout while waiting for new connection",
+        "com.alibaba.druid.pool.GetConnectionTimeoutException: wait millis 900, active 8, maxActive 8",
+        "java.sql.SQLException: All connections in the Universal Connection Pool are in use",
+        "Sequel::PoolTimeout: timeout: 5.0, elapsed: 5.01",
+        "(DBConnection.ConnectionError) connection not available and request was dropped from queue after 812ms",
+        "ConnectionPool::TimeoutError: Waited 1 sec",
         "carts - Connection is not available, request timed out after 250ms.",
         "sqlalchemy.exc.TimeoutError: QueuePool limit of size 3 overflow 1 reached, connection timed out",
         "psycopg_pool.PoolTimeout: couldn't get a connection after 4.00 sec",

@@ -54,7 +54,8 @@ class OwnHeartbeats:
 
     async def define(self, name: str, fields: JsonObject, *, add: bool) -> Heartbeat | None:
         """Set some fields of a heartbeat. An unknown one is added if `add` is true; otherwise None is returned."""
-        given = {field: value for field, value in fields.items() if value is not None} | {"name": name}
+        given: JsonObject = {field: value for field, value in fields.items() if value is not None}
+        given["name"] = name
         async with self.intake.transaction() as (unit, context):
             known = await self._find(unit, name)
             if known is None or (before := definition_of(known)) is None:
