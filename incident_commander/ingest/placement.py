@@ -270,7 +270,7 @@ class Placement:
                 fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="recorded", reason=reason
             )
         await self._unit.alerts.save(merged.alert, stored.incident_id, merged.doors)
-        reason = f"The alert was resolved in {alert.source}."
+        reason = f"The alert was resolved {'by its sender' if alert.source == 'generic' else f'in {alert.source}'}."
         if stored.incident_id is not None:
             self._events.record(
                 "alert.resolved", stored.incident_id, merged.alert, merged.doors, reason, source=alert.source

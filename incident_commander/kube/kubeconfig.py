@@ -94,7 +94,9 @@ def read_kubeconfig(path: Path, context: str | None, login_seconds: float) -> Co
         reason = f"the kubeconfig {path} has an invalid {'.'.join(map(str, first['loc'])) or 'entry'}: {first['msg']}"
         raise KubeError(reason, "correct it") from None
     except (ConfigException, OSError, TypeError, ValueError, AttributeError, RecursionError) as error:
-        raise KubeError(f"the kubeconfig {path} cannot be used: {error}", "correct it, or its context") from error
+        raise KubeError(
+            f"the kubeconfig {path} cannot be used: {error}", "correct the file, or choose another context"
+        ) from error
 
 
 def _selected(document: _Document, context: str | None) -> tuple[_Cluster, _User]:
@@ -102,7 +104,7 @@ def _selected(document: _Document, context: str | None) -> tuple[_Cluster, _User
         found = [each.get(kind) or {} for each in entries if str(each.get("name", "")) == name]
         if len(found) != 1:
             names = ", ".join(str(each.get("name")) for each in entries) or "none"
-            raise ValueError(f"it has {'more than one' if found else 'no'} {kind} with the name {name}; it has {names}")
+            raise ValueError(f"it has {'more than one' if found else 'no'} {kind} named {name!r} among: {names}")
         return found[0]
 
     if not (context := context or document.current_context):

@@ -135,7 +135,7 @@ def test_voters_are_told_with_their_keys_and_a_key_that_others_may_read_is_down(
 
 def test_a_routing_key_that_nothing_can_send_by_is_told_and_not_shown(tmp_path: Path) -> None:
     done = run(tmp_path, "doctor", IC_PAGERDUTY_ROUTING_KEYS=f'["{"a" * 32}", "too-short-a-key"]')
-    assert "1 of IC_PAGERDUTY_ROUTING_KEYS do not have 32 characters" in done.stdout
+    assert "has 1 invalid key; each key must be 32 characters long" in done.stdout
     assert "too-short-a-key" not in done.stdout + done.stderr
 
 

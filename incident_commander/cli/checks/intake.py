@@ -59,7 +59,8 @@ def _pagerduty(keys: Sequence[SecretStr]) -> HealthRow:
     wrong = sum(len(key.get_secret_value()) != ROUTING_KEY_CHARACTERS for key in keys)
     if wrong:
         detail = (
-            f"{wrong} of IC_PAGERDUTY_ROUTING_KEYS do not have {ROUTING_KEY_CHARACTERS} characters and cannot be used"
+            f"IC_PAGERDUTY_ROUTING_KEYS has {counted(wrong, 'invalid key')}; "
+            f"each key must be {ROUTING_KEY_CHARACTERS} characters long"
         )
         return HealthRow(name="routing keys", state="degraded", detail=detail)
     return HealthRow.valid("routing keys", f"{counted(len(keys), 'routing key')} may send to /v2/enqueue")

@@ -82,5 +82,5 @@ def _heartbeat(settings: Settings) -> HealthRow | None:
     if settings.heartbeat_url is None:
         return None
     host = urlsplit(settings.heartbeat_url.get_secret_value()).hostname
-    detail = f"{host} was not called, because that would hide a stopped server. /health shows the server's last call."
+    detail = f"No heartbeat was sent to {host}, because it could make a stopped server look healthy. See /health."
     return HealthRow.untested("heartbeat", detail)
