@@ -60,7 +60,7 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 )
 def test_every_answer_is_one_that_the_document_names(operation, examples: int, url: str) -> None:
     @given(st.one_of([operation.as_strategy(generation_mode=mode) for mode in schemathesis.GenerationMode]))
-    @settings(max_examples=examples, derandomize=examples == EXAMPLES, suppress_health_check=_SUPPRESSED)
+    @settings(max_examples=examples, derandomize=True, suppress_health_check=_SUPPRESSED)
     def sweep(case: schemathesis.Case[Any]) -> None:
         case.call_and_validate(base_url=url, headers=ACTING, timeout=30, excluded_checks=BEYOND_A_SCHEMA)
 
