@@ -12,6 +12,9 @@ from .placement import Placement
 from .regrouping import split_left_over
 from .senders import resolving_sender_of
 
+NEVER_RESOLVED = "The alert was not sent again for"
+"""How the reason of such an expiry begins in the ledger."""
+
 
 def with_expiry(alert: Alert, default: timedelta | None) -> Alert:
     """An alert with the time at which it expires unless it is sent again, if it has one.
@@ -48,5 +51,5 @@ async def expire_alerts(unit: Unit, live: Context, due: Sequence[StoredAlert], d
             continue
         lasted = text.duration((alert.expires_at - alert.received_at).total_seconds())
         ended = StoredAlert(alert.updated({"ends_at": live.now}), stored.incident_id, stored.doors)
-        await placement.end(ended, f"The alert was not sent again for {lasted}, and {why}.")
+        await placement.end(ended, f"{NEVER_RESOLVED} {lasted}, and {why}.")
     await split_left_over(unit, live, {each.incident_id for each in due if each.incident_id})

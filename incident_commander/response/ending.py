@@ -6,6 +6,7 @@ from ..domain.incident import IncidentStatus
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..ingest.expiry import NEVER_RESOLVED
 
 RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 """How the reason begins if an incident is escalated because the response itself failed."""
@@ -48,6 +49,9 @@ def how_it_ended(record: IncidentRecord) -> tuple[IncidentStatus, str]:
     `resolved` if the agents' last action passed its checks, `closed` if the incident ended for another reason.
     """
     tried = attempts(record)
+    expiries = (str(each.payload["reason"]) for each in record.of_kind("alert.expired"))
+    if not tried and any(reason.startswith(NEVER_RESOLVED) for reason in expiries):
+        return "closed", "No alert is firing, but one only expired: its sender did not report that the problem is over."
     if not tried:
         return "closed", "All alerts cleared before any action was taken."
     done = text.action_text(tried[-1].action)

@@ -52,6 +52,7 @@ LINES: dict[FaultKind, tuple[str, ...]] = {
     ),
     "lock_contention": (
         "(1205, 'Lock wait timeout exceeded; try restarting transaction')",
+        "deadlock detected",
         "psycopg.errors.DeadlockDetected: deadlock detected",
         "pq: deadlock detected",
     ),

@@ -91,6 +91,10 @@ LOGGERS: dict[str, dict[str, JsonValue]] = {
         "__REALTIME_TIMESTAMP": str(MILLISECONDS * 1000), "PRIORITY": "3", "SYSLOG_IDENTIFIER": "billing",
         "MESSAGE": FULL,
     },
+    "journald, from a runtime": {
+        "__REALTIME_TIMESTAMP": str(MILLISECONDS * 1000), "PRIORITY": "3", "SYSLOG_IDENTIFIER": "python3.12",
+        "_SYSTEMD_UNIT": "billing@2.service", "MESSAGE": FULL,
+    },
     "lambda": {"timestamp": NOW, "service": "billing", "errorType": "OSError", "errorMessage": FULL},
     "fluent bit": {
         "date": AT.timestamp(), "kubernetes": {"labels": {"app.kubernetes.io/name": "billing"}},
@@ -200,6 +204,7 @@ def test_a_batch_of_the_opentelemetry_collector_is_read(tmp_path: Path) -> None:
         ("invoice sent", "INFO"),
         ("KeyError: 'info'", "ERROR"),
         ("trace=7 invoice sent", "INFO"),
+        ("Picked up JAVA_TOOL_OPTIONS: -Xmx2g -XX:+CrashOnOutOfMemoryError", "INFO"),
         ("\x1b[33mWARN\x1b[0m retrying", "WARN"),
         ("fail: Billing.Worker[0]", "ERROR"),
         ("2026/03/04 05:06:07 [emerg] 1#1: bind() to port 80 was not possible", "FATAL"),

@@ -27,6 +27,8 @@ _PLACEHOLDER = re.compile(
 )
 """Other properties stay out of the message, since a secret is recognised by the name of its field."""
 _MOST_PLACEHOLDERS = 20
+_RUNTIME = re.compile(r"(?:java|node|npm|python|gunicorn|uvicorn|celery|ruby|bundle|php|dotnet|env|bash|sh)[\d.]*")
+"""The journal identifies a line by its program, which for these says nothing about the service."""
 
 
 def read_fields(
@@ -90,10 +92,18 @@ def service_in(fields: Fields, *otherwise: Sequence[str]) -> tuple[str, ServiceN
         for _, named in layers(fields):
             for name in names:
                 if name in named and (found := service(named[name])):
+                    if name == "SYSLOG_IDENTIFIER" and _RUNTIME.fullmatch(found) and (unit := _unit_in(named)):
+                        return "_SYSTEMD_UNIT", unit
                     if not found.startswith("unknown_service"):  # OpenTelemetry's default
                         return name, ServiceName(found.removeprefix("/") or found)  # Docker's names begin with one
                     unnamed = name, found
     return unnamed
+
+
+def _unit_in(fields: Fields) -> ServiceName | None:
+    """The systemd service that wrote a line of the journal, without the name of its instance."""
+    found = re.fullmatch(r"([^@]+)(?:@.*)?\.service", service(fields.get("_SYSTEMD_UNIT")) or "")
+    return ServiceName(found[1]) if found else None
 
 
 def layers(fields: Fields) -> Iterator[tuple[Fields, Fields]]:

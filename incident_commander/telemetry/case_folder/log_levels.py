@@ -52,6 +52,8 @@ _FAILED = re.compile(
     r"^caused by:|^[\w.:]+error\b|(?-i:[a-z]Error\b)|^killed$|\n(?:fatal )?error: ",
     re.IGNORECASE,
 )
+_JVM_OPTION = re.compile(r"-XX:\S+")
+"""The JVM prints its options at each start, such as -XX:+ExitOnOutOfMemoryError."""
 
 
 def stated_level(fields: Fields) -> Level | None:
@@ -89,7 +91,7 @@ def level_in(line: str) -> Level:
         return level_of(found[1])
     if (priority := _PRIORITY.match(line)) and int(priority[1]) % 8 <= -_SYSLOG[1]:
         return _RISING[bisect_right(_SYSLOG, -(int(priority[1]) % 8))]
-    return "ERROR" if _FAILED.search(line) else "INFO"
+    return "ERROR" if _FAILED.search(_JVM_OPTION.sub("", line)) else "INFO"
 
 
 def is_crash(line: str) -> bool:

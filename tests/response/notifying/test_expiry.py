@@ -4,7 +4,9 @@ from datetime import timedelta
 
 import pytest
 
+from incident_commander.domain.record import IncidentRecord
 from incident_commander.ingest import parse_generic
+from incident_commander.response.ending import how_it_ended
 from incident_commander.response.expiry import Expiry
 
 from .team import Team, team
@@ -53,6 +55,9 @@ async def test_an_alert_expires_only_after_its_page_was_acknowledged(tmp_path, h
         assert await shop.reasons() == [
             "The alert was not sent again for 4 h, and its sender set this as the time after which it expires."
         ]
+        async with shop.database.read() as unit:
+            record = IncidentRecord(await shop.incident(key), tuple(await unit.ledger.of_kinds(["alert.expired"])))
+        assert "its sender did not report that the problem is over" in how_it_ended(record)[1]
 
 
 async def test_each_repeat_renews_an_alert_and_one_after_its_end_pages_again(tmp_path):
