@@ -229,3 +229,34 @@ def test_the_stage_is_read_from_the_usual_names_of_environments():
     stages = {"live": "production", "Production – shop": "production", "pre-prod": "staging", "stage": "staging"}  # noqa: RUF001
     stages |= {"review/fix-prod": "preview", "pr-12": "preview", "testing": "test", "github-pages": "", "": ""}
     assert {name: stage_named(name) for name in stages} == stages
+
+
+@pytest.mark.parametrize(
+    ("more", "service", "stage"),
+    [
+        ({"payload": '{"service": "lanes"}'}, "lanes", "production"),
+        ({"payload": "by hand"}, "tolls", "production"),
+        ({"environment": "Production \N{EN DASH} test-drives"}, "test-drives", "production"),
+        ({"environment": "Preview \N{EN DASH} lanes"}, "lanes", "preview"),
+        ({"environment": "Europe \N{EN DASH} north"}, "tolls", ""),
+    ],
+)
+def test_githubs_payload_or_vercels_environment_names_the_service(more, service, stage):
+    change = parse_deployment(github("success", **more), {}, NOW).change
+    assert (change.service, change.environment) == (service, stage)
+
+
+@pytest.mark.parametrize(
+    ("name", "namespace", "service", "stage"),
+    [
+        ("prod-toll-gates", "roads", "toll-gates", "production"),
+        ("pre-prod-permits", "roads", "permits", "staging"),
+        ("permits-pre-prod", "roads", "permits", "staging"),
+        ("dev-portal", "prod", "dev-portal", "production"),
+        ("live-map", "prod", "live-map", "production"),
+    ],
+)
+def test_the_stage_in_an_applications_name_is_not_part_of_the_service(name, namespace, service, stage):
+    app = application() | {"metadata": {"name": name}, "spec": {"destination": {"namespace": namespace}}}
+    change = parse_deployment({"application": app}, {}, NOW).change
+    assert (change.service, change.environment) == (service, stage)

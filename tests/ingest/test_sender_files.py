@@ -15,6 +15,7 @@ from incident_commander.ingest import BadAlert, Parsed, TooManyAlerts, parse_ale
 from incident_commander.ingest.limits import MAX_ALERTS
 from incident_commander.ingest.sources import Post, any_sender
 from incident_commander.ingest.sources.generic import read_webhook
+from incident_commander.ingest.webhooks.conversion import recognise_sender
 from incident_commander.ingest.webhooks.examples import example_bodies, example_problems
 from incident_commander.ingest.webhooks.sender_file import Sender, SenderFileError, built_in_senders, load_senders
 
@@ -69,7 +70,7 @@ def test_a_field_of_an_unexpected_type_never_loses_the_alert(sender: Sender) -> 
     [
         ("better-stack", "better stack", "9"), ("opsgenie", "opsgenie", "a-3"), ("pingdom", "pingdom", "4"),
         ("sentry-issues", "sentry", "88"), ("uptime-kuma", "uptime-kuma", "4"), ("new-relic", "", "5d0c"),
-        ("honeycomb", "", "hT7"), ("kapacitor", "", "cpu:host=hall-7"),
+        ("honeycomb", "", "hT7"), ("kapacitor", "", "cpu:host=hall-7"), ("mongodb-atlas", "", "66f1"),
     ],
 )  # fmt: skip
 def test_alerts_keep_the_identity_under_which_released_versions_stored_them(name: str, source: str, id: str) -> None:
@@ -90,6 +91,14 @@ def test_netdatas_nodes_and_sentrys_kinds_of_alerts_are_kept_apart() -> None:
     elsewhere = example("netdata") | {"message": "Warning, Memory in use = 91%, on hall-8"}
     bodies = (example("netdata"), elsewhere, example("sentry-issues"), example("sentry-metric-alerts"))
     assert len({read(body).alerts[0].fingerprint for body in bodies}) == 4
+
+
+def test_a_netdata_alert_without_a_node_says_that_it_stands_for_all_nodes() -> None:
+    for severity in ("critical", "clear"):
+        parsed = read(example("netdata") | {"message": "Memory in use = 99%", "severity": severity})
+        assert "names no node" in parsed.notes[0]
+        assert parsed.alerts[0].annotations["note"] == parsed.notes[0]
+    assert "note" not in read(example("netdata")).alerts[0].annotations
 
 
 def test_the_words_of_an_errors_title_do_not_resolve_its_alert() -> None:
@@ -140,6 +149,22 @@ def test_a_body_can_hold_several_alerts(tmp_path: Path) -> None:
         read({"doors": [{}] * (MAX_ALERTS + 1)}, sender)
 
 
+def test_a_list_is_recognised_by_its_first_entry(tmp_path: Path) -> None:
+    sender = loaded(tmp_path, 'each = "@"\n' + PROBES)
+    assert [alert.status for alert in read([PROBE, {**PROBE, "state": "green"}], sender).alerts] == [
+        "firing",
+        "resolved",
+    ]
+    for other in ([], [7], [{"state": "red"}], [example("azure-activity-log")]):
+        assert recognise_sender(other, (sender, *built_in_senders())) is None
+
+
+def test_a_severity_that_no_example_has_is_reported(tmp_path: Path) -> None:
+    text = PROBES.replace('severity = "state"', 'severity = "probe.level"').replace('severity = "critical", ', "")
+    (problem,) = example_problems(loaded(tmp_path, 'default_severity = "high"\n' + text))
+    assert "alert.severity: it found nothing in any example" in problem
+
+
 def test_an_expression_that_fails_only_loses_its_field(tmp_path: Path) -> None:
     sender = loaded(tmp_path, PROBES.replace('status = "state"', 'status = "abs(state)"'))
     parsed = read({**PROBE, "state": "green"}, sender)
@@ -168,6 +193,8 @@ def test_bodies_without_an_id_and_a_title_stay_different_alerts(tmp_path: Path) 
         ('"probe.label"', '"match(probe.label)"', r"alert.title: match\(\) has 1 arguments; give it 2"),
         ('"probe.label"', "\"match(probe.label, '(')\"", "alert.title: .* is not a regular expression"),
         ('"probe.label"', "7", "alert.title: this must be a JMESPath expression"),
+        ('severity = "state"', 'severity = "critical"', """alert.severity: .*write "'critical'" for the fixed"""),
+        ('status = "state"', 'status = "firing"', 'alert.status: .*"@.firing" if the body has such a field'),
         ("service =", "servce =", "alert.servce: unknown key.*service"),
         ('title = "probe.label"', "", "alert.title: it is missing"),
         ("resolves = true", "", "resolves: set either"),

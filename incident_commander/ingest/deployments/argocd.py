@@ -9,7 +9,7 @@ from pydantic import JsonValue
 
 from ...domain.change import Progress
 from ..bad_alert import shown
-from ..stages import stage_named
+from ..stages import PREVIEW, stage_named
 from .deployment import Deployment, Ignored, text_at, time_at, value_at
 
 NAME = "Argo CD"
@@ -17,7 +17,8 @@ NAME = "Argo CD"
 _PHASES: Mapping[str, Progress] = {
     "Running": "running", "Succeeded": "succeeded", "Failed": "failed", "Error": "failed",
 }  # fmt: skip
-_WITH_LAST_WORD = re.compile(r"(.+)-([^-]+)")
+_WITH_LAST_WORD = re.compile(r"(.+?)-((?:pre|non)-prod(?:uction)?|[^-]+)")
+_WITH_FIRST_WORD = re.compile(r"((?:pre|non)-prod(?:uction)?|[^-]+)-(.+)")
 _MOST_IMAGES = 20
 
 
@@ -50,7 +51,7 @@ def read(body: dict[str, JsonValue], _headers: Mapping[str, str], received_at: d
         id=text_at(state, "startedAt") or revision,
         progress=progress,
         at=time_at(state, "startedAt", received_at),
-        service=text_at(labels, "service") or text_at(labels, "app.kubernetes.io/name") or _without_stage(name),
+        service=text_at(labels, "service") or text_at(labels, "app.kubernetes.io/name") or _without_stage(name, stage),
         environment=environment or stage,
         stage=stage,
         revision=revision,
@@ -76,7 +77,14 @@ def _revision(sync: JsonValue) -> str:
     return text_at(sync, "revision") or (text_at(several[0]) if isinstance(several, list) and several else "")
 
 
-def _without_stage(name: str) -> str:
-    """`cart` of `cart-staging`."""
-    parts = _WITH_LAST_WORD.fullmatch(name)
-    return parts[1] if parts and stage_named(parts[2]) else name
+def _without_stage(name: str, stage: str) -> str:
+    """`cart` of `cart-staging` or `staging-cart`.
+
+    A first word is removed only if it is the application's stage, so `dev-portal` in production keeps its name.
+    """
+    if (parts := _WITH_LAST_WORD.fullmatch(name)) and stage_named(parts[2]):
+        return parts[1]
+    parts = _WITH_FIRST_WORD.fullmatch(name)
+    if parts and stage not in ("", PREVIEW) and stage_named(parts[1]) == stage_named(name) == stage:
+        return parts[2]
+    return name

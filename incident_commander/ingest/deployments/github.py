@@ -1,5 +1,6 @@
 """Reads GitHub's webhooks `deployment` and `deployment_status`."""
 
+import json
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
@@ -39,6 +40,8 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
     if (progress := _STATES.get(state := text_at(status, "state"))) is None:
         return Ignored(f"The state {shown(state)} does not say that something was deployed.")
     environment = text_at(status, "environment") or text_at(deployment, "environment")
+    place, project = _place_and_project(environment)
+    payload = _payload(deployment)
     commit, ref = text_at(deployment, "sha"), text_at(deployment, "ref")
     links = (text_at(status, "log_url"), text_at(status, "target_url"), text_at(body, "workflow_run", "html_url"))
     repository = text_at(body, "repository", "html_url")
@@ -48,17 +51,18 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
         id=text_at(deployment, "id") or f"{environment} {commit}",
         progress=progress,
         at=_began(deployment, status, progress, received_at),
-        service=text_at(deployment, "payload", "service")
+        service=text_at(payload, "service")
+        or project
         or text_at(body, "repository", "name")
         or text_at(body, "repository", "full_name").rpartition("/")[2],
         environment=environment,
-        stage=_stage(deployment, environment),
+        stage=_stage(deployment, place),
         revision=commit or ref,
         author=text_at(deployment, "creator", "login") or text_at(body, "sender", "login"),
         link=next(filter(None, links), f"{repository}/commit/{commit}" if repository and commit else ""),
         details=(
             ("commit", commit),
-            ("version", text_at(deployment, "payload", "version")),
+            ("version", text_at(payload, "version")),
             ("ref", ref),
             ("description", text_at(deployment, "description")),
         ),
@@ -67,6 +71,23 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
 
 def _has_deployment(body: Mapping[str, JsonValue]) -> bool:
     return isinstance(body.get("deployment"), dict) and isinstance(body.get("repository"), dict)
+
+
+def _payload(deployment: JsonValue) -> JsonValue:
+    """The deployment's payload, which GitHub passes on as it was given: an object, JSON in a string, or any text."""
+    payload = value_at(deployment, "payload")
+    if isinstance(payload, str):
+        try:
+            payload = json.loads(payload)
+        except (ValueError, RecursionError):
+            return None
+    return payload
+
+
+def _place_and_project(environment: str) -> tuple[str, str]:
+    """The parts of Vercel's name for an environment in a repository with several projects; otherwise no project."""
+    place, _, project = environment.partition(" \N{EN DASH} ")
+    return (place, project) if stage_named(place) else (environment, "")
 
 
 def _began(deployment: JsonValue, status: JsonValue, progress: Progress, received_at: datetime) -> datetime:

@@ -13,8 +13,10 @@ from pydantic import JsonValue
 
 from ...domain.alert import SEVERITIES
 from ..fields import as_text
-from ..limits import MAX_LABELS
+from ..limits import MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_list
+from ..tags import tag_pairs
+from ..words.severity import stated_severity
 from .expressions import Expression, ExpressionFailed
 from .sender_file import AlertFields, Sender, Variant
 
@@ -55,7 +57,12 @@ def recognise_sender(body: JsonValue, senders: Iterable[Sender]) -> Recognition 
 
 
 def missing_fields(sender: Sender, body: JsonValue) -> Iterator[str]:
-    """The fields of the sender's `recognise` that a body lacks. A field that is null counts as present."""
+    """The fields of the sender's `recognise` that a body lacks. A field that is null counts as present.
+
+    Of a body that is a list, the first entry must have them, if the sender's `each` reads such a body.
+    """
+    if isinstance(body, list) and body and _holds(_Entry(sender, body, body, []).value("each", sender.each)):
+        body = body[0]
     for field in sender.recognise:
         inside = body
         for name in (field,) if isinstance(body, dict) and field in body else field.split("."):
@@ -109,6 +116,10 @@ class _Entry:
             self.notes.append(f"This message from {sender.name} does not say whether the alert is firing.")
             return None
         links = {f"{name}_url": link for name, link in self._table("links", alert.links).items()}
+        annotations: Fields = {**self._table("annotations", alert.annotations), **links, "source": sender.name.lower()}
+        if variant is not None and variant.note:
+            self.notes.append(variant.note)
+            annotations["note"] = variant.note
         fields: Fields = {
             **{key: self._field(key, getattr(alert, key)) for key in _SAME_NAME},
             "source": source,
@@ -118,9 +129,11 @@ class _Entry:
             "status": status,
             "severity": self._word(self._field("severity", alert.severity), SEVERITIES),
             "labels": self._labels(alert),
-            "annotations": {**self._table("annotations", alert.annotations), **links, "source": sender.name.lower()},
+            "annotations": annotations,
             **({"expires_after": expires_after} if expires_after else {"resolves": True}),
         }
+        if sender.default_severity and not fields["severity"]:
+            fields["severity"] = _severity_besides(fields) or sender.default_severity
         if not status and not fields["ends_at"]:
             fields["status"] = "firing"  # otherwise the generic format would look for a status in the title
         if not fields["id"] and (alert.id is not None or not fields["name"]):
@@ -173,6 +186,13 @@ class _Entry:
         text = as_text(self.data)
         digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()
         return {"id": digest, "name": f"Alert from {self.sender.name}", "annotations": {"body": text}}
+
+
+def _severity_besides(fields: Fields) -> str | None:
+    """The severity that an alert's tags, labels or title state."""
+    pairs = (pair for key in ("details", "tags", "labels") for pair in islice(tag_pairs(fields[key]), MAX_LABELS))
+    texts = {name[:100]: as_text(value)[:100] for name, value in pairs}
+    return stated_severity(texts | {"alertname": as_text(fields["name"])[:MAX_NAME_CHARACTERS]})
 
 
 def _overridden(alert: AlertFields, changes: AlertFields) -> AlertFields:

@@ -15,7 +15,7 @@ from ..fields import read_seconds
 from ..heartbeats import is_trial
 from ..identity import identify
 from ..sources import Post, any_sender
-from .conversion import missing_fields, recognise_sender
+from .conversion import convert, missing_fields, recognise_sender
 from .sender_file import Expected, Sender, built_in_senders, load_senders
 
 _log = structlog.get_logger(__name__)
@@ -61,6 +61,7 @@ def example_bodies(sender: Sender) -> Iterator[JsonValue]:
 
 def _problems(sender: Sender, others: Sequence[Sender]) -> Iterator[tuple[Location, str]]:
     firing: set[Fingerprint] = set()
+    accepted: list[JsonValue] = []
     for number, (example, body) in enumerate(zip(sender.examples, example_bodies(sender), strict=True)):
         key = ("examples", number)
         if problem := _not_recognised(sender, body, others):
@@ -71,16 +72,25 @@ def _problems(sender: Sender, others: Sequence[Sender]) -> Iterator[tuple[Locati
         except BadAlert as error:
             yield key, str(error)
             continue
+        accepted.append(body)
         own = f"{sender.file.path.name}: "
         yield from ((key, note.removeprefix(own)) for note in parsed.notes if note.startswith(own))
         yield from (((*key, "expect", name), problem) for name, problem in _differences(example.expect, parsed.alerts))
         firing |= {alert.fingerprint for alert in parsed.alerts if alert.status == "firing"}
         if example.expect.status == "resolved" and not firing & {alert.fingerprint for alert in parsed.alerts}:
             yield key, "it ends no firing example before it, so give `alert.id` only fields that stay the same"
+    if accepted and sender.alert.severity is not None and not _finds_severity(sender, accepted):
+        remedy = "correct the path, put a fixed word in single quotes, or add an example that has a severity"
+        yield ("alert", "severity"), f"it found nothing in any example, so {remedy}"
     expected = {example.expect.status for example in sender.examples}
     for status in ("firing", "resolved") if sender.resolves else ("firing",):
         if status not in expected:
             yield ("examples",), f'there is no {status} example, so add one with `expect.status = "{status}"`'
+
+
+def _finds_severity(sender: Sender, bodies: Iterable[JsonValue]) -> bool:
+    alone = sender.model_copy(update={"default_severity": None, "variants": []})
+    return any("severity" in fields for body in bodies for fields in convert(alone, body, []))
 
 
 def _changed(value: JsonValue, change: JsonValue) -> JsonValue:
@@ -91,6 +101,8 @@ def _changed(value: JsonValue, change: JsonValue) -> JsonValue:
 
 def _not_recognised(sender: Sender, body: JsonValue, others: Sequence[Sender]) -> str:
     if missing := list(missing_fields(sender, body)):
+        if isinstance(body, list) and sender.each is None:
+            return 'it is a list, so set `each = "@"`'
         return f"it has no {', '.join(missing)}, so list only fields that every body has in `recognise`"
     found = recognise_sender(body, (*others, sender))
     if found is None or found.doubt:

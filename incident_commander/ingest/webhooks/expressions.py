@@ -10,6 +10,7 @@ from jmespath.functions import Functions, signature
 from pydantic import JsonValue
 
 from ..fields import as_text
+from ..stages import stage_named
 from ..tags import tag_pairs
 
 MATCHED_CHARACTERS = 2000
@@ -86,6 +87,10 @@ class _Functions(Functions):
     @signature({"types": []}, {"types": [], "variadic": True})
     def _func_one_of(self, value: JsonValue, *words: JsonValue) -> bool:
         return as_text(value).casefold() in {as_text(word).casefold() for word in words}
+
+    @signature({"types": []})
+    def _func_stage(self, name: JsonValue) -> JsonValue:
+        return stage_named(as_text(name)[:MATCHED_CHARACTERS]) or None
 
     @signature({"types": []})
     def _func_pairs(self, tags: JsonValue) -> JsonValue:

@@ -1,6 +1,7 @@
 """Loads and validates sender files, each of which describes one JSON webhook. docs/sender-files.md has the format."""
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
@@ -16,6 +17,12 @@ from .expressions import Expression
 
 BUILT_IN = Path(__file__).with_name("senders")
 """The folder of the sender files that are part of the product."""
+
+
+_BARE_WORD = re.compile(
+    r"firing|resolved|unchanged|triggered|alerting|critical|high|medium|low|warning|info|error|major|minor|(?:p|sev)\d",
+    re.IGNORECASE,
+)
 
 
 class SenderFileError(ValueError):
@@ -38,7 +45,18 @@ def _json(text: object) -> JsonValue:
     return body
 
 
+def _word_expression(text: object) -> Expression:
+    """The expression for a status or severity. JMESPath would take a bare word such as `critical` for a field."""
+    if isinstance(text, str) and _BARE_WORD.fullmatch(word := text.strip()):
+        raise ValueError(
+            f"""{word} without inner quotes is the name of a field; write "'{word}'" for the fixed word, """
+            f'or "@.{word}" if the body has such a field'
+        )
+    return Expression(text)
+
+
 Expr = Annotated[Expression, PlainValidator(Expression)]
+WordExpr = Annotated[Expression, PlainValidator(_word_expression)]
 Duration = Annotated[str, AfterValidator(_duration)]
 Word = Literal["firing", "resolved", "unchanged", "critical", "high", "medium", "low"]
 
@@ -55,8 +73,8 @@ class AlertFields(Value):
     id: Expr | None = None
     earlier_id: Expr | None = None
     title: Expr | None = None
-    status: Expr | None = None
-    severity: Expr | None = None
+    status: WordExpr | None = None
+    severity: WordExpr | None = None
     service: Expr | None = None
     environment: Expr | None = None
     summary: Expr | None = None
@@ -76,12 +94,14 @@ class Variant(Value):
 
     Attributes:
         ignore: Why these bodies are not alerts.
+        note: A warning about these bodies, for the response and the alert.
         test: These bodies come from the sender's test button.
         alert: Fields that replace those of the sender.
     """
 
     when: Expr
     ignore: str = ""
+    note: str = ""
     test: bool = False
     expires_after: Duration | None = None
     alert: AlertFields = AlertFields()
@@ -128,6 +148,7 @@ class Sender(Value):
         recognise: Fields that all its bodies have, with dots between the levels.
         when: A further condition for its bodies.
         each: The list of alerts, if a body has several.
+        default_severity: For an alert whose severity, labels, tags and title state none.
         words: The sender's own words for each status and severity.
     """
 
@@ -138,6 +159,7 @@ class Sender(Value):
     each: Expr | None = None
     resolves: bool = False
     expires_after: Duration | None = None
+    default_severity: Severity | None = None
     alert: AlertFields
     words: dict[Word, list[str | int | bool]] = {}
     variants: list[Variant] = []
