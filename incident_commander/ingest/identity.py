@@ -26,7 +26,7 @@ _ADDRESS = re.compile(r"\[?[0-9a-f:]*:[0-9a-f:]*\]?|\d{1,3}(?:\.\d{1,3}){3}", re
 _AWS_HOST = re.compile(r"ip-(\d+)-(\d+)-(\d+)-(\d+)(?:\..*)?")
 _IN_CLUSTER = re.compile(r"(?:^|/)[^./:]+\.([^./:]+)\.(?:svc(?=[.:/]|$)|local(?=[:/]|$))")
 _LOOPBACK = re.compile(r"localhost|127\..*|0\.0\.0\.0|\[?::1\]?")
-_UNFILLED = re.compile(r"-+|\{.*\}|[$%]\{.*\}|\$[A-Z_]+", re.DOTALL)
+_UNFILLED = re.compile(r"-+|\{.*\}|[$%]\{.*\}|\$[A-Za-z_][\w.]*\$?|%[A-Za-z_]+%", re.DOTALL)
 _JAVA_ROOTS = ("com", "org", "net", "io", "de", "eu")
 """The first parts of Java package names, in which the last part is the most specific."""
 _NUMBERED_SERVER = re.compile(r"srv\d+")
@@ -262,7 +262,7 @@ def _workload(read: Mapping[str, str], *, reported: bool) -> tuple[str, str]:
     reading = identity_reading()
     pod = workload_of_pod(_first(read, reading.pod) or "", _first(read, reading.container) or "")
     if named := _first(read, reading.workload):
-        run = _RUN.fullmatch(named) if any(name in read for name in ("job_name", "k8s_job_name")) else None
+        run = _RUN.fullmatch(named) if any(name in read for name in ("job_name", "k8s_job_name", "kube_job")) else None
         return (run[1] if run else named), pod
     if claim := _first(read, reading.claim):
         return workload_of_claim(claim), pod

@@ -49,16 +49,12 @@ async def follow_alert(unit: Unit, incident: Incident, alert: Alert) -> str:
 
 def _titles(alert: Alert, about: Identity) -> Iterator[str]:
     subject, summary = subject_of(about), " ".join(alert.annotations.get("summary", "").split()).rstrip(".")
+    if summary.lower() == " ".join(alert.name.split()).rstrip(".").lower():
+        summary = ""
     title = f"{alert.name} on {subject}" if subject and not _says(alert.name, subject) else alert.name
     if not subject and (known_by := _known_by(alert, f"{alert.name} {summary}")):
         title += f" ({known_by})"
-    if (
-        not subject
-        and summary
-        and summary[0] != "["
-        and summary.lower() != alert.name.lower()
-        and len(summary) <= _MOST_SUMMARY
-    ):
+    if not subject and summary and summary[0] != "[" and len(summary) <= _MOST_SUMMARY:
         title += f": {summary}"
     if about.namespace and not _says(subject, about.namespace):
         title += f" in {about.namespace}"

@@ -322,3 +322,17 @@ def read_or_refused(parse: Callable[[JsonValue, datetime], Parsed], body: JsonVa
     assert all(change.canonical() for change in parsed.changes)
     assert all(bad.field and bad.problem and bad.remedy for bad in parsed.bad)
     assert all(alert.starts_at <= NOW + timedelta(days=1) for alert in parsed.alerts)
+
+
+@pytest.mark.parametrize(
+    ("level", "names"),
+    [
+        ("critical", ["[CRITICAL] lifts", "CRITICAL-lifts", "Critical: lifts", "lifts-cpu-critical", "[P1] [low] a"]),
+        ("high", ["[HIGH] lifts", "[prod][High] low-disk"]),
+        ("low", ["[low] High CPU", "[INFO] lifts"]),
+        ("medium", ["High CPU", "low-disk", "cpu-high", "LOW-disk", "Disk space [low]", "CPU (high)", "[WARNING] a"]),
+        ("medium", ["critical-path-latency", "Critical errors", "lifts-non-critical"]),
+    ],
+)
+def test_a_level_in_the_name_counts_and_a_word_about_the_metric_does_not(level: str, names: list[str]) -> None:
+    assert {name: by_sns(message(name)).alerts[0].severity for name in names} == dict.fromkeys(names, level)

@@ -298,9 +298,9 @@ def test_a_field_that_only_sounds_like_another_stays_what_it_is() -> None:
 
 
 def test_an_unknown_field_is_kept_as_an_annotation_and_said() -> None:
-    parsed = parse_generic({**ALERT, "host": "shop-7"}, NOW)
-    assert only(parsed).annotations["host"] == "shop-7"
-    assert parsed.notes == ("host is not a field of an alert, and was kept as an annotation",)
+    parsed = parse_generic({**ALERT, "host": "shop-7", "hots": "shop-8", "meta": {"env": "dev"}}, NOW)
+    assert (only(parsed).annotations["host"], only(parsed).annotations["hots"]) == ("shop-7", "shop-8")
+    assert parsed.notes == ("hots is not a field of an alert, and was kept as an annotation",)
 
 
 json_values = st.recursive(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.ingest import parse_generic
+from incident_commander.ingest import BadAlert, parse_generic
 from incident_commander.ingest.identity import identify
 from incident_commander.ingest.labels import fingerprint
 
@@ -50,6 +50,13 @@ SHAPES = {
     "one id, services": lambda at, ok, n: {"id": "probe", "service": at, "status": "ok" if ok else "bad"},
     "event ids": lambda at, ok, n: {"id": 800 + n, "name": "load", "host": at, "status": "ok" if ok else "bad"},
     "other id": lambda at, ok, n: {"dedup_key": at, "title": f"Text {n}", "status": "ok" if ok else "bad"},
+    "uid": lambda at, ok, n: {"alert_uid": at, "title": "Lift stands", "state": "ok" if ok else "alerting"},
+    "uuid": lambda at, ok, n: {"alertUuid": f"{at[-1] * 32}", "title": "Lift stands", "state": "ok" if ok else "bad"},
+    "key": lambda at, ok, n: {"incident_key": at, "title": "Lift stands", "state": "ok" if ok else "bad"},
+    "numbered status": lambda at, ok, n: {"name": "up", "host": at, "status": n, "severity": "ok" if ok else "high"},
+    "pairs": lambda at, ok, n: {
+        "name": "load", "fields": [{"key": "host", "value": at}], "alert_action": "resolve" if ok else "trigger",
+    },
     "state in name": lambda at, ok, n: {"name": f"{at} is {'UP' if ok else 'DOWN'}", "status": "up" if ok else "down"},
     "value in text": lambda at, ok, n: {"message": f"Disk = {90 - n}.5% on {at}", "level": "ok" if ok else "error"},
     "state in labels": lambda at, ok, n: {
@@ -132,6 +139,10 @@ async def test_the_default_payload_of_datadog_is_one_alert_for_each_group(bench)
         {"service": {"name": "seats"}, "metadata": {"env": "stg", "severity": "major"}},
         {"data": {"labels": {"app": "seats", "env": "staging"}, "urgency": "high"}},
         {"environment": "staging", "tags": ["env:prod"], "serviceName": "seats", "Severity": "error"},
+        {"service": "$SERVICE", "tags": "service:seats,env:staging,priority:P2"},
+        {"service": "%service%", "env": "stg", "fields": [{"key": "app", "value": "seats"}], "level": "high"},
+        {"tags": "kube_stateful_set:seats,env:staging", "fields": [{"key": "priority", "value": "P2"}]},
+        {"tags": "task_family:seats,ecs_container_name:web,env:staging", "severity": "P2"},
         {"scope": "service:seats,env:staging", "priority": "normal", "alert_priority": "P2"},
     ],
 )
@@ -150,6 +161,10 @@ def test_the_service_the_environment_and_the_urgency_are_read_wherever_they_are(
         {"title": "Order stuck", "data": {"status": "pending"}},
         {"name": "Backup", "type": "scheduled", "severity": "normal"},
         {"name": "Disk", "status": "firing", "ok": True},
+        {"name": "Disk", "status": "firing", "severity": "ok"},
+        {"name": "Cache", "status": "stuck", "action": "clear"},
+        {"name": "Order", "status": 500, "state": "pending"},
+        {"name": "Order", "status": 500, "state": "alerting", "severity": "ok"},
     ],
 )
 def test_a_word_that_describes_the_problem_does_not_resolve_it(body):
@@ -158,3 +173,29 @@ def test_a_word_that_describes_the_problem_does_not_resolve_it(body):
 
 def test_a_macro_that_was_not_replaced_is_no_id():
     assert len({read({"id": "$ALERT_CYCLE_KEY", "name": name}).fingerprint for name in ("Slow", "Errors")}) == 2
+
+
+async def test_an_alert_with_a_uid_that_an_earlier_version_stored_is_resolved(bench):
+    await bench.intake.accept([read({"title": "Lift stands"}).updated({"recognition": None})])
+    await bench.send({"alert_uid": "lift-4", "title": "Lift stands", "state": "ok"})
+    assert await bench.firing() == []
+
+
+async def test_a_uid_alone_resolves_its_alert(bench):
+    await bench.send({"alert_uid": "lift-4", "title": "Lift stands"}, {"alert_uid": "lift-4", "state": "ok"})
+    assert await bench.firing() == []
+
+
+def test_the_kubernetes_tags_of_datadog_give_the_service_and_the_namespace():
+    about = identify(read({"id": "9", "name": "Restarts", "tags": "kube_deployment:seats,kube_namespace:halls"}).labels)
+    assert (about.service, about.namespace) == ("seats", "halls")
+
+
+def test_the_refusal_of_a_body_without_a_name_mentions_sender_files():
+    with pytest.raises(BadAlert, match=r"docs/sender-files\.md"):
+        read({"probeCaption": "Lifts"})
+
+
+async def test_a_title_does_not_repeat_a_summary_that_is_the_name(bench):
+    await bench.send({"name": "The lift stands.", "summary": "The lift stands."})
+    assert [each.title for each in await bench.incidents()] == ["The lift stands."]

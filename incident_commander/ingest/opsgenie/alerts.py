@@ -12,7 +12,7 @@ from ...domain.base import Digest, Fingerprint, JsonObject
 from ..alert_groups import read_alert_group
 from ..bad_alert import BadAlert
 from ..fields import as_text, identifying, read_annotations, read_object, shorten
-from ..identity import identity_reading, says_something, stage_in, usual_label
+from ..identity import identity_reading, says_something, says_where, stage_in, usual_label
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..words.severity import UNSTATED, note_severity, severity_of, stated_severity
@@ -44,6 +44,9 @@ _RESOLVED = re.compile(r"^(?:Alerts Resolved:|\*\*Resolved\*\*)", re.MULTILINE)
 _TAG = re.compile(r"([^:=]+)[:=](?!//)(.+)", re.DOTALL)
 _ZABBIX_HOST = re.compile(r"^Host: ([^\r\n]+)", re.MULTILINE)
 _HOST = re.compile(r"[\w-]+(?:\.[\w-]+){2,}(?::\d+)?")
+_SERIES = re.compile(r"[^/]*=.*|.+:nil", re.DOTALL)
+"""An entity that is a time series, as Kapacitor writes it: `cpu:host=db-3`, or `cpu:nil` without tags."""
+_SERIES_TAG = re.compile(r'(?<![\w.-])([\w.-]{1,64})="?([^,;"{}\s]+)')
 _LINKS = ("url", "link", "problem")
 """Details with a link to the alert in its tool, such as Grafana's `url` and Zabbix's `Problem`."""
 
@@ -195,6 +198,8 @@ def _of_entity(entity: str, labels: Mapping[str, str], group: Sequence[Mapping[s
         return {}
     if "alertname" in labels and any(map(service, (labels, *group))):
         return {}
+    if _SERIES.fullmatch(entity):
+        return {name: text for name, text in _SERIES_TAG.findall(entity[:MAX_LABEL_CHARACTERS]) if says_where(name)}
     is_host = _HOST.fullmatch(entity) or any(named.get(name) == entity for name in reading.node)
     return {"host" if is_host else "service": identifying(entity, MAX_LABEL_CHARACTERS)}
 

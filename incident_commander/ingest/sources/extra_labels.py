@@ -25,6 +25,7 @@ _DEVICES = ("device", "devicename", "deviceid", "resource", "resourcename", "res
 _PARTS = (
     "mount", "mountpoint", "filesystem", "volume", "partition", "interface", "queue", "topic", "database", "db", "site",
     "target", "region", "datacenter", "job", "disk", "dedupkey", "alertkey", "checkid", "monitorid",
+    "incidentkey", "deduplicationkey", "dedupekey", "alertcyclekey",
 )  # fmt: skip
 _MAY_BE_MEASURED = frozenset({"disk", "volume", "queue", "database", "db", "target", "job", "sensor", "filesystem"})
 _MEASUREMENT = re.compile(r"\d+(?:[.,]\d+)? ?(?:%|[a-zA-Z]{1,3})?|up|down|ok|failed", re.IGNORECASE)
@@ -78,13 +79,20 @@ def own_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue
 
 
 def detail_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
-    """The details of a body, then its tags. Its own `labels` are read elsewhere."""
+    """The details of a body, then its tags and key/value lists. Its own `labels` are read elsewhere."""
     holders = [{**fields, "labels": None}, *_objects(fields, _ENVELOPES)]
     for details in (each for holder in holders for each in _objects(holder, _DETAILS)):
         yield from _flat(details)
     for name, tags in (each for holder in holders for each in _flat(holder)):
         if name.lower() == "tags":
             yield from islice(tag_pairs(tags), MAX_LABELS)
+        elif isinstance(tags, list) and plain(name) in _DETAILS:
+            yield from tag_pairs([pair for pair in tags[:MAX_LABELS] if isinstance(pair, dict)])
+
+
+def holds_fields(name: str, value: JsonValue) -> bool:
+    """Whether a field is an object or a list in which other fields are looked for."""
+    return isinstance(value, dict | list) and plain(name) in (_ENVELOPES if isinstance(value, dict) else ()) + _DETAILS
 
 
 def _objects(fields: Mapping[str, JsonValue], names: tuple[str, ...]) -> list[dict[str, JsonValue]]:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from itertools import islice
 
 from pydantic import JsonValue
 
@@ -22,10 +23,15 @@ _STATUSES = ("state", "alert_status", "status", "alert_transition", "alert_state
 _STATES = ("transition", "current_state", "new_state", "service_state", "host_state", "event_status")
 """These may describe what is broken, as in `inactive` or `pending`, so such words do not count."""
 _WRAPPERS = ("data", "payload")
-_PERHAPS_STATUSES = ("severity", "level", "event_action", "action", "event_type", "event", "type")
+_OF_THE_ALERT = ("severity", "level", "alert_action", "event_action")
+_PERHAPS_STATUSES = (*_OF_THE_ALERT, "action", "event_type", "event", "type")
 """These have other uses too, so only a word such as `recovered` counts."""
 _GOOD_IF_TRUE = ("resolved", "is_resolved", "recovered", "cleared", "ok", "up", "healthy")
+_OVER_UNKNOWN = frozenset(map(plain, (*_STATUSES, *_STATES, *_OF_THE_ALERT)))
+"""The fields that can resolve an alert whose `status` is an unknown word."""
+_IDS = ("alert_uid", "alert_uuid", "alert_guid", "alarm_uid", "alarm_uuid", "incident_uid", "incident_uuid")
 _OTHER_IDS = (
+    *_IDS, "incident_key", "deduplication_key", "dedupe_key",
     "dedup_key", "alert_key", "alert_cycle_key", "alias", "fingerprint", "alert_id", "incident_id", "problem_id",
     "check_id", "monitor_id", "trigger_id", "rule_id",
 )  # fmt: skip
@@ -42,12 +48,14 @@ class Renamed:
         scope: The tags of the group that a Datadog monitor reports on.
         is_sentence: Whether the name is free text, which may contain the current value.
         other_id: An ID in a field other than `id`, with that field's name.
+        is_id_renamed: Whether the `id` comes from a field such as `alert_uid`.
     """
 
     fields: dict[str, JsonValue]
     scope: str
     is_sentence: bool
     other_id: str
+    is_id_renamed: bool
 
 
 def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], *, named: bool = False) -> Renamed:
@@ -59,8 +67,8 @@ def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], 
     renamed = dict(fields)
     found = _by_plain_name(own_fields(fields))
 
-    def fill(ours: str, candidates: Iterator[tuple[str, str]]) -> str:
-        if as_text(fields.get(ours)).strip() or (chosen := next(candidates, None)) is None:
+    def fill(ours: str, candidates: Iterator[tuple[str, str]], *, replace: bool = False) -> str:
+        if (as_text(fields.get(ours)).strip() and not replace) or (chosen := next(candidates, None)) is None:
             return ""
         theirs, renamed[ours] = chosen
         if theirs not in (ours, "severity", "name") and isinstance(fields.get(theirs), str | int):
@@ -72,16 +80,24 @@ def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], 
     title = read_title(written) if isinstance(written := renamed.get("name"), str) else Title("")
     if title.status:
         renamed["name"] = title.name
-    fill("status", _statuses(fields, title, is_wrapped=bool(named_by) and named_by not in fields))
+    statuses = _statuses(fields, title, is_wrapped=bool(named_by) and named_by not in fields)
+    status = as_text(fields.get("status")).strip()
+    if status and status_of(status, as_text(fields.get("source"))) is None:
+        statuses = (each for each in islice(statuses, 1) if plain(each[0]) in _OVER_UNKNOWN and means_recovery(each[1]))
+        fill("status", statuses, replace=True)
+    else:
+        fill("status", statuses)
     fill("severity", _severities(_by_plain_name(detail_fields(fields)) | found, title))
     id = as_text(fields.get("id")).strip()
     # In Datadog's default payload, each notification has another ID.
     if _UNFILLED.fullmatch(id) or (title.status and "org" in fields and _DATADOG_EVENT_ID.fullmatch(id)):
         del renamed["id"]
         notes.append(f"{path}id does not identify the alert, so its name and host do")
+    id_from = fill("id", (each for each in _among(found, _IDS) if says_something(each[1])))
     scope = title.scope or next((text for _, text in _among(found, ("alert_scope", "scope")) if ":" in text), "")
     other_ids = (f"{plain(name)}={text}" for name, text in _among(found, _OTHER_IDS) if says_something(text))
-    return Renamed(renamed, scope, plain(named_by) in _SENTENCES or bool(title.scope), next(other_ids, ""))
+    is_sentence = plain(named_by) in _SENTENCES or bool(title.scope)
+    return Renamed(renamed, scope, is_sentence, next(other_ids, ""), bool(id_from))
 
 
 def _by_plain_name(fields: Iterator[tuple[str, JsonValue]]) -> dict[str, tuple[str, str]]:

@@ -22,6 +22,7 @@ from ..fields import (
     shorten,
     starts_or_received,
 )
+from ..identity import says_something
 from ..labels import fingerprint, fingerprint_at, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
@@ -37,8 +38,9 @@ from ..words.severity import (
     stated_severity,
 )
 from ..words.status import read_status
-from .extra_labels import as_labels, told_besides
-from .field_names import with_usual_names
+from ..words.word_table import plain
+from .extra_labels import as_labels, holds_fields, told_besides
+from .field_names import Renamed, with_usual_names
 from .generic_identity import recognition_of
 
 GENERIC_FIELDS = (
@@ -140,17 +142,23 @@ def _read(
     # An alert with an ID is not identified by its name, so any text can be the name.
     otherwise = carrier.name or (id and (as_text(fields.get("summary")) or id))
     if not only_over and not labels.setdefault("alertname", shorten(otherwise, MAX_NAME_CHARACTERS)):
-        raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), "send the rule's or check's name")
+        remedy = "send the rule's or check's name, or describe this format in a sender file (docs/sender-files.md)"
+        raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), remedy)
     earlier_id = as_text(fields.get("earlier_id")).strip()
     said_at = carrier.at or received_at
     identity = _identity(id, source, labels)
+    earlier = (_identity(earlier_id, source, labels),) if earlier_id else ()
+    if sent.is_id_renamed and name and not earlier:
+        # Earlier versions identified such an alert by its labels.
+        earlier = (fingerprint(labels),)
     recognition = None
     if not (id and carrier.exact_ids):
         recognition = recognition_of(sent, identity, source, labels, resolved=stated == "resolved")
         identity = identity if id else fingerprint_at(identity, recognition.place)
-    told = as_labels(told_besides(fields, sent.scope))
+    besides = told_besides(fields, sent.scope)
+    told = as_labels(besides)
     if not only_over:
-        labels = told | labels
+        labels = told | {label: text for label, text in labels.items() if label not in told or says_something(text)}
     if isinstance(fields.get("service"), dict) and "service" in told:
         labels["service"] = told["service"]
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
@@ -162,13 +170,13 @@ def _read(
         severity=_read_severity(fields, path, source, labels, status, notes),
         status=status,
         labels=labels,
-        annotations=_read_annotations(fields, path, source, notes),
+        annotations=_read_annotations(sent, besides, path, source, notes),
         starts_at=min(begins, ends_at or begins),
         ends_at=ends_at,
         source="generic",
         generator_url=read_url(fields.get("url"), f"{path}url", notes),
         received_at=received_at,
-        earlier_fingerprints=(_identity(earlier_id, source, labels),) if earlier_id else (),
+        earlier_fingerprints=earlier,
         recognition=recognition,
         resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
@@ -226,9 +234,13 @@ def _read_severity(
     return level
 
 
-def _read_annotations(fields: dict[str, JsonValue], path: str, source: str, notes: list[str]) -> dict[str, str]:
+def _read_annotations(sent: Renamed, told: dict[str, str], path: str, source: str, notes: list[str]) -> dict[str, str]:
+    fields = sent.fields
     others = {name: value for name, value in fields.items() if name not in GENERIC_FIELDS}
-    for name in others:
+    for name, value in others.items():
+        is_id = sent.other_id.startswith(f"{plain(name)}=")
+        if name in told or is_id or holds_fields(name, value) or (sent.scope and value == sent.scope):
+            continue
         notes.append(f"{path}{ascii(name[:40])[1:-1]} is not a field of an alert, and was kept as an annotation")
     kept = {name: fields.get(name) for name in ("tags", "details", "scope")}
     own: dict[str, JsonValue] = {**others, **kept, "summary": fields.get("summary"), "source": source}

@@ -20,6 +20,12 @@ _Meaning = Literal["critical", "high", "medium", "low", "unchosen"]
 _FILE = Path(__file__).with_name("severity.toml")
 _LEVEL = r"P[0-5]|SEV[- ]?[0-5]"
 _IN_NAME = re.compile(rf"^({_LEVEL})(?=[ :_-])|[\[(]({_LEVEL})[\])]|(?<=[ _-])({_LEVEL})$", re.IGNORECASE)
+_WORD_IN_NAME = re.compile(
+    r"[\[(](critical|crit)[\])]|^(critical)(?=:| [-|] )|^(?-i:(CRITICAL))[-_]|(?<!non)(?<!not)(?:[-_]| - )(critical)$"
+    r"|^(?:\[[^\[\]]{1,40}\] ?){0,3}\[(high|major|low|minor|info)\]",
+    re.IGNORECASE,
+)
+"""A word that is set apart as a level. `high` and `low` often describe the metric, so only leading tags count."""
 _PARTS = re.compile(r"\s+[-|/]\s+|[:(),]")
 """What separates the two halves of `1 - Critical` and `P1 (page)`."""
 
@@ -51,9 +57,10 @@ def stated_severity(labels: Mapping[str, str]) -> Severity | None:
     If no label states it, a level before or after the rule's name counts: `[P1] disk full`, since CloudWatch has no
     field for it.
     """
-    named = _IN_NAME.search(labels.get("alertname", ""))
+    rule = labels.get("alertname", "")
+    named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
     words = [word for _, word in _stating(labels)]
-    level = first_severity([*words, named[1] or named[2] or named[3]] if named else words)
+    level = first_severity([*words, *filter(None, named.groups())] if named else words)
     if level is not None:
         return level
     others = (severity_of(word) for name, word in labels.items() if name.lower().endswith("severity"))
