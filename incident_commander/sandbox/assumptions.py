@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import Field
 
 from ..domain.base import JsonObject, Value
-from ..domain.files.toml import load_toml
+from ..domain.files.toml import read_toml
 from ..domain.incident import STAGES
 from ..domain.plan import ActionName
 from ..domain.provenance import Provenance
@@ -130,4 +130,4 @@ def may_be_chosen() -> tuple[str, ...]:
 
 @lru_cache(maxsize=4)
 def _read(path: Path) -> Assumptions:
-    return load_toml(path, Assumptions)
+    return Assumptions.model_validate(read_toml(path))

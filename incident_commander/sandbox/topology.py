@@ -7,7 +7,7 @@ from typing import Self
 from pydantic import Field, model_validator
 
 from ..domain.base import ServiceName, Value
-from ..domain.files.toml import load_toml
+from ..domain.files.toml import read_toml
 from ..domain.telemetry import Service, ServiceKind, Topology
 
 COMPANY_FILE = Path(__file__).parent / "company.toml"
@@ -188,4 +188,4 @@ def load_company(path: Path = COMPANY_FILE) -> Company:
     Raises:
         pydantic.ValidationError: the file is inconsistent; the message says where.
     """
-    return load_toml(path, Company)
+    return Company.model_validate(read_toml(path))

@@ -144,7 +144,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
 
 
 def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:
-    (folder / "logs.ndjson").write_bytes(b"\xff\xfe\x00binary")
+    (folder / "logs.ndjson").write_bytes(b"\xff\xd8\x00binary")
     (folder / "metrics.csv").unlink()
     text = case_text(diagnose_folder(folder))
     assert "Could not be seen\n" in text
