@@ -28,7 +28,7 @@ def opensearch() -> Iterator[httpx.Client]:
     if not (INSTALLED / "setup.stamp").exists():
         pytest.skip("OpenSearch is not installed; run scripts/servers")
     with tempfile.TemporaryDirectory(prefix="ic-opensearch-") as folder:
-        home, port = Path(folder), free_port()
+        home, port = Path(folder, "home"), free_port()
         with (
             ProcessGroup(_command(home, port), log=home / "log", cwd=home) as server,
             httpx.Client(base_url=f"http://127.0.0.1:{port}", timeout=START_SECONDS) as client,
@@ -53,7 +53,11 @@ def store(client: httpx.Client, index: str, documents: Iterable[Mapping[str, obj
 
 def _command(home: Path, port: int) -> list[str | Path]:
     """Make a home that its user may write to, and return the command. Its own script would start four JVMs."""
-    shipped = INSTALLED / "libexec/opensearch"
+    # The checkout may be in a folder that only its owner can enter.
+    programs = home.with_name("programs")
+    shutil.copytree(INSTALLED, programs, symlinks=True, copy_function=_link_or_copy)
+    home.parent.chmod(0o755)
+    shipped = programs / "libexec/opensearch"
     shutil.copytree(shipped / "config", home / "config")
     for module in _MODULES:
         shutil.copytree(shipped / "modules" / module, home / "modules" / module)
@@ -74,9 +78,16 @@ def _command(home: Path, port: int) -> list[str | Path]:
         "cluster.routing.allocation.disk.threshold_enabled": "false",
     }
     return [
-        *as_user, INSTALLED / "bin/java", "-Xmx400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        *as_user, programs / "bin/java", "-Xmx400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         f"-javaagent:{shipped}/agent/opensearch-agent.jar", f"-Djava.io.tmpdir={home}/tmp", "-Dlog4j2.disable.jmx=true",
         f"-Dopensearch.path.home={home}", f"-Dopensearch.path.conf={home}/config", "-Dopensearch.distribution.type=tar",
         "-cp", f"{shipped}/lib/*", "org.opensearch.bootstrap.OpenSearch",
         *(f"-E{name}={value}" for name, value in settings.items()),
     ]  # fmt: skip
+
+
+def _link_or_copy(source: str, target: str) -> None:
+    try:
+        os.link(source, target)
+    except OSError:  # another file system
+        shutil.copy2(source, target)

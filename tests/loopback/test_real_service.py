@@ -136,6 +136,8 @@ def settings(folder: Path, metrics: str, endpoint: str) -> dict[str, str]:
     """What a team tells its installation, and no more."""
     files = {
         "policy.toml": POLICY,
+        # The killed process counts nothing, so the loss shows only in the errors of its caller.
+        "costs.csv": "service,item,low,high,currency,source\nfront,revenue,400,600,USD,the team's estimate\n",
         "resources.toml": 'live = ["restart"]\n[[resources]]\nservice = "orders"\ntype = "webhook"\n'
         f'url = "{endpoint}"\nsecret = "ops"\nactions = ["restart"]\n',
         "queries.toml": "".join(f'[services."{name}"]\nkind = "{kind}"\ntier = 1\n' for name, kind in SERVICES.items())
@@ -148,6 +150,7 @@ def settings(folder: Path, metrics: str, endpoint: str) -> dict[str, str]:
         "IC_PROMETHEUS_URL": metrics,
         "IC_PROMETHEUS_QUERIES": str(folder / "queries.toml"),
         "IC_POLICY_FILE": str(folder / "policy.toml"),
+        "IC_COST_FILE": str(folder / "costs.csv"),
         "IC_RESOURCES_FILE": str(folder / "resources.toml"),
         "IC_RUNBOOK_SECRETS": json.dumps({"ops": SECRET}),
         "IC_OPERATOR_TOKEN": TOKEN,
@@ -179,7 +182,7 @@ def test_a_killed_service_is_restarted_after_approval_and_the_incident_is_over(t
         over = wait_until(lambda: the_incident(url, "resolved"), 400, "the end of the incident")
         happened = timeline(url, over)
         figures = wait_until(lambda: priced(url), 120, "the cost of the incident")
-    assert figures["cost"]["high"] > 0
+    assert figures["cost"]["low"] > 0
     assert figures["cost_avoided"]["value"] is not None
     assert figures["mttr"]["value"] >= figures["mttd"]["value"]
     assert over.services == ("orders",)
