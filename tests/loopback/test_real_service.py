@@ -182,7 +182,7 @@ def test_a_killed_service_is_restarted_after_approval_and_the_incident_is_over(t
         over = wait_until(lambda: the_incident(url, "resolved"), 400, "the end of the incident")
         happened = timeline(url, over)
         figures = wait_until(lambda: priced(url), 120, "the cost of the incident")
-    assert figures["cost"]["low"] > 0
+    assert 0 < figures["cost"]["value"] <= figures["cost"]["high"]
     assert figures["cost_avoided"]["value"] is not None
     assert figures["mttr"]["value"] >= figures["mttd"]["value"]
     assert over.services == ("orders",)
