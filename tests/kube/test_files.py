@@ -68,7 +68,7 @@ def test_a_mistake_in_the_clusters_file_is_named(tmp_path: Path, was: str, becom
     [
         ("hunter2}", "hunter2]", "not YAML in line 4"),
         ("server", "sever", "no server"),
-        ("context: a", "context: b", "name b"),
+        ("context: a", "context: b", "no context named 'b' among: a"),
     ],
 )
 async def test_a_mistake_in_a_kubeconfig_is_named_without_its_token(tmp_path: Path, was, becomes, says) -> None:
