@@ -64,5 +64,7 @@ def test_the_compose_file(tmp_path):
 @pytest.mark.full
 def test_the_systemd_unit(tmp_path):
     unit = tmp_path / "incident-commander.service"
-    unit.write_text((PACKAGING / unit.name).read_text().replace("/opt/incident-commander", str(REPOSITORY / ".venv")))
+    installed = tmp_path / "installed"  # the checkout's own path may have spaces
+    installed.symlink_to(REPOSITORY / ".venv")
+    unit.write_text((PACKAGING / unit.name).read_text().replace("/opt/incident-commander", str(installed)))
     assert run("systemd-analyze", "verify", "--recursive-errors=no", unit) == ""

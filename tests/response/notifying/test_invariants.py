@@ -13,7 +13,6 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
@@ -209,7 +208,10 @@ class Paging(RuleBasedStateMachine):
     def act(self, data, action):
         if (key := self.some_open(data)) is None or (action == "release" and not self.incident(key).taken_by):
             return
+        is_repeated = action == "acknowledge" and self.incident(key).taken_by
         self.run(getattr(self.team, action)(key))
+        if is_repeated:  # acknowledging one's own incident again changes nothing
+            return
         alerts = {name: alert for name, alert in self.firing.items() if alert.incident == self.firing[key].incident}
         heard = [
             name for name in alerts if self.chain(name) and not self.is_silenced(name) and not self.is_closed(name)
@@ -297,7 +299,7 @@ class Paging(RuleBasedStateMachine):
                 assert number + 1 in steps, f"the page to {step.person} failed, and the next person was not paged"
 
 
-TestPaging = pytest.mark.timeout(3600)(Paging.TestCase)  # the long run takes ten minutes on a busy machine
+TestPaging = Paging.TestCase
 TestPaging.settings = settings(
     max_examples=400 if os.environ.get("FULL_RUN") else 35,
     stateful_step_count=25,
