@@ -3,6 +3,8 @@
 Import it only when needed, because Arrow loads slowly.
 """
 
+from functools import lru_cache
+
 import numpy as np
 import pyarrow as pa
 from pyarrow import csv
@@ -78,6 +80,12 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
     )
 
 
+@lru_cache(maxsize=16_384)
+def _text(cell: bytes) -> str:
+    """The text of a cell. Every block of a file has the same names."""
+    return clean_cell(plain_text(cell))
+
+
 def _column(column: pa.ChunkedArray) -> tuple[list[str], PlaceArray]:
     """The distinct texts of a column, and the index of each row's text in them.
 
@@ -90,5 +98,5 @@ def _column(column: pa.ChunkedArray) -> tuple[list[str], PlaceArray]:
     cells = array.dictionary.to_pylist()
     if any(cell.startswith(b" ") and cell.lstrip().startswith(b'"') for cell in cells):
         raise ValueError("a quoted cell begins with a space")
-    texts = [clean_cell(plain_text(cell)) for cell in cells]
+    texts = [_text(cell) for cell in cells]
     return texts, array.indices.to_numpy(zero_copy_only=False).astype(np.int32)
