@@ -18,11 +18,11 @@ from .domain.ports import ChangesPort, Clock, Environment, Policy
 from .domain.settings import Settings
 from .extensions.entry_points import built_in
 from .ingest import Intake
-from .notify import SlackOverHttps, channels_of
-from .notify.on_call import OnCall
-from .notify.routing import Routing
-from .notify.routing_file import load_routing
 from .onboarding.saved import NOTHING_SAVED, Saved
+from .paging.channels import SlackOverHttps, channels_of
+from .paging.on_call.roster import OnCall
+from .paging.routes.routing import Routing
+from .paging.routes.routing_file import load_routing
 from .reasoning.costs.budget import Limits
 from .reasoning.costs.prices import load_prices
 from .reasoning.models import load_models

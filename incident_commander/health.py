@@ -12,7 +12,7 @@ from .domain.texts.wording import counted
 from .extensions.status import plugin_rows
 from .onboarding.checks import NO_POLICY, source_rows
 from .onboarding.live import LiveConnections
-from .response.notifying.service import Notifications
+from .paging.service import Notifications
 from .response.slack.questions import SlackAsking
 from .response.workers import Workers
 from .store import Database, DatabaseClosed, shown_url

@@ -117,6 +117,13 @@ MOVED = {
     "ingest.sources.known_webhooks": "ingest.webhooks.conversion",
     "ingest.status": "ingest.words.status",
     "ingest.word_table": "ingest.words.word_table",
+    "notify": "paging.channels",
+    "notify.calendars": "paging.on_call.calendars",
+    "notify.on_call": "paging.on_call.roster",
+    "notify.routing": "paging.routes.routing",
+    "notify.routing_file": "paging.routes.routing_file",
+    "notify.schedules": "paging.schedules",
+    "notify.trial": "paging.trial",
     "reasoning.budget": "reasoning.costs.budget",
     "reasoning.checkup": "reasoning.services_check",
     "reasoning.faculties": "reasoning.ai_services",
@@ -147,9 +154,25 @@ MOVED = {
     "response.kept_traces": "replay.metric_traces",
     "response.investigation_case": "reasoning.investigation.telemetry_tools",
     "response.looking": "reasoning.investigation.telemetry_tools",
+    "response.notifying": "paging.decisions",
+    "response.notifying.attempts": "paging.delivery.attempts",
+    "response.notifying.batch": "paging.delivery.batch",
+    "response.notifying.courier": "paging.delivery.courier",
+    "response.notifying.decision": "paging.decisions.updates",
+    "response.notifying.heartbeat": "paging.heartbeat",
+    "response.notifying.links": "paging.links",
+    "response.notifying.message": "paging.incident_text",
+    "response.notifying.paging": "paging.decisions.due_pages",
+    "response.notifying.publishing": "paging.delivery.publishing",
+    "response.notifying.reloading": "paging.routes.reloading",
+    "response.notifying.service": "paging.service",
+    "response.notifying.state": "paging.health",
+    "response.on_call": "paging.on_call",
     "response.operations": "views.operations",
     "response.operator_controls": "views.operations",
     "response.pacing": "practice.pacing",
+    "response.people.events": "store.manual_changes",
+    "response.people.silences": "paging.silences",
     "response.practice": "practice.driver",
     "response.progress": "views.progress",
     "response.proving": "response.verification",
@@ -216,8 +239,18 @@ RENAMED = {
     "api.slack": {"Heard": "PressResult"},
     "bench.endpoints": {"Door": "EndpointExample"},
     "bench.learning": {"Met": "ArmResult"},
+    "domain.notification": {
+        "Known": "NotifiedState",
+        "Page": "QueuedPage",
+        "Paged": "IncidentEscalations",
+        "PageOf": "EscalationStep",
+    },
     "domain.reasoning": {"Kept": "MemoryStored", "Counsel": "AiAnswers"},
-    "notify.apprise_notifier": {"BadChannel": "notify.channel.BadChannel"},
+    "paging.channels.apprise_notifier": {"BadChannel": "paging.channels.channel.BadChannel"},
+    "paging.decisions.attention": {"Routed": "RouteAlerts"},
+    "paging.decisions.due_pages": {"Due": "DuePage", "Paging": "PagingPlan"},
+    "paging.decisions.escalation": {"Owed": "ChannelToPage", "Walk": "ChainProgress"},
+    "paging.decisions.updates": {"Decision": "UpdateDecision"},
     "reasoning.ai_services": {"Wanted": "AiSettings", "Faculties": "AiServices"},
     "reasoning.answer_cache": {"Kept": "AnswerCache"},
     "reasoning.investigation.investigator": {
@@ -232,6 +265,11 @@ RENAMED = {
     "replay.voting": {"Booth": "VoteReplay"},
     "replay.what_if": {"Supposition": "WhatIf"},
     "response.ai_advisor": {"Counsellor": "AiAdvisor"},
+    "response.ending": {"Attempt": "domain.attempts.Attempt"},
+    "response.people.requests": {
+        "IncidentSilenceAsked": "paging.silences.IncidentSilenceAsked",
+        "SilenceAsked": "paging.silences.SilenceAsked",
+    },
     "response.stage_context": {"Desk": "StageContext"},
     "response.voter": {"Garbage": "BadVoterAnswer"},
     "response.voting": {"Cast": "VoteResult"},
@@ -275,7 +313,11 @@ class _Moved(MetaPathFinder, Loader):
         new = new_path(old)
         assert new is not None
         warnings.warn(f"{old} is now {new}; import it from there", DeprecationWarning, stacklevel=2)
-        sys.modules[old] = import_module(new)
+        sys.modules[old] = moved = import_module(new)
+        # `from package import module` looks for the module under the package's new name, which a split package lacks.
+        parts = {name: path for path in MOVED if (name := f"{PACKAGE}.{path}".removeprefix(f"{old}.")).isidentifier()}
+        if parts:
+            vars(moved)["__getattr__"] = partial(_part_of_package, parts, old)
 
 
 class _WithEarlierNames(SourceFileLoader):
@@ -284,6 +326,12 @@ class _WithEarlierNames(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         vars(module)["__getattr__"] = partial(_renamed, module.__name__.removeprefix(f"{PACKAGE}."))
         super().exec_module(module)
+
+
+def _part_of_package(parts: dict[str, str], package: str, name: str) -> ModuleType:
+    if name not in parts:
+        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+    return import_module(f"{PACKAGE}.{parts[name]}")
 
 
 def _renamed(module: str, old: str) -> object:

@@ -7,8 +7,7 @@ from typing import NamedTuple
 
 from ..domain.event import Event
 from ..domain.record import IncidentRecord
-from ..domain.texts.wording import listed
-from .updates import one_line
+from ..domain.texts.wording import listed, one_line
 
 
 class Firing(NamedTuple):

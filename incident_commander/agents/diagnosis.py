@@ -31,6 +31,7 @@ from ..domain.findings import (
 from ..domain.memory import Witness
 from ..domain.plan import Plan
 from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal
+from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT
 from ..domain.texts.fault_texts import fault_text, hypothesis_phrase
 from ..domain.texts.wording import share
 from .case import Case
@@ -39,8 +40,6 @@ from .preference import abstain, prefer
 
 NAME = "diagnosis"
 
-CHECK_THE_ALERT = "Check the alert's query and recent deployments."
-"""The suggested next step when the alert is the only evidence."""
 CONFIRMED = 0.85
 """The minimum probability of a confirmed cause.
 

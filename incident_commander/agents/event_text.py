@@ -9,7 +9,7 @@ from pydantic import JsonValue
 from ..domain.ballot import VOTERS, Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import PAGER, AgentRun, Event, Update
-from ..domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
+from ..domain.findings import Diagnosis, FaultKind, Prediction
 from ..domain.labels import CauseLabel
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
@@ -19,7 +19,7 @@ from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation
 from ..domain.reasoning import AiAnswers
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
-from ..domain.texts.fault_texts import cause_phrase, hypothesis_phrase
+from ..domain.texts.fault_texts import cause_phrase, cause_words
 from ..domain.texts.stored_reasons import current_wording, reason_of
 from .ai_answers_text import ai_answers_text
 
@@ -115,11 +115,6 @@ def closing_of(event: Event) -> Closing | None:
 def stage_words(stage: str) -> str:
     """Return the display name of a stage, for example `Voting` for `deliberate`."""
     return _STAGES.get(stage, text.sentence(stage))
-
-
-def cause_words(hypothesis: Hypothesis) -> str:
-    """Describe a cause, for example `memory leak in orders` or `attack traffic against search`."""
-    return hypothesis_phrase(hypothesis).removeprefix("a ").removeprefix("an ")
 
 
 def fault_words(fault: FaultKind, service: str) -> str:

@@ -9,9 +9,10 @@ from ..domain.findings import Diagnosis
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
+from ..domain.texts.fault_texts import cause_words
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
-from .event_text import cause_words, event_text
+from .event_text import event_text
 
 MOST_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""

@@ -11,16 +11,16 @@ from ..domain.event import Event
 from ..domain.findings import Defect, Diagnosis, Hypothesis
 from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
-from ..domain.record import IncidentRecord
+from ..domain.record import IncidentRecord, impact_now
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import changed_text, place_text
-from ..domain.texts.fault_texts import cause_phrase, fault_text, hypothesis_phrase
+from ..domain.texts.fault_texts import cause_phrase, cause_words, fault_text, hypothesis_phrase
 from ..domain.texts.stored_reasons import current_wording
+from ..domain.texts.wording import one_line
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, around_start, counted_names, firings
-from .event_text import cause_words, closing_of, event_text, label_words
+from .event_text import closing_of, event_text, label_words
 from .key_events import key_events
-from .updates import impact_now, one_line
 
 _MOST_EVIDENCE, _MOST_SERVICES, _MOST_IMPACTS, _MOST_ACTIONS, _MOST_NOTES = 3, 4, 5, 4, 5
 _MOST_CHANGED = 3

@@ -4,13 +4,14 @@ from collections.abc import Sequence
 from typing import Literal
 
 from ..domain.event import Event, EventKind, Update
-from ..domain.findings import Diagnosis, Hypothesis, Impact
+from ..domain.findings import Diagnosis, Hypothesis
 from ..domain.incident import Incident
-from ..domain.record import IncidentRecord
+from ..domain.record import IncidentRecord, impact_now
 from ..domain.telemetry import TESTIMONY
 from ..domain.texts import wording as text
 from ..domain.texts.fault_texts import fault_text
 from ..domain.texts.stored_reasons import current_wording
+from ..domain.texts.wording import minutes, one_line
 from .event_text import event_text
 
 Moment = Literal["opened", "diagnosed", "acting", "fixed", "escalated", "closed"]
@@ -34,29 +35,6 @@ def draft_update(moment: Moment, incident: Incident, events: Sequence[Event]) ->
         subject=f"{_SUBJECTS[moment]}{practice}: {one_line(incident.title)}",
         body=" ".join(body(IncidentRecord(incident, tuple(events)))),
     )
-
-
-def one_line(words: str, longest: int = 200) -> str:
-    """Return external text as one printable line of at most `longest` characters."""
-    line = " ".join("".join(letter if letter.isprintable() else " " for letter in words).split())
-    return line if len(line) <= longest else f"{line[: longest - 1]}…"
-
-
-def minutes(seconds: float) -> str:
-    """Format a duration, for example as `45 s`, `12 min` or `3 h 5 min`."""
-    whole = round(seconds)
-    if whole < 120:
-        return f"{whole} s"
-    if whole < 7200:
-        return f"{round(whole / 60)} min"
-    return f"{whole // 3600} h {whole % 3600 // 60} min"
-
-
-def impact_now(events: Sequence[Event]) -> Impact | None:
-    """Return the customer impact recorded with the latest predictions, or None if it was not measured."""
-    found = [event for event in events if event.kind == "predictions.made"]
-    raw = found[-1].payload.get("impact") if found else None
-    return Impact.model_validate(raw) if raw is not None else None
 
 
 def _opened(record: IncidentRecord) -> list[str]:

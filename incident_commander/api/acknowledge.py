@@ -10,13 +10,13 @@ from fastapi.responses import HTMLResponse
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.texts.messages import some_of
+from ..paging.decisions.due_pages import PagingPlan
+from ..paging.decisions.histories import standing
+from ..paging.incident_text import page_of
+from ..paging.links import PATH, BadLink
+from ..paging.service import Notifications
 from ..response.assignment import take
 from ..response.manual import NotPossible
-from ..response.notifying.histories import standing
-from ..response.notifying.links import PATH, BadLink
-from ..response.notifying.message import page_of
-from ..response.notifying.paging import Paging
-from ..response.notifying.service import Notifications
 from ..store import Database, UnknownIncident
 from .incidents import IncidentKey
 
@@ -85,7 +85,7 @@ def acknowledge_router(database: Database, notifications: Notifications) -> APIR
     return router
 
 
-def _state(incident: Incident, paging: Paging, person: str, newest: int, *, confirmed: bool) -> tuple[str, str]:
+def _state(incident: Incident, paging: PagingPlan, person: str, newest: int, *, confirmed: bool) -> tuple[str, str]:
     """Return the page's heading and the HTML that shows the person's options."""
     if incident.ended_at is not None:
         return f"This incident is {incident.status}", "<p>There is nothing to acknowledge.</p>"
@@ -103,7 +103,7 @@ def _state(incident: Incident, paging: Paging, person: str, newest: int, *, conf
     return "Acknowledge this incident?", f"<p>Acknowledging the incident stops further escalation.</p>{form}"
 
 
-def _about(incident: Incident, paging: Paging) -> str:
+def _about(incident: Incident, paging: PagingPlan) -> str:
     conditions = (each.condition for each in paging.active)
     alerts = [f"{each.name}{f' on {each.service}' if each.service else ''} ({each.severity})" for each in conditions]
     firing = f"<p>Firing now: {escape(some_of(list(dict.fromkeys(alerts)), MOST_ALERTS))}.</p>" if alerts else ""

@@ -7,7 +7,7 @@ from pydantic import BaseModel, ValidationError
 
 from ..domain.base import JsonObject
 from ..domain.texts.messages import first_mistake
-from ..notify.pagerduty import AlertsUnreadable
+from ..paging.channels.pagerduty import AlertsUnreadable
 from ..response.people.pagerduty import EVENT_TYPES, WebhookEvent
 from .body import read_bytes
 from .problems import Problem, Refused

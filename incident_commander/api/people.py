@@ -10,9 +10,9 @@ from pydantic import BaseModel
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Order, Silence
+from ..paging.silences import IncidentSilenceAsked, SilenceAsked, end_silence, set_silence, silence_incident, silences
 from ..response.people import edits, requests
 from ..response.people.hints import hint
-from ..response.people.silences import end_silence, set_silence, silence_incident, silences
 from ..response.stage_context import load_record
 from ..store import Database
 from .body import M, body_of, read_as
@@ -80,19 +80,17 @@ def people_router(services: ApiServices) -> APIRouter:
             found = await silences(unit, datetime.now(UTC))
         return Silences(silences=[each for each in found if request.user.rights.has("read", each.services)])
 
-    @router.post(
-        "/api/silences", summary="Silence alerts until a given time", openapi_extra=body_of(requests.SilenceAsked)
-    )
+    @router.post("/api/silences", summary="Silence alerts until a given time", openapi_extra=body_of(SilenceAsked))
     async def silence(request: Request, operator: Acting) -> Silence:
-        return await set_silence(database, operator.name, await read_as(requests.SilenceAsked, request))
+        return await set_silence(database, operator.name, await read_as(SilenceAsked, request))
 
     @router.post(
         f"{_INCIDENT}/silence",
         summary="Silence all alerts of an incident until a given time",
-        openapi_extra=body_of(requests.IncidentSilenceAsked),
+        openapi_extra=body_of(IncidentSilenceAsked),
     )
     async def silence_all(incident_id: IncidentKey, request: Request, operator: Acting) -> Silence:
-        asked = await read_as(requests.IncidentSilenceAsked, request)
+        asked = await read_as(IncidentSilenceAsked, request)
         return await silence_incident(database, IncidentId(incident_id), operator.name, asked)
 
     @router.delete("/api/silences/{silence_id}", summary="End a silence now")

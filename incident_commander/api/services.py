@@ -9,10 +9,10 @@ from ..domain.base import Digest
 from ..ingest import Intake, SnsOverHttps, SnsTrust
 from ..ingest.sources import Endpoint
 from ..ingest.webhooks.sender_file import Sender
-from ..notify import Slack
+from ..paging.channels import Slack
+from ..paging.on_call.overrides import Overrides
+from ..paging.service import Notifications
 from ..response.manual import ManualControl
-from ..response.notifying.service import Notifications
-from ..response.on_call.overrides import Overrides
 from ..response.people.assistance import Assistance
 from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission

@@ -11,7 +11,7 @@ from starlette.background import BackgroundTask
 from ..access import BadReason, reason_of
 from ..access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from ..actions.catalogue import OutOfBounds
-from ..notify import SlackRefused
+from ..paging.channels import SlackRefused
 from ..response.approvals import NotAwaiting, NotPermitted
 from ..response.assignment import take
 from ..response.manual import NotPossible

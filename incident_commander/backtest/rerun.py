@@ -28,7 +28,7 @@ from ..domain.plan import ActionName
 from ..domain.ports import SourceUnavailable
 from ..domain.telemetry import Snapshot
 from ..ingest import Intake, merge
-from ..notify import AppriseNotifier
+from ..paging.channels import AppriseNotifier
 from ..practice.trust import installed_ladder
 from ..response.faults import Faults
 from ..response.follow_up import FollowUp

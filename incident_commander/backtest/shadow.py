@@ -10,7 +10,7 @@ from ..domain.operator import TrustChange
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Window
 from ..domain.texts.wording import counted
-from ..response.notifying.service import Notifications
+from ..paging.service import Notifications
 from ..store import Database
 from ..telemetry.recorded_changes import RecordedChanges
 from .episodes import Episode, episodes_of

@@ -225,8 +225,8 @@ def _mistakes() -> dict[type[Exception], str]:
     from ..ingest.queue_messages import BadQueue
     from ..ingest.webhooks.sender_file import SenderFileError
     from ..kube.clusters_file import ClustersError
-    from ..notify import BadChannel, BadSlack
-    from ..notify.routing_file import RoutingError
+    from ..paging.channels import BadChannel, BadSlack
+    from ..paging.routes.routing_file import RoutingError
     from ..reasoning.models import ModelsError
     from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
     from ..telemetry.source import SourceMisconfigured

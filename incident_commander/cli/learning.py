@@ -10,8 +10,8 @@ import typer
 
 from ..domain.base import IncidentId
 from ..response.learning.service import Learning
-from ..response.people.events import NotPossible
 from ..store import UnknownIncident
+from ..store.manual_changes import NotPossible
 from ..views.case_text import printable
 from ..views.learning import label_notice, learning_view
 from .installed import on_database, person, why

@@ -13,10 +13,10 @@ from ..domain.alert import Alert
 from ..domain.settings import Settings, read_settings
 from ..domain.texts import wording as text
 from ..ingest import parse_alertmanager
-from ..notify.routing import Routing
-from ..notify.trial import UnknownRecipient, send_test
-from ..response.notifying.explaining import Period, explain
-from ..response.notifying.history import Condition
+from ..paging.decisions.explaining import Period, explain
+from ..paging.decisions.history import Condition
+from ..paging.routes.routing import Routing
+from ..paging.trial import UnknownRecipient, send_test
 from .checks.notifications import stored_state
 from .installed import person, saved_settings
 

@@ -9,7 +9,7 @@ from ..domain.settings import Settings
 from ..ingest import Sns, SnsOverHttps, SnsTrust, integration
 from ..ingest.sources.plugins import plugin_endpoints
 from ..ingest.webhooks.examples import own_senders
-from ..notify.pagerduty import alert_keys
+from ..paging.channels.pagerduty import alert_keys
 from ..response.people.assistance import Assistance
 from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission

@@ -12,12 +12,12 @@ from ..domain.health import HealthRow
 from ..domain.settings import Settings
 from ..ingest import Intake
 from ..onboarding.live import LiveConnections
+from ..paging.on_call.overrides import Overrides
+from ..paging.service import Notifications
 from ..response.follow_up import FollowUp
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.model_investigations import ModelQueue
-from ..response.notifying.service import Notifications
-from ..response.on_call.overrides import Overrides
 from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
 from ..response.voting import Voters

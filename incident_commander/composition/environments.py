@@ -17,8 +17,8 @@ from ..connections import live_environment_of, routing_of, sources_of
 from ..domain.base import JsonObject, RunId
 from ..domain.ports import Environment
 from ..domain.telemetry import Signal
-from ..notify.routing import Routing
 from ..onboarding.live import LiveConnections
+from ..paging.routes.routing import Routing
 from ..practice.scoring import Hindsight, RunHindsight
 from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
 from ..sandbox.topology import Company

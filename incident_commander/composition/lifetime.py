@@ -14,11 +14,11 @@ from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
 from ..operating.traces import tracing
+from ..paging.heartbeat import Heartbeat
+from ..paging.on_call import notices
+from ..paging.on_call.overrides import LOAD_SECONDS
 from ..process import installation_id
 from ..response import expiry
-from ..response.notifying.heartbeat import Heartbeat
-from ..response.on_call import notices
-from ..response.on_call.overrides import LOAD_SECONDS
 from ..store import migrate
 from ..store.url import make_folder
 from .commander import Commander

@@ -7,17 +7,17 @@ from functools import partial
 from ..backtest.service import Backtesting
 from ..connections import slack_of, usage_of
 from ..health import health
-from ..notify import SlackOverHttps
-from ..notify.trackers import tracker_of
 from ..onboarding.changes import Changes
 from ..onboarding.service import Setup
+from ..paging.channels import SlackOverHttps
+from ..paging.channels.trackers import tracker_of
+from ..paging.on_call.overrides import Overrides
+from ..paging.service import Notifications
 from ..practice.demo import Demos
 from ..reasoning.services import configured, endpoint_state
 from ..replay.stored_votes import StoredVotes
 from ..response.approvals import Approvals
 from ..response.manual import ManualControl
-from ..response.notifying.service import Notifications
-from ..response.on_call.overrides import Overrides
 from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders

@@ -16,7 +16,7 @@ from ..domain.health import HealthRow
 from ..domain.memory import MemoryMode
 from ..domain.settings import Settings
 from ..ingest import Intake, merge
-from ..notify import AppriseNotifier
+from ..paging.channels import AppriseNotifier
 from ..practice.driver import PracticeDriver
 from ..practice.pacing import paced
 from ..response.faults import Faults

@@ -8,6 +8,10 @@ from .base import IncidentId, UtcDatetime, Value
 from .incident import Incident
 from .plan import ApprovalAnswer, Plan
 
+CLOSED_BY = "closed by"
+"""The prefix of the status reason when a person closed an incident."""
+
+
 Closure = Literal["false_alarm", "fixed_by_hand", "duplicate"]
 HintKind = Literal["look_at", "rule_out", "ignore_change"]
 

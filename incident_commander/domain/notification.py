@@ -9,7 +9,7 @@ Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fi
 """The phase of an incident as it is presented in notifications."""
 
 
-class Page(Value):
+class QueuedPage(Value):
     """A page sent to one channel at one step of an escalation. The page stays in the outbox until it is delivered.
 
     Attributes:
@@ -43,17 +43,17 @@ class Escalation(Value):
     milder_since: UtcDatetime | None = None
     remaining: Severity | None = None
     alerts: tuple[tuple[str, str], ...] = ()
-    pages: tuple[Page, ...] = ()
+    pages: tuple[QueuedPage, ...] = ()
 
 
-class Paged(Value):
+class IncidentEscalations(Value):
     """The escalations of an incident, keyed by route, as of the event with the number `sequence`."""
 
     sequence: int = 0
     escalations: dict[str, Escalation] = {}
 
 
-class PageOf(Value):
+class EscalationStep(Value):
     """Identifies the escalation and the step that a delivery belongs to."""
 
     route: str
@@ -61,7 +61,7 @@ class PageOf(Value):
     step: int
 
 
-class Known(Value):
+class NotifiedState(Value):
     """The state of an incident as it was last reported to people in a notification.
 
     Attributes:
@@ -85,7 +85,7 @@ class Known(Value):
     returns: int = 0
     channels: tuple[str, ...] = ()
     acknowledged: int = 0
-    paged: Paged | None = None
+    paged: IncidentEscalations | None = None
 
 
 class Delivery(Value):
@@ -102,7 +102,7 @@ class Delivery(Value):
     attempts: int = 0
     next_at: UtcDatetime
     failure: str = ""
-    pages: tuple[PageOf, ...] = ()
+    pages: tuple[EscalationStep, ...] = ()
 
 
 class Notification(Value):

@@ -53,7 +53,7 @@ from pydantic import Field, TypeAdapter
 from .ballot import FIRST_ROUND, Round, SignedBallot, Tally
 from .base import Digest, Fingerprint, JsonObject, UtcDatetime, Value
 from .event import Event, EventKind
-from .findings import Anomaly, Diagnosis, Evidence, Prediction, PredictionOutcome
+from .findings import Anomaly, Diagnosis, Evidence, Impact, Prediction, PredictionOutcome
 from .impact import Assessment
 from .incident import Incident, Stage
 from .labels import CauseLabel
@@ -467,3 +467,15 @@ def _told(payload: JsonObject) -> set[str]:
 
 def _tuple_of(model: type[V], values: object) -> tuple[V, ...]:
     return TypeAdapter(tuple[model, ...]).validate_python(values)  # type: ignore[valid-type]
+
+
+def impact_now(events: Sequence[Event]) -> Impact | None:
+    """Return the customer impact recorded with the latest predictions, or None if it was not measured."""
+    found = [event for event in events if event.kind == "predictions.made"]
+    raw = found[-1].payload.get("impact") if found else None
+    return Impact.model_validate(raw) if raw is not None else None
+
+
+def reopens(event: Event) -> bool:
+    """Return whether an event reopened an incident that had ended."""
+    return event.kind == "incident.status_changed" and event.payload.get("from") in ("resolved", "closed")

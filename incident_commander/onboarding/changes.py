@@ -6,10 +6,10 @@ from dataclasses import dataclass
 
 from ..domain.event import INSTALLATION
 from ..domain.settings import Settings
-from ..notify.routing import Routing
-from ..response.notifying.service import Notifications
-from ..response.people.events import append
+from ..paging.routes.routing import Routing
+from ..paging.service import Notifications
 from ..store import Database, Unit
+from ..store.manual_changes import append
 from ..telemetry.sources import Sources, with_prometheus
 from .checks import Discovery, discover
 from .entries import NotSaved, channel_entry, prometheus_entry

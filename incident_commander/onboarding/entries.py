@@ -10,7 +10,7 @@ from apprise import Apprise
 from apprise.plugins import url_to_dict
 from apprise.utils.parse import parse_urls
 
-from ..notify.channel import silence_apprise
+from ..paging.channels.channel import silence_apprise
 from ..telemetry.prometheus.sigv4 import Signing
 from .saved import SavedChannel, SavedPrometheus
 

@@ -9,8 +9,8 @@ from ..domain.event import NewEvent
 from ..domain.health import HealthRow
 from ..domain.ports import Environment
 from ..domain.settings import Settings
-from ..notify import BadChannel
-from ..notify.routing import Routing
+from ..paging.channels import BadChannel
+from ..paging.routes.routing import Routing
 from ..store import Database
 from ..telemetry.source import Source, SourceState
 from ..telemetry.sources import Sources, with_prometheus

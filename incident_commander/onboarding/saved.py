@@ -9,7 +9,7 @@ from pydantic import TypeAdapter
 
 from ..domain.health import SETUP_PATH, HealthRow
 from ..domain.settings import Settings
-from ..notify import Channel
+from ..paging.channels import Channel
 from ..store import Database, Unit
 from ..telemetry.prometheus import PrometheusAt, PrometheusSource
 

@@ -13,9 +13,9 @@ from ..domain.plan import ActionName
 from ..domain.settings import Settings
 from ..domain.texts.messages import as_sentence
 from ..ingest import Intake
-from ..notify.trial import Tested
+from ..paging.service import Notifications
+from ..paging.trial import Tested
 from ..response.manual import ManualControl
-from ..response.notifying.service import Notifications
 from ..telemetry.prometheus import PrometheusSource
 from ..telemetry.source import SourceState
 from ..telemetry.sources import Sources

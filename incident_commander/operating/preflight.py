@@ -93,7 +93,7 @@ def _policy(settings: Settings) -> None:
 def _notifications(settings: Settings) -> None:
     if _any_set(settings, "notify", "slack", "jira", "github_issues"):
         from ..connections import routing_of, slack_of
-        from ..notify.trackers import tracker_of
+        from ..paging.channels.trackers import tracker_of
 
         routing_of(settings)
         slack_of(settings)

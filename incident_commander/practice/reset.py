@@ -3,8 +3,8 @@
 from ..domain.ballot import Voter
 from ..domain.event import INSTALLATION
 from ..response.faults import Faults
-from ..response.people.events import append
 from ..store import Database
+from ..store.manual_changes import append
 from .demo import Demos
 
 

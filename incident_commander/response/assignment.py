@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import PAGER, Event, EventKind, NewEvent
+from ..paging.silences import moment
 from ..store import Database
 from .manual import NotPossible
-from .people.silences import moment
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
 """The kinds of events that count as a change to an incident.

@@ -2,12 +2,12 @@
 
 from ..actions.authority import TRUST_RULE
 from ..agents import diagnosis
+from ..domain.attempts import attempts
 from ..domain.findings import Diagnosis
 from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
-from .ending import attempts
 
 
 def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:

@@ -1,46 +1,13 @@
-"""Determines how an incident ended, and which actions were applied in it."""
+"""Determines how an incident ended."""
 
-from dataclasses import dataclass
-
+from ..domain.attempts import attempts
 from ..domain.incident import IncidentStatus
-from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..ingest.expiry import NEVER_RESOLVED
 
 RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 """The prefix of the status reason when an incident is escalated because the response itself failed."""
-
-
-@dataclass(frozen=True, slots=True)
-class Attempt:
-    """An action that was applied, and the result of its checks.
-
-    Attributes:
-        unmet: The reason for the first check failure, or an empty string if no check failed.
-        proven: Whether every check passed and the action was not rolled back.
-    """
-
-    action: Action
-    unmet: str
-    proven: bool
-
-
-def attempts(record: IncidentRecord) -> tuple[Attempt, ...]:
-    """Return every action that was applied in an incident, oldest first."""
-    found: list[Attempt] = []
-    for event in record.events:
-        if event.kind == "action.received":
-            receipt = Receipt.model_validate(event.payload)
-            if receipt.applied:
-                found.append(Attempt(receipt.action, unmet="", proven=False))
-        elif event.kind == "check.judged" and found:
-            outcome, last = CheckOutcome.model_validate(event.payload), found[-1]
-            unmet = last.unmet or ("" if outcome.met else outcome.reason)
-            found[-1] = Attempt(last.action, unmet, proven=not unmet)
-        elif event.kind == "rollback.requested" and found:
-            found[-1] = Attempt(found[-1].action, found[-1].unmet, proven=False)
-    return tuple(found)
 
 
 def how_it_ended(record: IncidentRecord) -> tuple[IncidentStatus, str]:

@@ -7,10 +7,10 @@ from datetime import datetime, timedelta
 from ..domain.base import IncidentId
 from ..ingest import Intake
 from ..ingest.expiry import expire_alerts
-from ..notify.routing import Routing
+from ..paging.decisions.due_pages import page
+from ..paging.decisions.histories import Histories
+from ..paging.routes.routing import Routing
 from ..store import Database, StoredAlert, Unit
-from .notifying.histories import Histories
-from .notifying.paging import page
 
 LOOK_SECONDS = 2.0
 

@@ -10,8 +10,8 @@ from ..domain.base import IncidentId, UtcDatetime, Value
 from ..domain.incident import Incident
 from ..domain.policy import Notice
 from ..domain.ports import Environment
+from ..paging.silences import moment
 from ..store import Database, Unit
-from .people.silences import moment
 
 
 class Conditions(Value):

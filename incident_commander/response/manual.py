@@ -5,17 +5,14 @@ from datetime import timedelta
 
 from ..domain.base import IncidentId, JsonObject
 from ..domain.incident import SILENCE_AFTER_CLOSE, Incident
-from ..domain.manual import Closure
+from ..domain.manual import CLOSED_BY, Closure
 from ..domain.plan import ApprovalAnswer
 from ..domain.texts import wording as text
 from ..ingest.closing import end_alerts
 from ..store import Database
-from .people.events import NotPossible, append, real, unfinished
+from ..store.manual_changes import NotPossible, append, real, unfinished
 
 __all__ = ["CLOSED_BY", "ManualControl", "NotPossible"]
-
-CLOSED_BY = "closed by"
-"""The prefix of the status reason when a person closed an incident."""
 
 
 class ManualControl:

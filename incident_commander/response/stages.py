@@ -26,6 +26,7 @@ from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.fault_texts import hypothesis_phrase
+from ..paging.silences import moment as silences_at
 from ..store import Database
 from .actions import act, roll_back
 from .agent_runs import ask, note_votes
@@ -42,7 +43,6 @@ from .model_investigations import ModelInvestigations
 from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
-from .people.silences import moment as silences_at
 from .quarantine import Quarantine
 from .same_cause import SameCause
 from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
@@ -477,7 +477,7 @@ class Stages:
     async def _publish(self, context: StageContext, moment: communication.Moment) -> None:
         """Send an update about an incident whose environment has no people on call.
 
-        The update is sent only once, even if the stage is repeated. If people are on call, the `notifying` package
+        The update is sent only once, even if the stage is repeated. If people are on call, the `paging` package
         pages them instead, based on the ledger.
         """
         if context.environment.traits.staffed or context.has_noted("update.published", moment):

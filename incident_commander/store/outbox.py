@@ -7,7 +7,7 @@ from sqlalchemy import ColumnElement, bindparam, delete, insert, select, update
 from sqlmodel import col
 
 from ..domain.base import IncidentId
-from ..domain.notification import Known, Notification
+from ..domain.notification import Notification, NotifiedState
 from .repository import Repository
 from .tables import OutboxRow
 
@@ -43,12 +43,12 @@ class Outbox(Repository):
         else:
             await self._session.execute(_DELETE, {"number": number})
 
-    async def known(self, incident_id: IncidentId) -> Known | None:
+    async def known(self, incident_id: IncidentId) -> NotifiedState | None:
         """Return the state of an incident as of its last notification, or None if there was no notification."""
         document = (await self._session.execute(_KNOWN_OF, {"incident": incident_id})).scalar()
-        return None if document is None else Known.model_validate_json(document)
+        return None if document is None else NotifiedState.model_validate_json(document)
 
-    async def remember(self, incident_id: IncidentId, known: Known) -> None:
+    async def remember(self, incident_id: IncidentId, known: NotifiedState) -> None:
         """Store the state of an incident as of its latest notification."""
         document = known.model_dump_json()
         if (

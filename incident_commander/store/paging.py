@@ -12,7 +12,7 @@ from ..domain.alert import Severity
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
 from ..domain.incident import Incident
-from ..domain.notification import Known
+from ..domain.notification import NotifiedState
 from .repository import Repository
 from .tables import EventRow
 
@@ -64,13 +64,16 @@ class PagingFacts(Repository):
         others = [kind for kind in kinds if kind not in _ONLY_NEWEST]
         return await self._facts(*own, or_(_EVENT.kind.in_(others), _EVENT.sequence.in_(newest.correlate(None))))
 
-    async def states(self, incidents: Collection[IncidentId]) -> list[tuple[Incident, Known | None]]:
+    async def states(self, incidents: Collection[IncidentId]) -> list[tuple[Incident, NotifiedState | None]]:
         """Return the real incidents among those given, each with its state as of its last notification."""
         query = select(_INCIDENT.document, _KNOWN.document).outerjoin_from(
             _INCIDENT.id.table, _KNOWN.incident_id.table, _KNOWN.incident_id == _INCIDENT.id
         )
         rows = await self._session.execute(query.where(_INCIDENT.id.in_(list(incidents)), _REAL))
-        return [(Incident.model_validate_json(one), known and Known.model_validate_json(known)) for one, known in rows]
+        return [
+            (Incident.model_validate_json(one), known and NotifiedState.model_validate_json(known))
+            for one, known in rows
+        ]
 
     async def unsettled(self, last_ended: int) -> dict[IncidentId, Severity]:
         """Return the real incidents that are open, have a firing alert, or are among the most recently ended."""

@@ -4,11 +4,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from itertools import accumulate
 
-from ..agents.updates import one_line
 from ..domain.alert import PRACTICE_RUN_LABEL, SEVERITIES, Alert
 from ..domain.base import Fingerprint, Value
 from ..domain.texts import wording as text
-from ..response.notifying.message import links_of
+from ..domain.texts.wording import one_line
+from ..paging.incident_text import links_of
 from ..store.alerts import RuleCounts
 
 MOST_RULES, MOST_OF_RULE = 30, 5

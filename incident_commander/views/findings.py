@@ -4,7 +4,6 @@ import math
 from typing import Literal
 
 from ..agents.event_text import prediction_words
-from ..agents.updates import one_line
 from ..domain.base import Value
 from ..domain.findings import Defect, Evidence, Hypothesis, Prediction, PredictionOutcome
 from ..domain.record import IncidentRecord
@@ -12,6 +11,7 @@ from ..domain.telemetry import Gap
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import changed_subject, changed_values
 from ..domain.texts.messages import some_of
+from ..domain.texts.wording import one_line
 
 _OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
 

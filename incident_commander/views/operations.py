@@ -19,6 +19,8 @@ from ..domain.practice import ApproverKind, Pacing, PracticeRun
 from ..domain.record import IncidentRecord
 from ..ingest import Intake
 from ..onboarding.service import Setup
+from ..paging.on_call.overrides import Overrides
+from ..paging.service import Notifications
 from ..practice.demo import Demos
 from ..practice.scoring import compare_run
 from ..reasoning.services import ServiceState
@@ -30,8 +32,6 @@ from ..response.learning.service import Learning
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
 from ..response.memory import LocalMemory
-from ..response.notifying.service import Notifications
-from ..response.on_call.overrides import Overrides
 from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders

@@ -11,7 +11,7 @@ from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
 from ..onboarding.checks import NO_POLICY, source_rows
 from ..onboarding.origins import origin_of
-from ..response.notifying.state import NAME as NOTIFICATIONS
+from ..paging.health import NAME as NOTIFICATIONS
 from ..telemetry.source import NOT_ASKED
 from .on_call.overview import service_of
 from .operations import Operations

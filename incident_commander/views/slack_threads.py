@@ -11,9 +11,9 @@ from datetime import timedelta
 
 from ..domain.base import IncidentId, JsonObject, utc_now
 from ..domain.questions import Answer, Exchange
-from ..notify import SlackOverHttps, SlackRefused
-from ..notify.slack import Posted
-from ..response.notifying.message import page_of
+from ..paging.channels import SlackOverHttps, SlackRefused
+from ..paging.channels.slack import Posted
+from ..paging.incident_text import page_of
 from ..response.slack.message import answer_message
 from ..response.slack.threads import Mention, add_waiting, incident_of, link_thread, update_waiting, waiting
 from ..store import Unit, UnknownIncident

@@ -16,7 +16,7 @@ from incident_commander.access.rules import rules
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.api.guards.gate import rule_of
 from incident_commander.domain.plan import Plan
-from incident_commander.response.people.events import append
+from incident_commander.store.manual_changes import append
 from incident_commander.ui import app, reflex_internals, services
 from incident_commander.ui.gate import EventGate
 from incident_commander.ui.ops import commands

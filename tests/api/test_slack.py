@@ -13,7 +13,7 @@ from pydantic import SecretStr
 from incident_commander.access.slack_signature import SlackSignatures
 from incident_commander.api import SlackApp
 from incident_commander.domain.base import JsonObject
-from incident_commander.notify import SlackOverHttps
+from incident_commander.paging.channels import SlackOverHttps
 from incident_commander.response.approvals import NotAwaiting
 from incident_commander.response.slack.message import question
 from incident_commander.store import UnknownIncident

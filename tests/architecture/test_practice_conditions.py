@@ -8,7 +8,7 @@ import pytest
 
 SOURCE = Path(__file__).parents[2] / "incident_commander"
 NOT_PRODUCTION = ("bench/", "practice/", "sandbox/")
-PRODUCTION = ("actions/", "agents/", "api/", "business/", "ingest/", "notify/", "response/")
+PRODUCTION = ("actions/", "agents/", "api/", "business/", "ingest/", "paging/", "response/")
 
 ALLOWED = {
     "api/incidents.py": 1,  # the filter of the list of incidents
@@ -68,7 +68,7 @@ def test_the_trait_simulated_decides_only_labels() -> None:
     labelling = {
         "agents/updates.py",
         "response/memory.py",
-        "response/notifying/message.py",
+        "paging/incident_text.py",
         "response/slack/message.py",
     }
     assert {path for path in found("simulated") if path.startswith(PRODUCTION)} == labelling

@@ -15,9 +15,9 @@ from incident_commander.backtest.report import report_of
 from incident_commander.backtest.shadow import send_weekly, shadow_report
 from incident_commander.domain.plan import Action
 from incident_commander.domain.traits import LIVE
-from incident_commander.notify.routing import Routing
+from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.service import Notifications
 from incident_commander.practice.trust import installed_ladder
-from incident_commander.response.notifying.service import Notifications
 from incident_commander.response.trust import Trust
 from incident_commander.store import Database
 

@@ -21,6 +21,16 @@ def test_every_module_of_version_1_can_be_imported() -> None:
     assert len({module.__name__ for module in modules}) == len({id(module) for module in modules}), "loaded twice"
 
 
+def test_the_modules_that_moved_into_the_paging_package_can_be_imported_in_both_ways() -> None:
+    paths = Path(__file__).with_name("modules_3.txt").read_text().split()
+    assert len(paths) > 50
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)
+        for path in paths:
+            package, _, name = path.rpartition(".")
+            assert getattr(__import__(package, fromlist=[name]), name) is import_module(path)
+
+
 @pytest.mark.parametrize(
     ("statement", "warning"),
     [

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import httpx
 
-from ..notify.schedules.teams import event, ics
+from ..paging.schedules.teams import event, ics
 from ..running import ProcessGroup, free_port, require_program
 
 RECORDING = Path(__file__).with_name("radicale.json")

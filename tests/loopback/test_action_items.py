@@ -11,12 +11,12 @@ import pytest
 from incident_commander.agents.postmortem import plain
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.notify.trackers import tracker_of
+from incident_commander.paging.channels.trackers import tracker_of
 from incident_commander.response.people import action_items as module
 from incident_commander.response.people.action_items import ActionItem, ActionItems, action_items
-from incident_commander.response.people.events import NotPossible, append
 from incident_commander.response.stage_context import load_record
 from incident_commander.store import Database
+from incident_commander.store.manual_changes import NotPossible, append
 
 from ..api.acting import ACTING
 from ..api.operations import MockedOperations

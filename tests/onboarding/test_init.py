@@ -7,7 +7,7 @@ from typer.testing import CliRunner
 
 from incident_commander.actions.policy_file import load_policy
 from incident_commander.cli import command_line
-from incident_commander.notify.routing_file import load_routing
+from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.telemetry.topology_file import TopologyFile
 
 ODD = 'a "b" [*]\\ é'

@@ -37,7 +37,7 @@ from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.telemetry import Gap, Incomplete, MetricSeries, Window
 from incident_commander.domain.traits import traits_of
-from incident_commander.notify import AppriseNotifier
+from incident_commander.paging.channels import AppriseNotifier
 from incident_commander.response.ai_advisor import AiAdvisor
 from incident_commander.response.faults import Faults
 from incident_commander.response.memory import LocalMemory, Remembering

@@ -17,10 +17,9 @@ from incident_commander.domain.base import IncidentId, utc_now
 from incident_commander.domain.change import ReportedChange
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.telemetry import Gap, Snapshot
+from incident_commander.paging.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.response import follow_up, lifecycle, stages
 from incident_commander.response.last_check import last_check
-from incident_commander.response.people.requests import SilenceAsked
-from incident_commander.response.people.silences import end_silence, set_silence
 from incident_commander.response.snapshots import load_snapshot
 from incident_commander.response.stage_context import load_record
 from incident_commander.response.voting import VotersHere

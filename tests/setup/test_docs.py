@@ -13,7 +13,7 @@ from incident_commander.consensus.rule import rule
 from incident_commander.ingest import alertmanager_configuration
 from incident_commander.ingest.sources.aws_changes import change_kinds
 from incident_commander.ingest.sources.eventbridge import ALARMS
-from incident_commander.notify.routing_file import load_routing
+from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.models import load_models
 from incident_commander.reasoning.services import load_services

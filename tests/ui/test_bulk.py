@@ -6,8 +6,8 @@ import pytest
 
 from incident_commander.access import Operator
 from incident_commander.access.rights import Rights
+from incident_commander.paging.silences import moment
 from incident_commander.response.manual import ManualControl, NotPossible
-from incident_commander.response.people.silences import moment
 from incident_commander.ui.ops.bulk.commands import MOST_INCIDENTS, carry_out_all
 from tests.store.databases import alert, incident, opened
 

@@ -12,8 +12,8 @@ from incident_commander.domain.event import NewEvent
 from incident_commander.domain.findings import Defect, Diagnosis, Evidence, Hypothesis
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.telemetry import Gap, Snapshot
-from incident_commander.notify.message import NO_COMMAND
-from incident_commander.response.notifying.message import body_of
+from incident_commander.paging.channels.message import NO_COMMAND
+from incident_commander.paging.incident_text import body_of
 from incident_commander.response.slack.message import escalation
 from incident_commander.telemetry.unconfigured import live_environment
 from incident_commander.views.dashboard.findings import finding_of

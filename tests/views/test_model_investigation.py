@@ -22,9 +22,9 @@ from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.reasoning import AiAnswers, Investigation
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.usage import Cost, Usage
+from incident_commander.paging.incident_text import done_line
 from incident_commander.replay.differences import differences
-from incident_commander.response.notifying.message import done_line
-from incident_commander.response.people.events import append
+from incident_commander.store.manual_changes import append
 from incident_commander.ui.ops.commands import carry_out
 from incident_commander.views.dashboard.cards import agent_cards
 from incident_commander.views.limited import record_within

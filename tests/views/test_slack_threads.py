@@ -14,8 +14,8 @@ from incident_commander.operating.jobs import in_background
 from incident_commander.response.slack.threads import MOST_WAITING, waiting
 from tests.access.team import team_in
 from tests.loopback.slack import BOT_TOKEN, CHANNEL, SIGNING_SECRET, mention, signed_event, slack, ts_of
+from tests.paging.test_service import breaks
 from tests.reasoning.model_server import model_server
-from tests.response.notifying.test_service import breaks
 from tests.running import wait_until
 
 from .asking import ALERT, statements

@@ -14,6 +14,7 @@ from pydantic import Field
 from starlette.requests import Request
 
 from ...access import Operator, Unauthenticated
+from ...access.form_fields import Name, Reason
 from ...access.identity import client_of
 from ...access.rights import Forbidden
 from ...access.rules import rules
@@ -23,11 +24,10 @@ from ...domain.findings import Diagnosis
 from ...domain.incident import IncidentStatus
 from ...domain.plan import ActionName, Argument
 from ...response.people.assistance import Assistance
-from ...response.people.events import NotPossible
 from ...response.people.permission import Fields, Permission
-from ...response.people.requests import Name, Reason
 from ...response.stage_context import load_record
 from ...store import UnknownIncident
+from ...store.manual_changes import NotPossible
 from ...store.search.finding import LONGEST_SEARCH
 from ...views.limited import diagnosis_within, record_within
 from ..incidents import ID_PATTERN, MAX_OFFSET, MAX_PAGE, SEARCH, IncidentPage

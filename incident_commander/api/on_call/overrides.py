@@ -5,7 +5,7 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Request
 
 from ...domain.override import Override
-from ...response.on_call.overrides import BadOverride, OverrideAsked, Overrides, UnknownOverride
+from ...paging.on_call.overrides import BadOverride, OverrideAsked, Overrides, UnknownOverride
 from ..body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused

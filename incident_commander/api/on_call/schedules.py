@@ -5,8 +5,8 @@ from typing import Annotated
 from fastapi import APIRouter, Query, Response
 
 from ...domain.base import utc_now
-from ...response.notifying.service import Notifications
-from ...response.on_call.subscriptions import opens, reset_subscriptions
+from ...paging.on_call.subscriptions import opens, reset_subscriptions
+from ...paging.service import Notifications
 from ...store import Database
 from ...views.on_call.export import calendar_of
 from ...views.on_call.overview import SUBSCRIPTION_PATH, OnCallOverview, overview

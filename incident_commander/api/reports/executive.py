@@ -4,8 +4,8 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
 
-from ...response.people.events import NotPossible
 from ...response.people.requests import PostmortemAsked
+from ...store.manual_changes import NotPossible
 from ...views.reports.executive import ExecutiveReport, edit_executive_report, executive_report
 from ..body import body_of, read_as
 from ..operators import GUARDED, Acting

@@ -7,8 +7,8 @@ from ...connections import slack_of
 from ...domain.health import HealthRow
 from ...domain.settings import BadSettings, Settings
 from ...domain.texts.messages import as_sentence
-from ...notify.slack import BadSlack, SlackRefused
-from ...notify.trackers import TrackerError, tracker_of
+from ...paging.channels.slack import BadSlack, SlackRefused
+from ...paging.channels.trackers import TrackerError, tracker_of
 
 _TEST_MESSAGE = "This is a test of Incident Commander's connection to Slack. You do not need to do anything."
 

@@ -13,16 +13,16 @@ from ...domain.notification import Notification
 from ...domain.settings import Settings
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
-from ...notify import BadChannel
-from ...notify.channel import Channel
-from ...notify.message import Message
-from ...notify.probes import Probed
-from ...notify.routing import Routing
-from ...notify.routing_file import RoutingError
 from ...onboarding.saved import NOTHING_SAVED, Saved
-from ...response.notifying.state import NAME, notification_rows
-from ...response.on_call.overrides import load_overrides
-from ...response.people.silences import silences
+from ...paging.channels import BadChannel
+from ...paging.channels.channel import Channel
+from ...paging.channels.message import Message
+from ...paging.channels.probes import Probed
+from ...paging.health import NAME, notification_rows
+from ...paging.on_call.overrides import load_overrides
+from ...paging.routes.routing import Routing
+from ...paging.routes.routing_file import RoutingError
+from ...paging.silences import silences
 from ..installed import existing_database
 
 _MOST_NAMED = 3

@@ -7,7 +7,7 @@ import typer
 
 from ...business.periods import BadPeriod, period_of
 from ...business.results import LedgerResults
-from ...response.people.events import NotPossible
+from ...store.manual_changes import NotPossible
 from ...views.reports.executive import executive_report
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report

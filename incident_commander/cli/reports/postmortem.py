@@ -7,8 +7,8 @@ import typer
 from ...domain.base import IncidentId
 from ...domain.settings import read_settings
 from ...domain.texts import wording as text
-from ...response.people.events import NotPossible
 from ...store import UnknownIncident
+from ...store.manual_changes import NotPossible
 from ...views.reports.postmortems import load_with_figure, postmortem_of
 from ...views.reports.status.file import load_status_file
 from ..installed import on_database

@@ -3,6 +3,9 @@
 from ..findings import ChangedMetric, Location
 from . import wording as text
 
+CHECK_THE_ALERT = "Check the alert's query and recent deployments."
+"""The suggested next step when the alert is the only evidence."""
+
 
 def place_text(place: Location, *, ended: bool = False) -> str:
     """Return a clause such as `tariffs is failing (93% confidence); the reason is not known`.

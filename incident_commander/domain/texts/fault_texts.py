@@ -55,3 +55,8 @@ def hypothesis_phrase(cause: _Suspected) -> str:
     """
     is_node = cause.fault == "node_failure" and cause.defect is not None
     return f"a failure of {cause.service}" if is_node else cause_phrase(cause.fault, cause.service)
+
+
+def cause_words(hypothesis: _Suspected) -> str:
+    """Describe a cause, for example `memory leak in orders` or `attack traffic against search`."""
+    return hypothesis_phrase(hypothesis).removeprefix("a ").removeprefix("an ")

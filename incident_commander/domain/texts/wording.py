@@ -330,3 +330,19 @@ def _workload_check_text(check: Check, workload: WatchedWorkload) -> str:
         f"within {deadline}, all replicas of {workload.name} are ready and up to date{gone} and no container has "
         f"restarted for {duration(check.hold_seconds)}"
     )
+
+
+def one_line(words: str, longest: int = 200) -> str:
+    """Return external text as one printable line of at most `longest` characters."""
+    line = " ".join("".join(letter if letter.isprintable() else " " for letter in words).split())
+    return line if len(line) <= longest else f"{line[: longest - 1]}…"
+
+
+def minutes(seconds: float) -> str:
+    """Format a duration, for example as `45 s`, `12 min` or `3 h 5 min`."""
+    whole = round(seconds)
+    if whole < 120:
+        return f"{whole} s"
+    if whole < 7200:
+        return f"{round(whole / 60)} min"
+    return f"{whole // 3600} h {whole % 3600 // 60} min"

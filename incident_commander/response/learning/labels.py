@@ -7,7 +7,7 @@ from ...domain.base import IncidentId, JsonObject
 from ...domain.event import INSTALLATION, Event, EventKind
 from ...domain.labels import CauseLabel
 from ...store import Unit, UnknownIncident
-from ..people.events import append
+from ...store.manual_changes import append
 from .examples import StoredRows, keep_example
 
 MOST_LABELS = 200

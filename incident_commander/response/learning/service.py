@@ -18,8 +18,8 @@ from ...domain.labels import CauseLabel, LearnedWeight, LocalWeights
 from ...domain.memory import Cause
 from ...domain.record import IncidentRecord
 from ...store import Database, Unit
+from ...store.manual_changes import NotPossible, append
 from ..memory import index_again
-from ..people.events import NotPossible, append
 from .examples import example_of, keep_example, rows_of
 from .labels import LABEL_EVENTS, MOST_LABELS, record_labels, teaching_labels, withdraw_label
 

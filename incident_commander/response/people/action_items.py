@@ -8,14 +8,14 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import Field
 
-from ...agents.updates import one_line
 from ...domain.base import IncidentId, JsonObject, Value
 from ...domain.event import Event, EventKind
 from ...domain.record import IncidentRecord
-from ...notify.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
+from ...domain.texts.wording import one_line
+from ...paging.channels.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
+from ...paging.incident_text import page_of
 from ...store import Database, Unit
-from ..notifying.message import page_of
-from .events import NotPossible, append, real
+from ...store.manual_changes import NotPossible, append, real
 
 LONGEST_TEXT = 2000
 LONGEST_TITLE = 200

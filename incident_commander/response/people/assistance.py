@@ -14,9 +14,9 @@ from ...domain.plan import Action
 from ...domain.ports import Policy
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...store.manual_changes import append, unfinished
 from ...telemetry.sources import Sources
 from ..stages import Stages
-from .events import append, unfinished
 
 
 class Assistance:

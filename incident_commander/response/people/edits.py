@@ -3,7 +3,7 @@
 from ...domain.base import IncidentId
 from ...domain.record import IncidentRecord
 from ...store import Database
-from .events import NotPossible, append, real, unfinished
+from ...store.manual_changes import NotPossible, append, real, unfinished
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 

@@ -11,7 +11,7 @@ from ...domain.manual import Hint
 from ...domain.memory import Cause, Witness
 from ...domain.provenance import Provenance
 from ...store import Database
-from .events import append, unfinished
+from ...store.manual_changes import append, unfinished
 from .requests import HintAsked
 
 _WEIGHTS = {"look_at": 2.0, "rule_out": -8.0}

@@ -21,9 +21,9 @@ from ...domain.record import IncidentRecord
 from ...domain.telemetry import Observations
 from ...domain.texts import wording as text
 from ...store import Database, Unit
+from ...store.manual_changes import NotPossible, append, unfinished
 from ..authorisation import policy_refusal
 from ..observe import observe, wave_began
-from .events import NotPossible, append, unfinished
 from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)

@@ -8,15 +8,16 @@ from datetime import datetime
 
 from pydantic import BaseModel, Field, JsonValue, SecretStr
 
-from ...agents.updates import one_line
 from ...domain.base import IncidentId, UtcDatetime
 from ...domain.event import Event
+from ...domain.record import reopens
+from ...domain.texts.wording import one_line
+from ...paging.channels.pagerduty import ACKNOWLEDGED
 from ...store import Database
+from ...store.manual_changes import NotPossible
 from ..assignment import release, take
 from ..manual import ManualControl
-from .events import NotPossible
 
-ACKNOWLEDGED = "acknowledged in PagerDuty"
 UNACKNOWLEDGED = "no longer acknowledged in PagerDuty"
 REASSIGNED = "reassigned in PagerDuty"
 RESOLVED = "resolved in PagerDuty"
@@ -155,11 +156,6 @@ class PagerDutyWebhooks:
             reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED
             await release(self._database, incident_id, by, reason)
         return "reopened" if reopened else "took" if event.holder else "released"
-
-
-def reopens(event: Event) -> bool:
-    """Return whether an event reopened an incident that had ended."""
-    return event.kind == "incident.status_changed" and event.payload.get("from") in ("resolved", "closed")
 
 
 def _overrides(ours: Event, theirs: WebhookEvent) -> bool:

@@ -13,8 +13,8 @@ from ...access.rules import Rule
 from ...domain.base import Digest, IncidentId
 from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
+from ...paging.silences import silences
 from ...store import Unit, UnknownIncident
-from .silences import silences
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
 """The rate limit for a client's simulated runs: the burst size, and the seconds between runs after the burst."""

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from ...domain.base import IncidentId, UtcDatetime, Value
 from ...domain.event import INSTALLATION, Event
 from ...store import Unit
-from .events import NotPossible, append
+from ...store.manual_changes import NotPossible, append
 from .requests import PostmortemAsked
 
 POSTMORTEM = "postmortem"

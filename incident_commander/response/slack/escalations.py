@@ -8,12 +8,12 @@ from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId, JsonObject, UtcDatetime, Value
 from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
-from ...notify import Slack
-from ...notify.slack import Posted
+from ...paging.channels import Slack
+from ...paging.channels.slack import Posted
+from ...paging.silences import moment
 from ...store import Database, Unit
 from ...store.incident_list import Filters
 from ...store.upkeep.outage import despite_outages
-from ..people.silences import moment
 from .message import escalation, escalation_list
 from .threads import link_thread
 

@@ -6,14 +6,14 @@ from typing import Literal
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...agents.updates import one_line
 from ...domain.base import Digest, IncidentId, JsonObject
 from ...domain.findings import Defect
 from ...domain.incident import Incident
 from ...domain.questions import Exchange
 from ...domain.texts import wording as text
-from ...notify.message import NO_COMMAND
-from ..notifying.message import LONGEST_SENTENCE, fits_a_message, page_of
+from ...domain.texts.wording import one_line
+from ...paging.channels.message import NO_COMMAND
+from ...paging.incident_text import LONGEST_SENTENCE, fits_a_message, page_of
 from ..pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny", "take", "close"]

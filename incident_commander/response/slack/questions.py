@@ -9,12 +9,12 @@ from datetime import UTC, datetime
 from functools import partial
 
 from ...domain.base import IncidentId
-from ...notify import Slack, SlackRefused
-from ...notify.slack import Posted
+from ...paging.channels import Slack, SlackRefused
+from ...paging.channels.slack import Posted
+from ...paging.silences import moment
 from ...store import Database
 from ...store.upkeep.outage import despite_outages
 from ..pending_approval import PendingApproval
-from ..people.silences import moment
 from .escalations import Escalations
 from .message import question
 from .threads import link_thread

@@ -8,7 +8,7 @@ import re
 from pydantic import BaseModel, Field
 
 from ...domain.base import IncidentId, JsonObject, UtcDatetime, Value, utc_now
-from ...notify.slack import Posted
+from ...paging.channels.slack import Posted
 from ...store import Unit
 
 MOST_WAITING = 20

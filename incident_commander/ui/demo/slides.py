@@ -4,10 +4,10 @@ import re
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
-from ...agents.event_text import cause_words
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import place_text
+from ...domain.texts.fault_texts import cause_words
 from ...replay.recording import Recording
 from ...views.charts import HEIGHT, WIDTH
 from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows

@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from ...domain.base import Value
-from ...notify.schedules.wording import people_text, time_text
+from ...paging.schedules.wording import people_text, time_text
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}

@@ -9,9 +9,9 @@ import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
 
 from ...domain.base import Value, utc_now
-from ...notify.schedules.wording import time_text
-from ...response.on_call.overrides import OverrideAsked
-from ...response.on_call.subscriptions import reset_subscriptions
+from ...paging.on_call.overrides import OverrideAsked
+from ...paging.on_call.subscriptions import reset_subscriptions
+from ...paging.schedules.wording import time_text
 from ...store import DatabaseClosed
 from ...views.on_call.overview import overview, service_of
 from ...views.operations import Operations

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from pydantic import TypeAdapter
 
 from ...access import reason_of
+from ...access.form_fields import Line
 from ...actions.catalogue import load_catalogue
 from ...domain.base import Fingerprint, IncidentId
 from ...domain.incident import SILENCE_AFTER_RESOLVE
@@ -15,11 +16,11 @@ from ...domain.manual import Closure
 from ...domain.plan import Argument
 from ...domain.texts import wording as text
 from ...ingest import merge, move, split
+from ...paging.silences import SilenceAsked, end_silence, set_silence
 from ...response.assignment import release, take
 from ...response.people import edits, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
-from ...response.people.silences import end_silence, set_silence
 from ...views.learning import label_notice
 from ...views.operations import Operations
 from .memory_state import cause_of
@@ -149,7 +150,7 @@ async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -
 async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> Done:
     async with operations.database.read() as unit:
         undo = {"do": "hand-over", "to": (await unit.incidents.get(key)).taken_by}
-    if not (name := TypeAdapter(requests.Line).validate_python(to)):
+    if not (name := TypeAdapter(Line).validate_python(to)):
         await release(operations.database, key, by)
         return Done("Removed the acknowledgement.", undo)
     name = await operations.assignees.find(name, key, by)
@@ -185,12 +186,12 @@ def _after(duration: str, start: datetime) -> datetime:
     return start + timedelta(minutes=DURATIONS[duration])
 
 
-def _silence(form: Form) -> requests.SilenceAsked:
+def _silence(form: Form) -> SilenceAsked:
     start, end = (
         datetime.fromisoformat(form[name]).replace(tzinfo=UTC) if form[name] else None for name in ("from", "until")
     )
     period = {"starts_at": start, "ends_at": end or _after(form["lasts"], start or datetime.now(UTC))}
-    return requests.SilenceAsked.model_validate(
+    return SilenceAsked.model_validate(
         {name: form[name] for name in ("alert", "service", "environment", "reason")} | period
     )
 

@@ -3,13 +3,14 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ...agents.event_text import cause_words, prediction_words
-from ...agents.updates import one_line
+from ...agents.event_text import prediction_words
 from ...domain.ballot import AgentName
 from ...domain.event import AgentRun, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.messages import some_of
+from ...domain.texts.wording import one_line
 
 
 class Finding(NamedTuple):

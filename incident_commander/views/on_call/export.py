@@ -7,9 +7,9 @@ from itertools import groupby
 
 import icalendar
 
-from ...notify.on_call import OnCall
-from ...notify.schedules.shifts import BEHIND
-from ...notify.schedules.turns import Turn
+from ...paging.on_call.roster import OnCall
+from ...paging.schedules.shifts import BEHIND
+from ...paging.schedules.turns import Turn
 
 EXPORTED = timedelta(days=90)
 """How far into the future shifts are exported. Schedules that are imported from calendars cover a shorter period."""

@@ -8,11 +8,11 @@ from ...agents.event_text import event_text
 from ...domain.base import UtcDatetime, Value
 from ...domain.event import INSTALLATION
 from ...domain.override import Override
-from ...notify.on_call import WEEK, OnCall
-from ...notify.routing import Routing
-from ...notify.schedules.shifts import AHEAD
-from ...response.notifying.service import Notifications
-from ...response.on_call.subscriptions import subscription_keys
+from ...paging.on_call.roster import WEEK, OnCall
+from ...paging.on_call.subscriptions import subscription_keys
+from ...paging.routes.routing import Routing
+from ...paging.schedules.shifts import AHEAD
+from ...paging.service import Notifications
 from ...store import Database
 
 SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"

@@ -9,8 +9,8 @@ from ...domain.incident import Incident
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...ingest.start import Onset, common_start
+from ...paging.silences import moment
 from ...response.people.permission import incident_named
-from ...response.people.silences import moment
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters
 from ..alerts import day_and_time

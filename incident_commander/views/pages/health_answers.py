@@ -3,7 +3,6 @@
 import re
 
 from ...agents.event_text import fault_words
-from ...agents.updates import one_line
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import ServiceName
@@ -12,6 +11,7 @@ from ...domain.model_investigation import SuggestedCause
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import place_text
+from ...domain.texts.wording import one_line
 from .incident_data import IncidentData
 
 MOST_SERVICES = 5

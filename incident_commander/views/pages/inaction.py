@@ -1,12 +1,12 @@
 """Explains why the agents took no action in an incident, and what the user can do about it."""
 
 from ...actions.authority import TRUST_RULE
-from ...agents.updates import one_line
 from ...domain.base import Value
 from ...domain.plan import Authorisation
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.wording import one_line
 from ...response.observe import has_telemetry
 from .incident_data import IncidentData
 

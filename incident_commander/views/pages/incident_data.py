@@ -13,10 +13,10 @@ from ...domain.ports import Environment, Environments
 from ...domain.provenance import Provenance
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
+from ...paging.silences import moment
 from ...replay.recording import Recording, UnreadableRecording
 from ...response.last_check import last_check
 from ...response.observe import has_telemetry, lacked_telemetry
-from ...response.people.silences import moment
 from ...response.snapshots import load_snapshot, worth_plotting
 from ...sandbox.topology import load_company
 from ...store import Database

@@ -3,15 +3,15 @@
 import re
 
 from ...agents.event_text import closing_of, event_text
-from ...agents.updates import impact_now, one_line
 from ...domain.alert import SEVERITIES
 from ...domain.base import Value
-from ...domain.record import IncidentRecord
+from ...domain.record import IncidentRecord, impact_now
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
-from ...response.notifying.message import cause_line, defect_to_fix, done_line, manual_fix, next_step
+from ...paging.incident_text import cause_line, defect_to_fix, done_line, manual_fix, next_step
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
 from .address import incident_href
 from .inaction import Obstacle, obstacle

@@ -2,8 +2,8 @@
 
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
-from ...response.people.events import NotPossible
 from ...response.people.versions import Version
+from ...store.manual_changes import NotPossible
 from ..markdown import as_html_around_figure
 from ..ops import PostmortemView
 from ..reports.figure import Figure, figure_of

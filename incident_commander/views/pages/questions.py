@@ -6,14 +6,14 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from ...agents.event_text import event_text, prediction_words
-from ...agents.updates import one_line
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import utc_now
 from ...domain.questions import Answer, Fact
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text
-from ...response.notifying.message import cause_line
+from ...domain.texts.wording import one_line
+from ...paging.incident_text import cause_line
 from ..alerts import latest_by_fingerprint
 from ..findings import side_note_rows
 from ..model.suggestions import suggestions_view

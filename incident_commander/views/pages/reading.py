@@ -9,9 +9,9 @@ from ...backtest.folder import UnknownBacktest
 from ...domain.base import IncidentId
 from ...domain.event import AgentRun
 from ...domain.manual import Silence
+from ...paging.silences import moment, silences
 from ...replay.recording import UnreadableRecording
 from ...response.people.action_items import action_items
-from ...response.people.silences import moment, silences
 from ...store import UnknownIncident
 from ...store.incident_list import GROUPS, Filters
 from ..ai import AiState, ai_view

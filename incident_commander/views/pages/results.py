@@ -5,7 +5,7 @@ from urllib.parse import urlencode
 
 from ...business.periods import ALL, BadPeriod, Period, period_of
 from ...domain.texts import wording as text
-from ...response.people.events import NotPossible
+from ...store.manual_changes import NotPossible
 from ..markdown import as_html_around_figure
 from ..operations import Operations
 from ..ops import OpsView

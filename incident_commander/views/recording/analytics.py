@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator
 from itertools import combinations
 
-from ...agents.event_text import cause_words, stage_words
+from ...agents.event_text import stage_words
 from ...business.cost import cumulative_usd, prices_needed, total_usd
 from ...domain.ballot import VOTERS, Judgement, Voter
 from ...domain.base import UtcDatetime, Value
@@ -12,6 +12,7 @@ from ...domain.incident import STAGES
 from ...domain.practice import Course
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import cause_words
 from ...domain.times import incident_times
 from ...replay.recording import Recording
 

@@ -3,10 +3,11 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from ...agents.event_text import cause_words, disagreement_words, event_text
+from ...agents.event_text import disagreement_words, event_text
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import cause_words
 from ...domain.times import incident_times
 from ...replay.recording import Recording
 from ..decision import quorum_view

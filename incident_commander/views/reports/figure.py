@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 from ...agents.alert_history import Firing, firings
-from ...agents.updates import one_line
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
 from ...domain.texts import wording as text
+from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
 from ..charts import ChartView, Tick
 from ..pages.plots import plots

@@ -1,9 +1,9 @@
 """Drafts the postmortem for customers. The draft uses only the public view of the incident and fixed wording."""
 
 from ...agents.postmortem import plain
+from ...domain.attempts import attempts
 from ...domain.record import IncidentRecord
 from ...domain.texts.fault_texts import fault_text
-from ...response.ending import attempts
 from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
 
 _PRACTICE = "> **Practice incident.** It was simulated, and no customer was affected."

@@ -16,8 +16,8 @@ from incident_commander.response.learning import labels
 from incident_commander.response.learning.examples import keep_rows
 from incident_commander.response.learning.service import Learning
 from incident_commander.response.memory import LocalMemory
-from incident_commander.response.people.events import NotPossible, append
 from incident_commander.store import Database
+from incident_commander.store.manual_changes import NotPossible, append
 from incident_commander.views.learning import label_view, learning_view
 from incident_commander.views.reports.postmortems import postmortem_of
 from tests.analysis.memories import remembered

@@ -10,9 +10,9 @@ from incident_commander.actions.catalogue import OutOfBounds
 from incident_commander.actions.gate import Expired, Stopped, Uncertified
 from incident_commander.domain.manual import Silence
 from incident_commander.domain.plan import Authorisation
-from incident_commander.response.people.events import NotPossible, append
 from incident_commander.response.people.orders import ORDER_LIFE, Orders, order_refusal
 from incident_commander.response.people.requests import OrderAsked
+from incident_commander.store.manual_changes import NotPossible, append
 from tests.actions.sites import says
 from tests.consensus.ballot_box import INCIDENT
 from tests.response.scripted import CATALOGUE, SCALED, plan, scripted_incident

@@ -7,7 +7,7 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.response.notifying.watcher import Watcher
+from incident_commander.paging.decisions.watcher import Watcher
 from incident_commander.response.stage_context import load_record
 from tests.api.acting import ACTING, TOKEN
 from tests.response.serving import commander, ended, handed_over, post

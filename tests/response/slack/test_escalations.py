@@ -10,10 +10,9 @@ import pytest
 from incident_commander.access.slack_signature import SlackSignatures
 from incident_commander.api import SlackApp
 from incident_commander.domain.base import IncidentId
-from incident_commander.notify import SlackOverHttps
+from incident_commander.paging.channels import SlackOverHttps
+from incident_commander.paging.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.response.manual import ManualControl
-from incident_commander.response.people.requests import SilenceAsked
-from incident_commander.response.people.silences import end_silence, set_silence
 from incident_commander.response.slack.escalations import WINDOW, Escalations
 from incident_commander.response.slack.message import escalation, question
 from incident_commander.store import Database
@@ -22,8 +21,8 @@ from ...api.acting import asked
 from ...api.operations import MockedOperations
 from ...api.served import api_over, client_of
 from ...loopback.slack import SIGNING_SECRET, LoopbackSlack, fault_of, slack
+from ...paging.test_service import breaks
 from ...store.databases import alert, incident, opened
-from ..notifying.test_service import breaks
 from .test_questions import PAGE, Questions, asking
 
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from pydantic import SecretStr
 
 from incident_commander.domain.base import Digest, JsonObject
-from incident_commander.notify import SlackOverHttps
+from incident_commander.paging.channels import SlackOverHttps
 from incident_commander.response.pending_approval import PendingApproval
 from incident_commander.response.slack.message import press_of, question
 from incident_commander.response.slack.questions import SlackAsking

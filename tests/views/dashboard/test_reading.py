@@ -15,7 +15,7 @@ from incident_commander.business.results import LedgerResults
 from incident_commander.domain.ballot import Quarantined
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.event import INSTALLATION
-from incident_commander.response.people.events import append
+from incident_commander.store.manual_changes import append
 from incident_commander.ui import services
 from incident_commander.ui.dashboard.reset import ResetState
 from incident_commander.ui.operator import CALLER, OperatorState

@@ -9,12 +9,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.domain.manual import Silence
+from incident_commander.paging.silences import IncidentSilenceAsked, silence_incident
 from incident_commander.response.assignment import take
-from incident_commander.response.people.events import append
-from incident_commander.response.people.requests import IncidentSilenceAsked
-from incident_commander.response.people.silences import silence_incident
 from incident_commander.store import Database
 from incident_commander.store.incident_list import Moment
+from incident_commander.store.manual_changes import append
 from incident_commander.store.migrations import downgrade, migrate
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.attention import newest_news

@@ -14,7 +14,7 @@ from incident_commander.api.reports import status_page
 from incident_commander.cli import command_line
 from incident_commander.domain.settings import BadSettings
 from incident_commander.operating import retention
-from incident_commander.response.people.events import append
+from incident_commander.store.manual_changes import append
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 from incident_commander.views.reports import public_incident

@@ -12,11 +12,10 @@ from ....domain.base import IncidentId
 from ....domain.incident import Incident
 from ....domain.manual import Closure
 from ....domain.texts.wording import counted
+from ....paging.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
 from ....response.assignment import release, take
-from ....response.people.events import NotPossible
-from ....response.people.requests import IncidentSilenceAsked
-from ....response.people.silences import end_silence, silence_incident, silences
 from ....store import UnknownIncident
+from ....store.manual_changes import NotPossible
 from ....views.operations import Operations
 from ..commands import DURATIONS, Form
 

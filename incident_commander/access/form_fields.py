@@ -1,0 +1,46 @@
+"""Defines the types of the fields that people fill in, so that forms and the API validate them in the same way."""
+
+from datetime import UTC, datetime, timedelta
+from typing import Annotated
+
+from pydantic import AfterValidator, StringConstraints
+
+from ..domain.base import UtcDatetime
+from .reason import reason_of
+
+LONGEST_QUIET = timedelta(days=366)
+
+
+def _one_line(written: str) -> str:
+    return plain_text(" ".join(written.split()))
+
+
+def plain_text(written: str) -> str:
+    """Return a text without surrounding whitespace. Raises ValueError if it has control characters."""
+    text = written.replace("\r\n", "\n").strip()
+    if any(character < " " and character not in "\n\t" for character in text):
+        raise ValueError("it has control characters; write plain text")
+    return text
+
+
+def filled(text: str) -> str:
+    """Return the text unchanged. Raises ValueError if it is empty."""
+    if not text:
+        raise ValueError("it is empty")
+    return text
+
+
+def _ahead(moment: datetime) -> datetime:
+    if not timedelta() < moment - datetime.now(UTC) <= LONGEST_QUIET:
+        raise ValueError("it must be in the future, and at most a year from now")
+    return moment
+
+
+def _reason(written: str) -> str:
+    return reason_of(written)
+
+
+Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(_one_line)]
+Name = Annotated[Line, AfterValidator(filled)]
+Reason = Annotated[str, AfterValidator(_reason)]
+Ahead = Annotated[UtcDatetime, AfterValidator(_ahead)]

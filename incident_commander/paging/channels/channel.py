@@ -1,0 +1,234 @@
+"""Sends messages to one Apprise URL, with a priority that matches each message's severity."""
+
+import asyncio
+import logging
+import re
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import partial
+from urllib.parse import quote, urlsplit
+
+from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyType
+from apprise.plugins.pagerduty import NotifyPagerDuty
+
+from ...domain.alert import Severity
+from .message import COMMAND, NO_COMMAND, fitted
+from .message import Message as Message
+from .pagerduty import acknowledge
+from .probes import Probed, probe
+
+TIMEOUT_SECONDS = 10.0
+"""The timeout for sending to a channel, after which the message counts as undelivered."""
+
+_THREADS = 16
+_LONGEST_PAUSE_SECONDS = 1.2
+_TYPES: Mapping[Severity, NotifyType] = {
+    "critical": NotifyType.FAILURE,
+    "high": NotifyType.FAILURE,
+    "medium": NotifyType.WARNING,
+    "low": NotifyType.INFO,
+}
+_PUSHOVER = ("priority", {"critical": "emergency", "high": "high", "medium": "normal", "low": "low"})
+_NTFY = ("priority", {"critical": "max", "high": "high", "medium": "default", "low": "low"})
+# Apprise's names for Opsgenie priorities are reversed: its "emergency" is P5, the lowest. The numbers are right.
+_OPSGENIE = ("priority", {"critical": "p1", "high": "p2", "medium": "p3", "low": "p5"})
+_PAGERDUTY = ("severity", {"critical": "critical", "high": "error", "medium": "warning", "low": "info"})
+_PRIORITIES: Mapping[str, tuple[str, Mapping[str, str]]] = {
+    "pover": _PUSHOVER,
+    "ntfy": _NTFY,
+    "ntfys": _NTFY,
+    "opsgenie": _OPSGENIE,
+    "pagerduty": _PAGERDUTY,
+}
+"""Maps each URL scheme to its priority parameter and to that parameter's value for each severity."""
+_KEYS: Mapping[str, tuple[str, str]] = {"pagerduty": ("dedup", "map"), "opsgenie": ("alias", "map")}
+"""The paging services that track incidents, by URL scheme.
+
+Each entry has the URL parameter that carries the incident key, and the Apprise action that allows a message to close
+the incident.
+"""
+_SHOWS_MARKDOWN = frozenset({"discord", "mmost", "mmosts"})
+"""The services that interpret plain text as Markdown. Apprise sends them the text without escaping it."""
+_SHOWS_CODE = _SHOWS_MARKDOWN | {"slack"}
+_MENTION = re.compile(r"(?<![\w.])@(?=\w)")
+_MARKDOWN = re.compile(r"([\\`*_~|\[\]<>#])")
+
+
+class BadChannel(ValueError):
+    """Apprise does not support a notification URL. The message includes only the scheme, because the rest is secret."""
+
+
+class Channel:
+    """Sends messages to one apprise URL.
+
+    Args:
+        number: The URL's position in its list. This number is used in the channel's name if the URL's host might be a
+            secret.
+
+    Attributes:
+        person: The person who owns the channel, or an empty string for a shared channel.
+        is_later_contact: Whether the channel is used only if the person does not respond on their first channels.
+
+    Raises:
+        BadChannel: Apprise does not support the URL.
+    """
+
+    def __init__(self, url: str, number: int = 1, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
+        silence_apprise()
+        self._url = url
+        self._schema = urlsplit(url).scheme.lower()
+        self._timeout_seconds = timeout_seconds
+        plain = _made(url)
+        if not plain:
+            raise BadChannel(f"(schema {self._schema or 'none'!r}) is not supported by apprise")
+        self.name = _name(self._schema, number, plain)
+        self._apprise: dict[str, Apprise] = {"": plain}
+        self.person, self.is_later_contact = "", False
+        # Apprise's own few threads are shared by all channels, so channels that hang would hold up the others.
+        self._threads = ThreadPoolExecutor(_THREADS, "notify")
+        plugin = self._plugin = plain[0]
+        self._pagerduty = plugin if isinstance(plugin, NotifyPagerDuty) else None
+
+    @property
+    def keeps_incidents(self) -> bool:
+        """Whether the channel is a paging service that tracks its own incidents.
+
+        Such a channel gets a separate message for each incident.
+        """
+        return self._schema in _KEYS
+
+    @property
+    def acknowledges(self) -> bool:
+        """Whether Incident Commander can acknowledge incidents in this channel's pager."""
+        return self._pagerduty is not None
+
+    async def probe(self) -> Probed:
+        """Run the channel checks that do not require sending a message."""
+        return await asyncio.get_running_loop().run_in_executor(self._threads, probe, self._plugin, self._schema)
+
+    async def send(self, message: Message) -> str:
+        """Send a message, and return an empty string on success or the reason for the failure.
+
+        The reason never contains the channel's URL.
+        """
+        if message.acknowledging and self._pagerduty is not None:
+            return await acknowledge(self._pagerduty, message.key, self._timeout_seconds)
+        subject = _plain(self._schema, message.subject)
+        body = "\n".join(_line(self._schema, line) for line in message.body.split("\n"))
+        subject, body = fitted(replace(message, subject=subject, body=body), self._plugin)
+        kind = NotifyType.SUCCESS if message.ending else _TYPES[message.severity]
+        send = partial(self._for(message).notify, title=subject, body=body, body_format="text", notify_type=kind)
+        try:
+            async with asyncio.timeout(self._timeout_seconds):
+                result = await asyncio.get_running_loop().run_in_executor(self._threads, send)
+        except TimeoutError:
+            return f"it did not answer within {self._timeout_seconds:g} s"
+        if result.status == AppriseResultStatus.SUCCESS:
+            return ""
+        return "it did not accept the message; check that it is reachable and that its credentials are valid"
+
+    def _for(self, message: Message) -> Apprise:
+        """Return an Apprise instance with the URL parameters for a message.
+
+        A parameter that the configured URL already sets is not overridden.
+        """
+        wanted: list[tuple[str, str]] = []
+        if self._schema in _PRIORITIES:
+            name, values = _PRIORITIES[self._schema]
+            wanted.append((name, values[self._priority(message)]))
+        if message.key and self._schema in _KEYS:
+            name, action = _KEYS[self._schema]
+            wanted += [(name, message.key), ("action", action)]
+        added = "&".join(f"{name}={quote(value)}" for name, value in wanted if not _sets(self._url, name))
+        if not added:
+            return self._apprise[""]
+        if message.key and self._schema in _KEYS:
+            return _made(self._url, added)
+        if added not in self._apprise:
+            self._apprise[added] = _made(self._url, added)
+        return self._apprise[added]
+
+    def _priority(self, message: Message) -> Severity:
+        if message.ending:
+            return "low"
+        # The pager's incident has the severity of ours, even if the newest message is less urgent.
+        woken = message.urgent or self.keeps_incidents or message.severity == "low"
+        return message.severity if woken else "medium"
+
+
+def channels_of(urls: Sequence[str], remedy: str, timeout_seconds: float = TIMEOUT_SECONDS) -> tuple[Channel, ...]:
+    """Create the channels for a list of URLs, each with a unique name.
+
+    Args:
+        remedy: What to do about an invalid URL, such as `correct IC_NOTIFY_URLS`.
+
+    Raises:
+        BadChannel: Apprise does not support a URL; the message gives its number.
+    """
+    found: dict[str, Channel] = {}
+    for number, url in enumerate(urls, 1):
+        try:
+            channel = Channel(url, number, timeout_seconds)
+        except BadChannel as error:
+            raise BadChannel(
+                f"notification URL {number} {error}; compare it with https://appriseit.com/services/ and {remedy}"
+            ) from None
+        if channel.name in found:
+            channel.name = f"{channel.name} ({number})"
+        found[channel.name] = channel
+    return tuple(found.values())
+
+
+def silence_apprise() -> None:
+    """Disable Apprise's logging, which would print URLs with their secrets. Call this before giving Apprise a URL."""
+    logging.getLogger("apprise").disabled = True
+
+
+def _made(url: str, parameters: str = "") -> Apprise:
+    """Return a synchronous Apprise instance for one URL. The instance is empty if the URL is not supported."""
+    made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
+    if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
+        plugin = made[0]
+        # In spite of its name this is the pause between two messages, by default 5.5 s.
+        plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
+        # By default it gives up after 4 s, and a slow receiver would get the same page again and again.
+        plugin.socket_read_timeout = max(plugin.socket_read_timeout, TIMEOUT_SECONDS + 1)
+    return made
+
+
+def _sets(url: str, parameter: str) -> bool:
+    return re.search(rf"[?&]{parameter}=", url) is not None
+
+
+def _line(schema: str, line: str) -> str:
+    """Escape one line of a message's body.
+
+    A shell command that needs escaping is omitted instead, because escaping would change the command.
+    """
+    if not line.startswith(COMMAND):
+        return _plain(schema, line)
+    if _MENTION.search(line) or "`" in line:
+        return NO_COMMAND
+    return f"{COMMAND}`{line.removeprefix(COMMAND)}`" if schema in _SHOWS_CODE else line
+
+
+def _plain(schema: str, text: str) -> str:
+    """Disable mentions in a text, and escape Markdown for services that interpret it.
+
+    Web addresses are left unchanged.
+    """
+    text = _MENTION.sub("@\N{WORD JOINER}", text)
+    if schema not in _SHOWS_MARKDOWN:
+        return text
+    parts = re.split(r"(\s+)", text)
+    return "".join(part if part.startswith(("http://", "https://")) else _MARKDOWN.sub(r"\\\1", part) for part in parts)
+
+
+def _name(schema: str, number: int, channel: Apprise) -> str:
+    """Return a channel's name: its scheme and host, or its scheme and number if the host may be a token."""
+    plugin = channel[0]
+    host, port = (plugin.host, plugin.port) if isinstance(plugin, NotifyBase) else (None, None)
+    if host and (host == "localhost" or "." in host or ":" in host):
+        return f"{schema}://{host}" + (f":{port}" if port else "")
+    return f"{schema} ({number})"

@@ -1,0 +1,64 @@
+"""Makes the PagerDuty calls that Apprise lacks: acknowledging an alert and listing the alerts of an incident."""
+
+import httpx
+from apprise.plugins.pagerduty import PAGERDUTY_API_LOOKUP, NotifyPagerDuty
+from pydantic import BaseModel, SecretStr, ValidationError
+
+ACKNOWLEDGED = "acknowledged in PagerDuty"
+
+
+LOOKUP_SECONDS = 4.0
+"""The timeout for looking up an incident's alerts. PagerDuty waits only five seconds for a webhook response."""
+
+
+class AlertsUnreadable(Exception):
+    """The alerts of a PagerDuty incident could not be read. `temporary` is true if a retry may succeed."""
+
+    def __init__(self, reason: str, *, temporary: bool) -> None:
+        super().__init__(reason)
+        self.temporary = temporary
+
+
+async def acknowledge(service: NotifyPagerDuty, key: str, timeout_seconds: float) -> str:
+    """Acknowledge the alert with the given dedup key. Return an empty string on success, or the reason for failure."""
+    event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": service.dedup or key}
+    try:
+        async with httpx.AsyncClient(timeout=timeout_seconds, verify=service.verify_certificate) as client:
+            answer = await client.post(PAGERDUTY_API_LOOKUP[service.region_name], json=event)
+    except httpx.HTTPError as error:
+        return f"it could not be reached: {type(error).__name__}"
+    return "" if answer.is_success else f"it answered {answer.status_code} to the acknowledgement"
+
+
+async def alert_keys(api: str, token: SecretStr | None, incident: str) -> tuple[str, ...]:
+    """Return the dedup keys of the first 100 alerts of a PagerDuty incident. Raises AlertsUnreadable."""
+    if not token:
+        raise AlertsUnreadable(
+            "the event has no incident_key; set IC_PAGERDUTY_API_TOKEN to look it up", temporary=False
+        )
+    headers = {
+        "Authorization": f"Token token={token.get_secret_value()}",
+        "Accept": "application/vnd.pagerduty+json;version=2",
+    }
+    try:
+        async with httpx.AsyncClient(timeout=LOOKUP_SECONDS, headers=headers) as client:
+            answer = await client.get(f"{api.rstrip('/')}/incidents/{incident}/alerts", params={"limit": 100})
+    except (httpx.HTTPError, httpx.InvalidURL) as error:
+        raise AlertsUnreadable(f"PagerDuty could not be reached: {type(error).__name__}", temporary=True) from None
+    if answer.is_server_error or answer.status_code == httpx.codes.TOO_MANY_REQUESTS:
+        raise AlertsUnreadable(f"PagerDuty answered {answer.status_code}", temporary=True)
+    try:
+        return tuple(each.alert_key for each in _Alerts.model_validate_json(answer.content).alerts if each.alert_key)
+    except ValidationError:
+        remedy = "check IC_PAGERDUTY_API_TOKEN and IC_PAGERDUTY_API_URL"
+        raise AlertsUnreadable(
+            f"PagerDuty answered {answer.status_code} without alerts; {remedy}", temporary=False
+        ) from None
+
+
+class _Alert(BaseModel):
+    alert_key: str | None = None
+
+
+class _Alerts(BaseModel):
+    alerts: list[_Alert]

@@ -1,0 +1,1 @@
+"""Decides who is notified about each incident, and when."""

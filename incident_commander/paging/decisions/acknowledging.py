@@ -1,0 +1,63 @@
+"""Queues an acknowledgement for PagerDuty when someone acknowledges an incident that was triggered there."""
+
+from collections.abc import Collection
+from datetime import UTC, datetime
+
+from ...domain.base import IncidentId
+from ...domain.event import EventKind
+from ...domain.notification import Delivery, Notification, NotifiedState
+from ...domain.record import reopens
+from ...store import Database, Unit
+from ..channels.pagerduty import ACKNOWLEDGED
+from .updates import ENDED
+
+NEWEST_EVENTS = 100
+_KINDS: tuple[EventKind, ...] = ("incident.taken", "incident.released", "incident.status_changed")
+
+
+async def queue_acknowledgement(database: Database, incident_id: IncidentId, pagers: Collection[str]) -> bool:
+    """Queue one message per acknowledgement of an incident. Return whether this call queued a message.
+
+    Args:
+        pagers: The names of the channels that accept acknowledgements.
+    """
+    async with database.read() as unit:
+        if await _due(unit, incident_id, pagers) is None:
+            return False
+    async with database.write() as unit:
+        if due := await _due(unit, incident_id, pagers):
+            notification, known = due
+            await unit.outbox.add(notification)
+            await unit.outbox.remember(incident_id, known)
+    return due is not None
+
+
+async def _due(
+    unit: Unit, incident_id: IncidentId, pagers: Collection[str]
+) -> tuple[Notification, NotifiedState] | None:
+    incident = await unit.incidents.get(incident_id)
+    known = await unit.outbox.known(incident_id) if incident.taken_by and incident.ended_at is None else None
+    if known is None or known.phase in ENDED:
+        return None
+    # An incident that comes back must page again, even if somebody had taken it before.
+    events = await unit.ledger.newest_of(incident_id, _KINDS, NEWEST_EVENTS)
+    last = next((each for each in events if each.kind != "incident.status_changed" or reopens(each)), None)
+    if last is None or last.kind != "incident.taken" or last.sequence <= known.acknowledged:
+        return None
+    channels = [name for name in known.channels if name in pagers]
+    if not channels or (len(channels) == 1 and last.payload.get("reason") == ACKNOWLEDGED):
+        return None
+    now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by}."
+    notification = Notification(
+        incident_id=incident_id,
+        audience="on_call",
+        severity=incident.severity,
+        urgent=True,
+        acknowledging=True,
+        subject="Acknowledgement for PagerDuty",
+        body=line,
+        line=line,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=name, next_at=now) for name in channels),
+    )
+    return notification, known.updated({"acknowledged": last.sequence})

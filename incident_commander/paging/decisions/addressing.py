@@ -1,0 +1,138 @@
+"""Combines an incident's due pages and its update into messages, so that each channel gets one message at a time."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from ...domain.alert import URGENT, Severity
+from ...domain.event import EventKind
+from ...domain.incident import Incident
+from ...domain.notification import Delivery, EscalationStep, Notification, NotifiedState
+from ...domain.record import IncidentRecord
+from ...store import Unit
+from ..incident_text import body_of, line_of, page_of, phase_of, subject_of
+from ..routes.routing import Routing
+from .due_pages import PagingPlan
+from .history import Condition, History
+from .updates import ASKS, ENDED, Change, UpdateDecision, ends_quietly, is_urgent
+
+JUST_PAGED = timedelta(minutes=1)
+"""The period after a page in which a request for a person's help is sent as a non-urgent update.
+
+This avoids paging the same people twice in quick succession.
+"""
+NEWEST_EVENTS = 100
+_KINDS: tuple[EventKind, ...] = (
+    "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
+    "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
+    "action.unknown", "rollback.received", "order.accepted",
+)  # fmt: skip
+"""The events that the text of a message depends on."""
+
+
+@dataclass(slots=True)
+class Envelope:
+    """A message that has recipients but no text yet.
+
+    Attributes:
+        channels: The destination channels, each with the escalation steps that the message fulfils on that channel.
+        condition: The alert that the message pages for, or None for an update.
+        round: The number of times that the escalation chain has already been completed.
+        resets_pager: Whether the message only resolves the incident in a paging service such as PagerDuty. This is
+            needed because an incident that is acknowledged there cannot page anyone again.
+    """
+
+    change: Change
+    severity: Severity
+    urgent: bool
+    channels: dict[str, list[EscalationStep]] = field(default_factory=dict)
+    condition: Condition | None = None
+    round: int = 0
+    resets_pager: bool = False
+
+
+def envelopes(
+    paging: PagingPlan,
+    update: UpdateDecision,
+    before: NotifiedState | None,
+    history: History,
+    routing: Routing,
+    now: datetime,
+) -> list[Envelope]:
+    """Return the envelopes for the pages that are due, most severe first, and for the update if there is one."""
+    pages: dict[tuple[str, Change], Envelope] = {}
+    of_channel: dict[str, Envelope] = {}
+    for due in paging.due:
+        if due.channel not in of_channel:
+            change = due.change
+            if change == "new" and update.change in ("back", "worse"):
+                change = update.change
+            urgent = due.condition.severity in URGENT or change == "untaken"
+            new = Envelope(change, due.condition.severity, urgent, condition=due.condition, round=due.round)
+            of_channel[due.channel] = pages.setdefault((due.page.route, due.change), new)
+        of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
+    found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
+    if update.change is None or update.known is None:
+        return found
+    others = [name for name in _updated(paging, update.known, before, routing) if name not in of_channel]
+    if others or not pages:
+        just_paged = any(now - each.started_at < JUST_PAGED for each in paging.paged.escalations.values())
+        urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
+        found.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
+    return found
+
+
+async def written(
+    unit: Unit, incident: Incident, addressed: Sequence[Envelope], ops: str, now: datetime
+) -> list[Notification]:
+    """Write the text for each envelope, and return the resulting notifications."""
+    record = IncidentRecord(incident, (await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS))[::-1])
+    alerts, link, phase = await unit.alerts.of_incident(incident.id), page_of(ops, incident.id), phase_of(record)
+    notifications: list[Notification] = []
+    for each in addressed:
+        notification = Notification(
+            incident_id=incident.id,
+            audience="on_call" if phase in ASKS or (each.condition is not None and each.urgent) else "stakeholders",
+            severity=each.severity,
+            urgent=each.urgent,
+            ending=phase in ENDED,
+            subject=subject_of(
+                each.change, record, each.severity, each.condition, is_merged=phase == "over" and not alerts
+            ),
+            body=body_of(record, alerts, link, now, each.condition),
+            line=line_of(record, alerts, each.condition),
+            link=link,
+            created_at=now,
+            round=each.round,
+            deliveries=tuple(
+                Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
+            ),
+        )
+        if each.resets_pager:
+            text = "This incident is still active. It is resolved and triggered again so that you get a new page."
+            notification = notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})
+        notifications.append(notification)
+    return notifications
+
+
+def _updated(paging: PagingPlan, known: NotifiedState, before: NotifiedState | None, routing: Routing) -> list[str]:
+    """Return the channels that should receive an update about an incident.
+
+    While the incident is open, these are the channels of its routes. Once it has ended, they are the channels that were
+    notified earlier.
+    """
+    names = (*paging.audience, *routing.always)
+    if before is not None and known.phase in ENDED:
+        names = (*before.channels, *routing.always)
+    found = [name for name in dict.fromkeys(names) if name in routing.channels]
+    return [name for name in found if routing.channels[name].keeps_incidents] if ends_quietly(before, known) else found
+
+
+def _pager_resets(
+    paging: PagingPlan, before: NotifiedState | None, history: History, routing: Routing, now: datetime
+) -> list[Envelope]:
+    if before is None or before.phase in ENDED or not history.attended or paging.holder:
+        return []
+    again = [due.channel for due in paging.due if due.page.started_at == now and due.channel in before.channels]
+    pagers: dict[str, list[EscalationStep]] = {name: [] for name in again if routing.channels[name].keeps_incidents}
+    return [Envelope("back", before.severity, True, pagers, resets_pager=True)] if pagers else []

@@ -1,0 +1,116 @@
+"""Works out which alerts need attention: those that no acknowledgement, snooze or silence covers."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from ...domain.alert import SEVERITIES, URGENT, is_worse
+from ...domain.manual import Silence
+from ..routes.routing import Routing
+from ..routes.routing_file import Route
+from .history import Acknowledgement, Condition, Episode, History
+
+
+@dataclass(slots=True)
+class RouteAlerts:
+    """The alerts of an incident that have the same route.
+
+    Attributes:
+        episodes: The episodes (periods of firing) that an acknowledgement may cover. Silenced and
+            recently ended episodes are included.
+        active: The episodes that are firing and not silenced.
+        unseen: The active episodes that no acknowledgement covers.
+    """
+
+    route: Route
+    episodes: list[Episode] = field(default_factory=list)
+    active: list[Episode] = field(default_factory=list)
+    unseen: list[Episode] = field(default_factory=list)
+
+    @property
+    def lead(self) -> Episode:
+        """The most severe alert that needs attention. Among equally severe alerts, the oldest is chosen."""
+        return min(self.unseen or self.active, key=rank)
+
+
+def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: Routing, now: datetime) -> None:
+    """Remove the active alerts from each snoozed route, unless they have become more severe since the snooze.
+
+    If the incident has ended at some point since it was snoozed, only the alerts that were firing at the time of the
+    snooze are removed.
+    """
+    if history.ended_since_snooze:
+        for routed in routes.values():
+            routed.active = [each for each in routed.active if each.condition not in history.snoozed]
+        return
+    for condition in history.snoozed:
+        snoozed = routes.get(routing.route_for(condition.criteria, now).key)
+        if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
+            snoozed.active = []
+
+
+def seen_episodes(history: History, routing: Routing) -> set[Episode]:
+    """Return the episodes (periods of firing) that the incident's acknowledgement applies to.
+
+    Episodes that were silenced or muted at the time of the acknowledgement are included only if the incident had no
+    other episodes.
+    """
+    if (by := history.acknowledgement) is None:
+        return set()
+
+    def is_heard(condition: Condition) -> bool:
+        is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
+        return not is_muted and not is_silenced(condition, by.silences, by.at)
+
+    firing = {each for each in (*history.firing.values(), *history.ended) if each.began <= by.seen}
+    return {each for each in firing if is_heard(each.condition)} or firing
+
+
+def covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
+    """Return the episodes of a route that an acknowledgement covers.
+
+    An episode is covered if it is in `seen`. It is also covered if it began while another covered episode of the same
+    or a higher severity was firing.
+    """
+    covered: set[Episode] = set()
+    until = dict.fromkeys(SEVERITIES, 0.0)
+    for episode in sorted(episodes, key=lambda each: each.began) if seen else ():
+        severity = episode.condition.severity
+        if episode in seen or (episode.began <= until[severity] and not episode.was_escalating):
+            covered.add(episode)
+            for milder in SEVERITIES[SEVERITIES.index(severity) :]:
+                until[milder] = max(until[milder], episode.ended or float("inf"))
+    return covered
+
+
+def holder_of(acknowledgement: Acknowledgement | None, routes: Iterable[RouteAlerts]) -> str:
+    """Return the person whose acknowledgement still applies, or an empty string if there is none.
+
+    A new alert cancels the acknowledgement only if it pages someone or is more severe than the acknowledged alerts.
+    """
+    routes = list(routes)
+    covered = [each.lead.condition.severity for each in routes if not each.unseen]
+    if acknowledgement is None or not covered:
+        return ""
+    for each in routes:
+        is_higher = all(is_worse(each.lead.condition.severity, severity) for severity in covered)
+        if each.unseen and (is_higher or wakes_somebody(each)):
+            return ""
+    return acknowledgement.by
+
+
+def wakes_somebody(routed: RouteAlerts) -> bool:
+    """Return whether a route pages someone for its alerts, as opposed to only informing them."""
+    severity = routed.lead.condition.severity
+    return bool(routed.route.then and severity != "low") or bool(routed.route.notify and severity in URGENT)
+
+
+def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
+    """Return whether a condition's alerts are suppressed by a silence or because their incident was closed."""
+    closed = condition.silenced_until is not None and condition.silenced_until > now
+    return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
+
+
+def rank(episode: Episode) -> tuple[int, int]:
+    """Return a sort key that orders episodes by severity, most severe first, and then by age, oldest first."""
+    return SEVERITIES.index(episode.condition.severity), episode.began

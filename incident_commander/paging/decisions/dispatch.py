@@ -1,0 +1,169 @@
+"""Turns the paging decisions about an incident into messages in the outbox and changes to the incident."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from ...domain.alert import SEVERITIES
+from ...domain.base import IncidentId, JsonObject
+from ...domain.event import PAGER
+from ...domain.incident import Incident
+from ...domain.manual import Silence
+from ...domain.notification import IncidentEscalations, Notification, NotifiedState
+from ...ingest.titles import follow_alert, is_about
+from ...store import Unit
+from ...store.manual_changes import append
+from ..delivery.publishing import publish
+from ..routes.routing import Routing
+from .addressing import Envelope, envelopes, written
+from .due_pages import PagingPlan, page
+from .history import History
+from .updates import ENDED, UpdateDecision, decide
+
+
+@dataclass(slots=True)
+class Dispatch:
+    """The changes to store in order to bring an incident's notifications up to date.
+
+    Attributes:
+        incident: The incident as it was read.
+        before: The notification state when the incident was read.
+        known: The notification state after the notifications are queued.
+        title: The title that matches the incident's firing alerts.
+    """
+
+    incident: Incident
+    paging: PagingPlan
+    before: NotifiedState | None
+    known: NotifiedState | None
+    title: str
+    look_again_at: datetime | None
+    notifications: list[Notification] = field(default_factory=list)
+
+    @property
+    def changes_something(self) -> bool:
+        """Whether there is anything to store."""
+        changed = (self.known, self.title, self.paging.holder) != (
+            self.before,
+            self.incident.title,
+            self.incident.taken_by,
+        )
+        return changed or bool(self.notifications) or self.paging.reopens or self.paging.ends_snooze
+
+
+async def prepare(
+    unit: Unit,
+    incident: Incident,
+    history: History,
+    before: NotifiedState | None,
+    routing: Routing,
+    silences: Sequence[Silence],
+    ops: str,
+    now: datetime,
+) -> Dispatch:
+    """Decide whom to notify about an incident and write the messages, without storing anything.
+
+    Args:
+        ops: The URL of /ops.
+    """
+    paging = page(incident, history, before, routing, silences, now)
+    update = UpdateDecision(None, before)
+    if not paging.is_quiet:
+        told = (routing.channels.get(name) for name in (before.channels if before else ()))
+        in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
+        update = decide(before, incident, history, paging.active, now, at_once=bool(paging.due), in_pager=in_pager)
+    addressed = envelopes(paging, update, before, history, routing, now)
+    title = await _title(unit, incident, history)
+    deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
+    found = Dispatch(incident, paging, before, _known(update, paging, addressed, routing), title, deadline)
+    if addressed:
+        shown = incident.updated({"title": title, "taken_by": paging.holder})
+        found.notifications = await written(unit, shown, addressed, ops, now)
+    return found
+
+
+async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> list[IncidentId]:
+    """Store the dispatches. Skip the incidents that have changed since they were read, and return their ids."""
+    current = {one.id: (one, known) for one, known in await unit.paging.states([d.incident.id for d in dispatches])}
+    outdated: list[IncidentId] = []
+    for each in dispatches:
+        incident, known = current.get(each.incident.id, (None, None))
+        if incident is None or known != each.before or _editable(incident) != _editable(each.incident):
+            outdated.append(each.incident.id)
+            continue
+        await _change_incident(unit, incident, each)
+        if each.known is not None and each.known != known:
+            await unit.outbox.remember(incident.id, each.known)
+        for notification in each.notifications:
+            if notification.deliveries:
+                await unit.outbox.add(notification)
+            else:
+                publish(unit, notification, now)
+    return outdated
+
+
+def _known(
+    update: UpdateDecision, paging: PagingPlan, addressed: Sequence[Envelope], routing: Routing
+) -> NotifiedState | None:
+    if update.known is None:
+        return None
+    told = (name for each in addressed for name in each.channels if not routing.channels[name].is_later_contact)
+    # Once people know that it has ended, a recurrence starts at the first step.
+    paged = IncidentEscalations(sequence=paging.paged.sequence) if update.known.phase in ENDED else paging.paged
+    return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
+
+
+async def _title(unit: Unit, incident: Incident, history: History) -> str:
+    """Return the title that an incident should have.
+
+    The current title is kept if it describes one of the most severe firing alerts. Otherwise a new title is created
+    from the oldest of these alerts.
+    """
+    if incident.ended_at is not None or "title" in incident.pinned or not history.firing:
+        return incident.title
+    severity = min((each.severity for each in history.firing), key=SEVERITIES.index)
+    worst = [episode for each, episode in history.firing.items() if each.severity == severity]
+    if any(is_about(incident.title, each.condition.name, each.condition.service) for each in worst):
+        return incident.title
+    stored = await unit.alerts.by_fingerprint(min(worst[0].alerts))
+    alert = next((each.alert for each in stored if each.incident_id == incident.id), None)
+    return incident.title if alert is None else await follow_alert(unit, incident, alert)
+
+
+def _editable(incident: Incident) -> tuple[object, ...]:
+    return incident.title, incident.taken_by, incident.snoozed_until, incident.ended_at, incident.silenced_until
+
+
+async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch) -> None:
+    paging, changed = dispatch.paging, incident.updated({"title": dispatch.title, "taken_by": dispatch.paging.holder})
+    if changed.title != incident.title:
+        await append(
+            unit, incident.id, "incident.edited", PAGER, {"field": "title", "from": incident.title, "to": changed.title}
+        )
+    if changed.taken_by != incident.taken_by:
+        handed: JsonObject = {"by": changed.taken_by or incident.taken_by, "before": incident.taken_by}
+        if changed.taken_by:
+            reason = "the only alerts still firing are those that were already acknowledged"
+            await append(unit, incident.id, "incident.taken", PAGER, {**handed, "reason": reason})
+        else:
+            reason = "an alert came back, became more severe or concerns another team"
+            await append(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
+    if paging.ends_snooze:
+        changed = changed.updated({"snoozed_until": None})
+        await append(unit, incident.id, "incident.snoozed", PAGER, {"until": None})
+    if paging.reopens:
+        changed = await _reopen(unit, changed)
+    if changed is not incident:
+        await unit.incidents.update(changed)
+
+
+async def _reopen(unit: Unit, incident: Incident) -> Incident:
+    """Reopen a closed incident whose silence has ended, unless its alerts were moved to another incident."""
+    if not await unit.alerts.any_firing(incident.id):
+        return incident.updated({"silenced_until": None})
+    reason = "The silence that began when the incident was closed has ended, and its alerts are still firing."
+    await append(
+        unit, incident.id, "incident.status_changed", PAGER, {"from": incident.status, "to": "open", "reason": reason}
+    )
+    await append(unit, incident.id, "investigation.requested", "response", {"reason": "The incident was reopened."})
+    return incident.reopened()

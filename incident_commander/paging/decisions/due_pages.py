@@ -1,0 +1,292 @@
+"""Decides who should have been paged so far, as a pure function of an incident's events, the routes and the time."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from ...domain.alert import URGENT, is_worse
+from ...domain.incident import Incident
+from ...domain.manual import Silence
+from ...domain.notification import Escalation, EscalationStep, IncidentEscalations, NotifiedState, QueuedPage
+from ..routes.routing import Chain, Routing, first_channels
+from .attention import (
+    RouteAlerts,
+    apply_snooze,
+    covered_episodes,
+    holder_of,
+    is_silenced,
+    rank,
+    seen_episodes,
+    wakes_somebody,
+)
+from .escalation import ChainProgress, ChannelToPage, walk
+from .history import Condition, Episode, History
+from .updates import ASKS, ENDED, SETTLES, Change, due_at, phase_in
+
+ALERTS_REMEMBERED = 20
+"""The number of alerts that an escalation remembers.
+
+If one of these alerts clears and fires again, the escalation continues instead of starting over.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class DuePage:
+    """A page that is due and has not been queued yet.
+
+    Attributes:
+        condition: The most severe alert of its route.
+        round: The number of times that the escalation chain has already been completed.
+    """
+
+    page: EscalationStep
+    channel: str
+    change: Change
+    condition: Condition
+    round: int
+
+
+@dataclass(slots=True)
+class PagingPlan:
+    """The paging state that an incident should have at a given time.
+
+    Attributes:
+        paged: The state that the escalations will have after the pages in `due` have been queued.
+        holder: The person whose acknowledgement applies, or empty if there is none.
+        active: The firing alerts that are neither silenced nor snoozed, most severe first.
+        is_quiet: Whether all the incident's alerts are silenced or snoozed. In that case, updates are suppressed too.
+        audience: The channels that get updates about the incident.
+        ends_snooze: Whether an alert that the snooze does not cover is paging someone.
+        reopens: Whether the incident was closed while its alerts fired, and their silence has ended.
+        is_unanswered: Whether someone is or will be notified of an alert that no acknowledgement covers.
+        look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
+            shifts or silences into account, because these change for all incidents at once.
+    """
+
+    paged: IncidentEscalations
+    holder: str
+    due: list[DuePage] = field(default_factory=list)
+    active: list[Episode] = field(default_factory=list)
+    is_quiet: bool = False
+    audience: list[str] = field(default_factory=list)
+    ends_snooze: bool = False
+    reopens: bool = False
+    is_unanswered: bool = False
+    look_again_at: datetime | None = None
+
+    def wait_until(self, deadline: datetime | None) -> None:
+        """Record a time at which the paging state may change."""
+        if deadline is not None:
+            self.look_again_at = min(deadline, self.look_again_at or deadline)
+
+
+def page(
+    incident: Incident,
+    history: History,
+    known: NotifiedState | None,
+    routing: Routing,
+    silences: Sequence[Silence],
+    now: datetime,
+) -> PagingPlan:
+    """Compute who should have been paged about a real incident by `now`.
+
+    Each alert is routed separately, and each route escalates separately. As a result, grouping alerts into one incident
+    never prevents a page from being sent.
+
+    Args:
+        history: The incident's events.
+        known: What was sent so far, with the time at which each page was delivered or failed.
+        silences: The active silences.
+    """
+    silences = [each for each in silences if each.applies_to(incident)]
+    before = (known.paged if known else None) or IncidentEscalations()
+    found = PagingPlan(before, incident.taken_by)
+    routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
+    escalations = {
+        key: followed
+        for key, each in before.escalations.items()
+        if key not in quiet and (followed := _followed(each, routes.get(key), now))
+    }
+    for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
+        chain = routing.chain(routed.route, now)
+        if routed.unseen and routed.lead.condition.severity != "low":
+            found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
+        running = escalations.pop(key, None)
+        if known is not None and known.paged is None and known.phase not in ENDED:
+            running = _inherited(known, chain, routing.always, history, now)
+        if escalation := _escalate(found, incident, history, routed, chain, routing.always, running, now):
+            escalations[key] = escalation
+    if escalations != before.escalations or (known is not None and known.paged is None):
+        found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
+    if routes:
+        found.holder = holder_of(history.acknowledgement, routes.values())
+        found.audience += first_channels([routing.named[found.holder]] if found.holder in routing.named else [])
+    elif not history.firing:
+        _without_alerts(found, incident, history, routing, silences, now)
+    if incident.silenced_until is not None and history.firing:
+        found.reopens = incident.silenced_until <= now
+        found.wait_until(incident.silenced_until)
+    return found
+
+
+def _routed(
+    incident: Incident,
+    history: History,
+    routing: Routing,
+    silences: Sequence[Silence],
+    now: datetime,
+    found: PagingPlan,
+) -> tuple[dict[str, RouteAlerts], set[str]]:
+    """Return the routes with active alerts, by key, and the keys of the fully silenced or snoozed routes."""
+    routes: dict[str, RouteAlerts] = {}
+    for episode in sorted((*history.firing.values(), *history.ended), key=rank):
+        route = routing.route_for(episode.condition.criteria, now)
+        routed = routes.setdefault(route.key, RouteAlerts(route))
+        routed.episodes.append(episode)
+        if episode.ended is None and not is_silenced(episode.condition, silences, now):
+            routed.active.append(episode)
+        elif (until := episode.condition.silenced_until) and until > now:
+            found.wait_until(until)
+    if incident.snoozed_until is not None and incident.snoozed_until > now:
+        found.wait_until(incident.snoozed_until)
+        apply_snooze(routes, history, routing, now)
+        found.ends_snooze = any(each.active and wakes_somebody(each) for each in routes.values())
+    seen = seen_episodes(history, routing)
+    for routed in routes.values():
+        covered = covered_episodes(routed.episodes, seen)
+        routed.unseen = [each for each in routed.active if each not in covered]
+    found.active = sorted((each for routed in routes.values() for each in routed.active), key=rank)
+    found.is_quiet = bool(history.firing) and not found.active
+    quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
+    return {key: each for key, each in routes.items() if each.active}, quiet
+
+
+def _followed(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
+    """Update an escalation for the alerts that are still firing, or return None if it has ended.
+
+    An escalation continues for a while after its alerts clear, so that a flapping alert does not restart the chain.
+    """
+    if escalation.milder_since is not None and abs(now - escalation.milder_since) >= SETTLES:
+        if escalation.remaining is None:
+            return None
+        escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
+    severity = min(routed.active, key=rank).condition.severity if routed else None
+    if routed and severity and not is_worse(escalation.severity, severity):
+        is_same = any(_identity(each) in escalation.alerts for each in routed.active)
+        # `_escalate` starts again for another alert, of which the first step has not heard.
+        return escalation.updated({"milder_since": None, "remaining": None}) if is_same else escalation
+    return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
+
+
+def _escalate(
+    found: PagingPlan,
+    incident: Incident,
+    history: History,
+    routed: RouteAlerts,
+    chain: Chain,
+    always: Sequence[str],
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add a route's due pages to `found`. Return the route's escalation, or None if it has not started."""
+    lead, phase = routed.lead, phase_in(incident, is_acting=history.is_acting)
+    severity = lead.condition.severity
+    if severity == "low":
+        return running
+    change: Change = "new"
+    if running is not None and routed.unseen and is_worse(severity, running.severity):
+        change = "worse"
+    elif running is not None and routed.unseen and running.sequence <= history.attended:
+        change = "back"
+    is_other = running is not None and running.milder_since is not None and running.severity == severity
+    if running is not None and change == "new" and not (is_other and routed.unseen):
+        escalation = running
+    elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
+        # Somebody has these alerts, and only their route has changed.
+        found.audience += first_channels(chain.steps[0])
+        return None
+    else:
+        waiting, began_at = ChainProgress(now), max(lead.began_at, history.returned_at or lead.began_at)
+        delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
+        if not waiting.has_come(due_at(began_at, severity, phase, history) + delay, delay + SETTLES):
+            found.wait_until(waiting.next_at)
+            return running
+        escalation = Escalation(
+            started_at=now,
+            sequence=max(history.sequence, history.attended + 1),
+            severity=severity,
+            alerts=(*(running.alerts if running else ()), _identity(lead))[-ALERTS_REMEMBERED:],
+        )
+    owed = [ChannelToPage(0, 0, name) for name in (*first_channels(chain.steps[0]), *always)]
+    if routed.unseen:
+        asked_at = (history.asked_at or incident.opened_at) if phase in ASKS else None
+        walked = walk(chain, escalation.pages, now, urgent=severity in URGENT, asked_at=asked_at)
+        is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
+        owed = [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)]
+        found.wait_until(walked.next_at)
+    elif escalation.pages:
+        owed = []
+    escalation = _queue(found, escalation, owed, routed, len(chain.steps), change)
+    paged = {each.channel for each in escalation.pages}
+    found.audience += first_channels(chain.steps[0])
+    found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
+    return escalation if escalation.pages else None
+
+
+def _queue(
+    found: PagingPlan,
+    escalation: Escalation,
+    owed: Sequence[ChannelToPage],
+    routed: RouteAlerts,
+    steps: int,
+    change: Change,
+) -> Escalation:
+    """Add to `found` the pages that are due but not yet queued, and return the escalation that includes them."""
+    queued = {(each.step, each.channel) for each in escalation.pages}
+    new = [each for each in owed if (each.step, each.channel) not in queued]
+    # Whoever has gone off call is forgotten, so that they are paged again if they come back.
+    wanted, walked = {(each.step, each.channel) for each in owed}, {each.step for each in owed}
+    kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
+    for each in new:
+        of = EscalationStep(route=routed.route.key, started_at=escalation.started_at, step=each.step)
+        why = "untaken" if each.step or each.contact else change
+        found.due.append(DuePage(of, each.channel, why, routed.lead.condition, round=each.step // steps))
+    pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
+    current = max((each.step for each in pages), default=0) // steps
+    return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})
+
+
+def _without_alerts(
+    found: PagingPlan,
+    incident: Incident,
+    history: History,
+    routing: Routing,
+    silences: Sequence[Silence],
+    now: datetime,
+) -> None:
+    """Choose the recipients of updates for an incident without firing alerts, using the alerts that fired last."""
+    heard = [each for each in history.last_firing if not is_silenced(each, silences, now)]
+    is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
+    found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
+    found.wait_until(incident.snoozed_until if is_snoozed else None)
+    routes = {route.key: route for each in heard if (route := routing.route_for(each.criteria, now))}
+    found.audience += (name for route in routes.values() for name in first_channels(routing.chain(route, now).steps[0]))
+
+
+def _inherited(
+    known: NotifiedState, chain: Chain, always: Sequence[str], history: History, now: datetime
+) -> Escalation | None:
+    """Reconstruct an escalation from an earlier version's state, so that an upgrade does not page anyone twice."""
+    reached = [number for number, step in enumerate(chain.steps) if step][: known.reminders + 1]
+    channels = [(0, name) for name in always]
+    channels += ((number, name) for number in reached for name in first_channels(chain.steps[number]))
+    pages = tuple(
+        QueuedPage(step=step, channel=name, delivered_at=now) for step, name in channels if name in known.channels
+    )
+    return (
+        Escalation(started_at=now, sequence=history.sequence, severity=known.severity, pages=pages) if pages else None
+    )
+
+
+def _identity(episode: Episode) -> tuple[str, str]:
+    return episode.condition.name, episode.condition.service

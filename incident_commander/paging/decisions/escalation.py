@@ -1,0 +1,145 @@
+"""Computes which pages of an escalation chain are due, from the times at which earlier pages were delivered or
+failed.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from itertools import count
+
+from ...domain.notification import QueuedPage
+from ..routes.routing import Chain, Recipient, Step
+
+CLOCK_TOLERANCE = timedelta(seconds=30)
+"""The tolerance for detecting that the system clock was set back.
+
+A deadline is treated as passed if the time remaining exceeds its wait time plus this tolerance.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class ChannelToPage:
+    """A page that is due.
+
+    `step` is the index of the escalation step, and keeps increasing when the chain repeats. `contact` is the index of
+    the recipient's contact method, starting at 0.
+    """
+
+    step: int
+    contact: int
+    channel: str
+
+
+@dataclass(slots=True)
+class ChainProgress:
+    """The pages that are due now, and when the next page is due. A completed delivery can change that time."""
+
+    now: datetime
+    owed: list[ChannelToPage] = field(default_factory=list)
+    next_at: datetime | None = None
+
+    def has_come(self, due: datetime, wait: timedelta) -> bool:
+        """Return whether a deadline has passed. If it has not, take it into account for `next_at`."""
+        if not self.now < due <= self.now + wait + CLOCK_TOLERANCE:
+            return True
+        self.next_at = min(due, self.next_at or due)
+        return False
+
+
+def walk(
+    chain: Chain, pages: Sequence[QueuedPage], now: datetime, *, urgent: bool, asked_at: datetime | None = None
+) -> ChainProgress:
+    """Return the pages that are due in the current pass through an escalation chain.
+
+    The chain's first step is assumed to be due already.
+
+    Args:
+        pages: The pages that were queued so far.
+        urgent: Whether the alert is critical or high. Additional contact methods and repeats of the chain apply only to
+            urgent alerts.
+        asked_at: The time since which a person has been needed. A non-urgent alert escalates only from then on.
+    """
+    found, size = ChainProgress(now), len(chain.steps)
+    if not any(chain.steps):
+        return found
+    reached = max((page.step for page in pages), default=0)
+    rounds = chain.rounds if urgent else 1
+    first = reached - reached % size
+    due: datetime | None = now
+    for number in count(first):
+        if number > first and number % size == 0:
+            is_complete = found.next_at is None and (rounds is None or number < rounds * size)
+            due = _next_round_at(found, pages, chain.wait) if is_complete else None
+        step = _repeated(chain.steps[number % size]) if number >= size else chain.steps[number % size]
+        if number > reached and (due is None or (step and not found.has_come(due, chain.wait))):
+            break
+        if not step:
+            continue
+        sent = {page.channel: page for page in pages if page.step == number}
+        for recipient in step:
+            _contact(found, number, recipient, sent, urgent=urgent)
+        groups = _decisive(step)
+        delivered = _delivered_at((channel for group in groups for channel in group), sent)
+        if any(_failed(group, sent) for group in groups):
+            due = now
+        elif urgent:
+            due = delivered and delivered + chain.wait
+        else:
+            due = delivered and asked_at and max(delivered, asked_at) + chain.wait
+    return found
+
+
+def _contact(
+    found: ChainProgress, step: int, recipient: Recipient, sent: Mapping[str, QueuedPage], *, urgent: bool
+) -> None:
+    """Add a page to `found` for each of a recipient's contact methods that is due.
+
+    A contact method becomes due when the previous method has failed. For an urgent alert, it also becomes due a set
+    time after the previous page was delivered.
+    """
+    before: tuple[str, ...] = ()
+    for number, contact in enumerate(recipient.contacts):
+        if before and not any(channel in sent for channel in contact.channels):
+            delivered = _delivered_at(before, sent)
+            has_waited = urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
+            if not has_waited and not _failed(before, sent):
+                return
+        found.owed += (ChannelToPage(step, number, channel) for channel in contact.channels)
+        before = contact.channels
+
+
+def _decisive(step: Step) -> list[list[str]]:
+    """Return the groups of channels that determine whether an escalation step was delivered.
+
+    At least one channel in each group must accept the page. If the step includes people, their channels form the only
+    group. Reaching one person is then enough, and a message to a shared chat channel does not count.
+    """
+    people = [channel for each in step if each.is_person for channel in _channels(each)]
+    return [people] if people else [_channels(each) for each in step]
+
+
+def _next_round_at(found: ChainProgress, pages: Sequence[QueuedPage], wait: timedelta) -> datetime | None:
+    """Return when the next round is due, or None while a page of this round is still pending."""
+    sent = {(page.step, page.channel): page.delivered_at or page.failed_at for page in pages}
+    ends = [sent.get((each.step, each.channel)) for each in found.owed]
+    if None in ends:
+        return None
+    return max((end + wait for end in ends if end and end <= found.now + CLOCK_TOLERANCE), default=found.now)
+
+
+def _repeated(step: Step) -> Step:
+    """Return the step to use when the chain repeats: its people, or its shared channels if it has no people."""
+    return tuple(each for each in step if each.is_person) or step
+
+
+def _channels(recipient: Recipient) -> list[str]:
+    return [channel for contact in recipient.contacts for channel in contact.channels]
+
+
+def _delivered_at(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> datetime | None:
+    return min((at for name in channels if name in sent and (at := sent[name].delivered_at)), default=None)
+
+
+def _failed(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> bool:
+    """Return whether every channel was tried and none accepted the page."""
+    return all(name in sent and sent[name].failed_at and not sent[name].delivered_at for name in channels)

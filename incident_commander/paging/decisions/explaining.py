@@ -1,0 +1,107 @@
+"""Explains who would be paged for an alert, by simulating the paging of an alert that nobody acknowledges."""
+
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from ...domain.alert import Alert
+from ...domain.base import IncidentId
+from ...domain.incident import Incident
+from ...domain.manual import Silence
+from ...domain.notification import Delivery, NotifiedState
+from ...ingest.events import alert_payload
+from ...ingest.identity import identify
+from ...store.paging import Fact
+from ..delivery.attempts import with_result
+from ..routes.routing import Routing
+from ..routes.routing_file import Route
+from .due_pages import DuePage, page
+from .history import Condition, History
+
+HORIZON = timedelta(days=8)
+"""How far ahead a muted or silenced alert is simulated. It covers a whole week of the routes' hours."""
+_MINUTE = timedelta(minutes=1)
+_INCIDENT = IncidentId("explained")
+
+
+@dataclass(slots=True)
+class Period:
+    """A period during which one route applies to the alert, and the pages sent in that period.
+
+    Attributes:
+        silence: The silence that matches the alert, or None if none does.
+        repeats_at: When the chain starts again, or None if it does not repeat in this period.
+    """
+
+    began_at: datetime
+    route: Route
+    silence: Silence | None
+    pages: list[tuple[datetime, DuePage]] = field(default_factory=list)
+    repeats_at: datetime | None = None
+
+
+def explain(
+    alert: Alert, routing: Routing, silences: Sequence[Silence], began_at: datetime
+) -> tuple[Condition, list[Period]]:
+    """Simulate the paging of an alert, and return the alert's condition and the periods with their pages.
+
+    The simulation assumes that every delivery succeeds, and stops once the escalation chain has been completed.
+    """
+    incident, history = _opened(alert, began_at)
+    (condition,) = history.firing
+    known = NotifiedState(phase="needs_person", severity=alert.severity)
+    periods: list[Period] = []
+    now = began_at
+
+    def conditions(at: datetime) -> tuple[Route, Silence | None, Hashable]:
+        own = (
+            each
+            for each in silences
+            if each.holds(at)
+            and not each.incident
+            and each.matches(alert.name, condition.service, condition.environment)
+        )
+        return routing.route_for(condition.criteria, at), next(own, None), routing.state_at(at)
+
+    while now < began_at + HORIZON:
+        route, silence, _ = current = conditions(now)
+        if not periods or periods[-1].route is not route or periods[-1].silence != silence:
+            periods.append(Period(now, route, silence))
+        paging = page(incident, history, known, routing, [silence] if silence else [], now)
+        if any(due.round for due in paging.due):
+            periods[-1].repeats_at = now
+            break
+        known = known.updated({"paged": paging.paged})
+        for due in paging.due:
+            periods[-1].pages.append((now, due))
+            known = with_result(
+                known, Delivery(channel=due.channel, next_at=now, pages=(due.page,)), now, delivered=True
+            )
+        if paging.due:
+            continue
+        if paging.look_again_at is None and any(due.channel not in routing.always for _, due in periods[-1].pages):
+            break
+        until = paging.look_again_at or began_at + HORIZON
+        while now < until and conditions(now) == current:
+            now = min(until, now.replace(second=0, microsecond=0) + _MINUTE)
+    return condition, periods
+
+
+def _opened(alert: Alert, now: datetime) -> tuple[Incident, History]:
+    """Create an incident that contains only this alert and has been escalated to a person."""
+    about, history = identify(alert.labels), History()
+    whole = alert.updated({"namespace": about.namespace, "environment": about.environment}).model_dump(mode="json")
+    payload = alert_payload(alert, "") | {"alert": whole, "scope": dict(about.scope)}
+    history.add(Fact(_INCIDENT, 1, "alert.grouped", "ingest", now, payload))
+    incident = Incident(
+        id=_INCIDENT,
+        title=alert.name,
+        status="escalated",
+        severity=alert.severity,
+        services=(),
+        sources=(),
+        clock="wall",
+        began_at=now,
+        opened_at=now,
+    )
+    return incident, history

@@ -1,0 +1,271 @@
+"""Reduces an incident's events to the facts that paging needs: which alerts fire, since when, and who acknowledged
+them.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import NamedTuple, cast
+
+from ...domain.alert import Severity, is_worse
+from ...domain.base import Digest, Fingerprint, JsonObject
+from ...domain.event import PAGER, EventKind
+from ...domain.findings import Diagnosis, Location
+from ...domain.incident import ACKNOWLEDGER
+from ...domain.manual import CLOSED_BY, Silence
+from ...domain.texts.fault_texts import cause_words
+from ...ingest.identity import identify, stage_in
+from ...ingest.regrouping import MERGED
+from ...store.paging import Fact
+from ..routes.routing import RouteCriteria
+
+KINDS: tuple[EventKind, ...] = (
+    "incident.opened", "incident.status_changed", "incident.taken", "incident.released", "incident.edited",
+    "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
+    "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
+)  # fmt: skip
+"""The kinds of events that a history is built from."""
+
+
+class Condition(NamedTuple):
+    """The properties shared by alerts that are paged in the same way.
+
+    Attributes:
+        places: All names of the alerts' environment. Routes are matched against these names.
+        silenced_until: Set if a person closed the incident while the alerts were firing.
+    """
+
+    name: str
+    service: str
+    severity: Severity
+    environment: str = ""
+    places: tuple[str, ...] = ()
+    silenced_until: datetime | None = None
+
+    @property
+    def criteria(self) -> RouteCriteria:
+        """The criteria that routes are matched against."""
+        return RouteCriteria(self.severity, (self.service,) if self.service else (), self.places)
+
+
+@dataclass(slots=True, eq=False)
+class Episode:
+    """A period in which at least one alert of a condition was firing.
+
+    Attributes:
+        began, ended: Sequence numbers of the ledger.
+        was_escalating: Whether the episode was moved from another incident that nobody had acknowledged.
+    """
+
+    condition: Condition
+    began: int
+    began_at: datetime
+    ended: int | None = None
+    was_escalating: bool = False
+    alerts: set[Fingerprint] = field(default_factory=set)
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledgement:
+    """A person's acknowledgement.
+
+    Attributes:
+        seen: The sequence number of the last event that the person could see.
+        silences: The silences that were active at the time.
+    """
+
+    by: str
+    seen: int
+    at: datetime
+    silences: tuple[Silence, ...] = ()
+
+
+@dataclass(slots=True)
+class History:
+    """An incident's paging history, built from the events that were added so far.
+
+    Attributes:
+        firing: The episodes that have not ended, oldest first.
+        attended: The sequence number of the last event that someone handled by acknowledging or closing the incident.
+        ended: The episodes that ended after the acknowledgement.
+        last_firing: The conditions that were firing just before the last alert ended.
+        snoozed: The conditions that were firing when the incident was last snoozed.
+        asked_at: The time since which a person has been needed.
+        returned_at: When the incident was last reopened.
+        plan: The plan of the newest approval request.
+        was_announced: Whether any message about the incident is on the timeline.
+    """
+
+    sequence: int = 0
+    firing: dict[Condition, Episode] = field(default_factory=dict)
+    ended: list[Episode] = field(default_factory=list)
+    last_firing: set[Condition] = field(default_factory=set)
+    acknowledgement: Acknowledgement | None = None
+    attended: int = 0
+    snoozed: frozenset[Condition] = frozenset()
+    ended_since_snooze: bool = False
+    asked_at: datetime | None = None
+    returned_at: datetime | None = None
+    closed_by_person: bool = False
+    is_acting: bool = False
+    diagnosed_at: datetime | None = None
+    cause: str = ""
+    place: str = ""
+    plan: Digest | None = None
+    was_announced: bool = False
+    _alerts: dict[Fingerprint, tuple[Severity, Condition]] = field(default_factory=dict)
+    """The original severity and the condition of each alert.
+
+    The condition's severity differs from the original one if a person has changed the incident's severity.
+    """
+    _episodes: int = 0
+    """The number of times that an episode has begun or ended."""
+
+    def add(self, fact: Fact) -> bool:
+        """Add the next event, and return whether it may change who is notified. Most alerts in a storm return False."""
+        self.sequence, payload, episodes = fact.sequence, fact.payload, self._episodes
+        match fact.kind:
+            case "alert.grouped" | "alert.resent":
+                self._reported(fact)
+            case "alert.resolved" | "alert.expired" | "alert.moved":
+                self._stop(Fingerprint(str(payload["fingerprint"])), fact)
+            case "incident.status_changed":
+                self._status_changed(fact)
+            case "incident.taken" if fact.actor != PAGER:
+                self._acknowledge(str(payload["by"]), fact)
+            case "alert.acknowledged":
+                self._acknowledge(str(payload.get("by", ACKNOWLEDGER)), fact)
+            case "incident.released" if fact.actor != PAGER:
+                self.acknowledgement, self.attended = None, 0
+            case "incident.edited" if payload["field"] == "severity":
+                self._rated(cast("Severity", payload["to"]), fact)
+            case "incident.snoozed":
+                self.snoozed, self.ended_since_snooze = frozenset(self.firing or self.last_firing), False
+            case "diagnosis.made":
+                self._diagnosed(Diagnosis.model_validate(payload), fact)
+            case "approval.requested":
+                self.plan = Digest(str(payload["plan"]))
+            case "action.requested":
+                self.is_acting = True
+            case "update.published":
+                self.was_announced = True
+        is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
+        return episodes != self._episodes if is_of_alert else fact.kind != "update.published"
+
+    def _reported(self, fact: Fact) -> None:
+        payload = fact.payload
+        fingerprint, severity = Fingerprint(str(payload["fingerprint"])), cast("Severity", payload["severity"])
+        own, condition = self._alerts.get(fingerprint) or (severity, _condition(payload))
+        episode = self.firing.get(condition)
+        if episode is None or fingerprint not in episode.alerts or is_worse(severity, own):
+            condition = condition._replace(silenced_until=None)
+        if severity != own:
+            condition = condition._replace(severity=severity)
+        if _object(payload, "alert").get("status", "firing") == "firing":
+            self._fire(fingerprint, condition, fact)
+        self._alerts[fingerprint] = severity, condition
+
+    def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: Fact) -> None:
+        if fingerprint in self._alerts and self._alerts[fingerprint][1] != condition:
+            self._stop(fingerprint, fact)
+        if condition not in self.firing:
+            if not self.firing:
+                self.last_firing.clear()
+            self.firing[condition] = Episode(
+                condition, fact.sequence, fact.at, was_escalating="was_escalating" in fact.payload
+            )
+            self._episodes += 1
+        self.firing[condition].alerts.add(fingerprint)
+
+    def _stop(self, fingerprint: Fingerprint, fact: Fact) -> None:
+        episode = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
+        if episode is None:
+            return
+        episode.alerts.discard(fingerprint)
+        if not episode.alerts:
+            del self.firing[episode.condition]
+            episode.ended = fact.sequence
+            self._episodes += 1
+            self.last_firing.add(episode.condition)
+            if self.acknowledgement is not None:
+                self.ended.append(episode)
+
+    def _change_firing(self, fact: Fact, **changes: Severity | datetime | None) -> None:
+        for episode in tuple(self.firing.values()):
+            changed = episode.condition._replace(**changes)  # type: ignore[arg-type]
+            for fingerprint in tuple(episode.alerts):
+                self._fire(fingerprint, changed, fact)
+                self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
+
+    def _acknowledge(self, by: str, fact: Fact, silences: tuple[Silence, ...] = ()) -> None:
+        seen = cast("int", fact.payload.get("seen", fact.sequence))
+        silences += tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
+        self.attended = max(seen, self.acknowledgement.seen if self.acknowledgement else 0)
+        self.acknowledgement = Acknowledgement(by, self.attended, fact.at, silences)
+        self.ended = [each for each in self.ended if (each.ended or 0) > self.attended]
+
+    def _rated(self, severity: Severity, fact: Fact) -> None:
+        """Apply a manually set severity to all current alerts.
+
+        If the person who set the severity had acknowledged the incident, their acknowledgement remains valid.
+        """
+        self._change_firing(fact, severity=severity)
+        self._alerts = {key: (own, each._replace(severity=severity)) for key, (own, each) in self._alerts.items()}
+        if self.acknowledgement is not None and self.acknowledgement.by == fact.actor:
+            self._acknowledge(fact.actor, fact, self.acknowledgement.silences)
+
+    def _status_changed(self, fact: Fact) -> None:
+        before, status, reason = fact.payload.get("from"), fact.payload["to"], str(fact.payload.get("reason"))
+        self.is_acting, self.closed_by_person = False, reason.startswith(CLOSED_BY)
+        if status in ("escalated", "awaiting_approval") and status != before:
+            self.asked_at = fact.at
+        if status in ("resolved", "closed"):
+            self.acknowledgement, self.ended, self.ended_since_snooze = None, [], True
+            self.attended = fact.sequence if self.closed_by_person else self.attended
+            if until := fact.payload.get("silenced_until"):
+                self._change_firing(fact, silenced_until=datetime.fromisoformat(str(until)))
+            elif MERGED in reason and not self.closed_by_person:
+                self.firing.clear()
+        elif before in ("resolved", "closed"):
+            self.returned_at = fact.at
+            if fact.actor not in ("ingest", PAGER):
+                self._change_firing(fact, silenced_until=None)
+
+    def _diagnosed(self, diagnosis: Diagnosis, fact: Fact) -> None:
+        self.diagnosed_at, self.is_acting, place = fact.at, False, diagnosis.location
+        self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
+        self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
+
+
+def place_words(place: Location) -> str:
+    """Describe the failing service when the cause is unknown. The text is stored and compared with later diagnoses."""
+    return f"an unknown fault in {place.service}"
+
+
+def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the names of an alert's environment, which are matched against a route's `environments`.
+
+    If the alert is from production, names that suggest another stage are omitted, such as the namespace
+    `staging-uploads`.
+    """
+    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
+    if stage_in(scope.get("environment", "")) == "production":
+        names = [name for name in names if stage_in(name) in (None, "production")]
+    return tuple(names)
+
+
+def _condition(payload: JsonObject) -> Condition:
+    alert = _object(payload, "alert")
+    environment, namespace = str(alert.get("environment") or ""), str(alert.get("namespace") or "")
+    if "scope" in payload:
+        scope = cast("Mapping[str, str]", payload["scope"])
+    else:  # written by an earlier version
+        about = identify(cast("Mapping[str, str]", _object(alert, "labels")))
+        environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
+    name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
+    return Condition(name, service, severity, environment, places_of(environment, namespace, scope))
+
+
+def _object(parent: JsonObject, name: str) -> JsonObject:
+    found = parent.get(name)
+    return found if isinstance(found, dict) else {}

@@ -1,0 +1,221 @@
+"""Re-evaluates each real incident when an event, a deadline, a shift or a quiet period may change who is notified."""
+
+import asyncio
+import contextlib
+import heapq
+import logging
+import time
+from collections.abc import Callable, Hashable, Iterable
+from datetime import datetime, timedelta
+
+from ...domain.alert import SEVERITIES, URGENT, Severity
+from ...domain.base import IncidentId
+from ...store import Database, Unit, is_unavailable
+from ..routes.routing import Routing
+from .acknowledging import queue_acknowledgement
+from .dispatch import Dispatch, apply, prepare
+from .histories import Histories
+
+PAUSE_SECONDS = 0.1
+"""The pause after each pass, so that a burst of commits is handled together."""
+LONGEST_PAUSE_SECONDS = 0.4
+"""The longest pause between passes. While no urgent incident is waiting, the pause is a multiple of the last pass's
+duration.
+"""
+TICK_SECONDS = 1.0
+"""How often shifts, silences and the active hours of routes are checked."""
+INCIDENTS_AT_ONCE = 20
+"""How many incidents share a transaction. A critical incident waits for at most one such batch."""
+RETRY_AFTER = timedelta(seconds=5)
+"""The delay before retrying an incident that caused an error."""
+RECENT_INCIDENTS = 200
+"""The number of recently ended incidents to check at startup, in case their end has not been announced yet."""
+
+log = logging.getLogger(__name__)
+
+
+class Watcher:
+    """Queues the pages and updates that are due, for the most severe incidents first.
+
+    Args:
+        page: The URL of /ops.
+        queued: Called after a message was queued.
+
+    Attributes:
+        looked_at: When the last pass ended, on the monotonic clock, or None before the first pass.
+        failing: The incidents whose last evaluation raised an error.
+    """
+
+    def __init__(
+        self,
+        database: Database,
+        routing: Routing,
+        page: str,
+        queued: Callable[[], None],
+        pause_seconds: float = PAUSE_SECONDS,
+    ) -> None:
+        self._database = database
+        self._routing = routing
+        self._page = page
+        self._queued = queued
+        self._pause_seconds = pause_seconds
+        self._changed = asyncio.Event()
+        self._reset()
+
+    def _reset(self) -> None:
+        self.looked_at: float | None = None
+        self.failing: set[IncidentId] = set()
+        self._histories = Histories()
+        self._severities: dict[IncidentId, Severity] = {}
+        self._waiting: dict[IncidentId, datetime] = {}
+        self._deadlines: dict[IncidentId, datetime] = {}
+        self._conditions: Hashable = None
+        self._now: datetime | None = None
+
+    @property
+    def urgent_since(self) -> datetime | None:
+        """The time since which a critical or high incident has been waiting to be evaluated, or None if none is
+        waiting.
+        """
+        return min((at for each, at in self._waiting.items() if self._is_urgent(each)), default=None)
+
+    def wake(self, incidents: Iterable[IncidentId]) -> None:
+        """Re-evaluate incidents for which a page was delivered or has failed."""
+        self._mark(incidents, self._database.now())
+        self._changed.set()
+
+    async def run(self) -> None:
+        """Watch incidents until cancelled."""
+        loop = asyncio.get_running_loop()
+
+        def note_commit(_: frozenset[IncidentId]) -> None:
+            loop.call_soon_threadsafe(self._changed.set)
+
+        unsubscribe = self._database.subscribe(note_commit)
+        try:
+            while True:
+                self._changed.clear()
+                began = time.monotonic()
+                await self._look_once()
+                if self._histories.is_behind or self.urgent_since is not None:
+                    await asyncio.sleep(0)
+                    continue
+                took = time.monotonic() - began
+                await asyncio.sleep(max(self._pause_seconds, min(2 * took, LONGEST_PAUSE_SECONDS)))
+                if not self._waiting:
+                    await self._until_needed()
+        finally:
+            unsubscribe()
+            self._reset()
+
+    async def look(self) -> None:
+        """Queue everything that is due now."""
+        await self._look_once()
+        while self._histories.is_behind or self._waiting:
+            await self._look_once()
+
+    async def _until_needed(self) -> None:
+        now = self._database.now()
+        seconds = (min(self._deadlines.values(), default=now + timedelta(hours=1)) - now).total_seconds()
+        # Not `wait_for`, which may swallow a cancellation in Python 3.11.
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(max(0.0, min(seconds, TICK_SECONDS))):
+                await self._changed.wait()
+
+    async def _look_once(self) -> None:
+        """Read new ledger events, and evaluate the most severe of the waiting incidents."""
+        now = self._database.now()
+        async with self._database.read(urgent=True) as unit:
+            await self._note_changes(unit, now)
+            batch = [] if self._histories.is_behind else self._next_batch()
+            dispatches = await self._prepare(unit, batch, now) if batch else []
+        await self._apply([each for each in dispatches if each.changes_something], now)
+        pagers = {name for name, channel in self._routing.channels.items() if channel.acknowledges}
+        for each in dispatches:
+            if pagers and each.paging.holder and await queue_acknowledgement(self._database, each.incident.id, pagers):
+                self._queued()
+        self.looked_at = time.monotonic()
+
+    async def _note_changes(self, unit: Unit, now: datetime) -> None:
+        for fact in await self._histories.follow(unit, now):
+            stated = (fact.payload.get("severity"), fact.payload.get("to"), self._severities.get(fact.incident_id))
+            self._severities[fact.incident_id] = next((each for each in SEVERITIES if each in stated), "high")
+            self._mark([fact.incident_id], now)
+        if self._now is None:
+            self._severities |= await unit.paging.unsettled(RECENT_INCIDENTS)
+            self._mark(self._severities, now)
+        conditions = self._routing.state_at(now), self._histories.silences(now)
+        if conditions != self._conditions or (self._now is not None and now < self._now):
+            self._mark(self._histories.followed(), now)
+        self._conditions, self._now = conditions, now
+        self._mark([each for each, at in self._deadlines.items() if at <= now], now)
+
+    def _mark(self, incidents: Iterable[IncidentId], now: datetime) -> None:
+        for each in incidents:
+            self._deadlines.pop(each, None)
+            self._waiting.setdefault(each, now)
+
+    def _is_urgent(self, incident_id: IncidentId) -> bool:
+        return self._severities.get(incident_id, "high") in URGENT
+
+    def _next_batch(self) -> list[IncidentId]:
+        """Take the most severe of the waiting incidents. Urgent incidents are never batched with less severe ones."""
+        first = heapq.nsmallest(
+            INCIDENTS_AT_ONCE, self._waiting, key=lambda each: SEVERITIES.index(self._severities.get(each, "high"))
+        )
+        batch = [each for each in first if self._is_urgent(each)] or first
+        for each in batch:
+            del self._waiting[each]
+        return batch
+
+    async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
+        dispatches: list[Dispatch] = []
+        settled = set(batch)
+        for incident, known in await unit.paging.states(batch):
+            await asyncio.sleep(0)  # SQLite is read in the event loop
+            settled.remove(incident.id)
+            try:
+                history, silences = await self._histories.of(unit, incident.id), self._histories.silences(now)
+                found = await prepare(unit, incident, history, known, self._routing, silences, self._page, now)
+            except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
+                self._failed(incident.id, error, now)
+                continue
+            self.failing.discard(incident.id)
+            dispatches.append(found)
+            self._severities[incident.id] = (
+                found.paging.active[0].condition.severity if found.paging.active else "medium"
+            )
+            if found.look_again_at is not None:
+                self._deadlines[incident.id] = found.look_again_at
+            elif incident.ended_at is not None:
+                settled.add(incident.id)
+        for incident_id in settled:
+            self._histories.forget(incident_id)
+            self._severities.pop(incident_id, None)
+        return dispatches
+
+    async def _apply(self, dispatches: list[Dispatch], now: datetime) -> None:
+        """Store the dispatches in one transaction. If that fails, store each in a separate transaction."""
+        if not dispatches:
+            return
+        try:
+            async with self._database.write(
+                urgent=any(self._is_urgent(each.incident.id) for each in dispatches)
+            ) as unit:
+                outdated = await apply(unit, dispatches, now)
+        except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
+            if len(dispatches) == 1 or is_unavailable(error):
+                for each in dispatches:
+                    self._failed(each.incident.id, error, now)
+            else:
+                for each in dispatches:
+                    await self._apply([each], now)
+            return
+        self._mark(outdated, now)
+        if any(each.notifications for each in dispatches):
+            self._queued()
+
+    def _failed(self, incident_id: IncidentId, error: Exception, now: datetime) -> None:
+        log.error("incident=<%s> | deciding whom to notify failed, trying again", incident_id, exc_info=error)
+        self.failing.add(incident_id)
+        self._deadlines[incident_id] = now + RETRY_AFTER

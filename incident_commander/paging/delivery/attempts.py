@@ -1,0 +1,114 @@
+"""Stores the result of sending a message: the next retry, the progress of escalations, and the timeline entry."""
+
+from collections.abc import Collection
+from datetime import datetime, timedelta
+
+from ...domain.base import IncidentId
+from ...domain.notification import Delivery, Notification, NotifiedState
+from ...store import Unit
+from ..channels import Channel
+from .publishing import publish
+
+FIRST_RETRY = timedelta(seconds=5)
+LONGEST_URGENT_RETRY = timedelta(seconds=15)
+"""The longest interval between attempts to send an urgent message.
+
+Because the outbox is polled, the actual interval can be up to 20 seconds.
+"""
+LONGEST_RETRY = timedelta(minutes=5)
+GIVEN_UP_AFTER = timedelta(hours=24)
+
+
+def is_due(delivery: Delivery, now: datetime) -> bool:
+    """Return whether a delivery is due, or is scheduled so far ahead that the clock must have been set back."""
+    return not now < delivery.next_at <= now + (LONGEST_RETRY if delivery.attempts else FIRST_RETRY)
+
+
+async def record_attempt(
+    unit: Unit, channel: Channel, numbers: Collection[int], failure: str, began_at: datetime, now: datetime
+) -> set[IncidentId]:
+    """Record an attempt to send messages on a channel, and return the incidents whose escalations are affected.
+
+    Args:
+        failure: The reason for the failure, or empty if the channel accepted the messages.
+    """
+    paged: set[IncidentId] = set()
+    for number, notification in (await unit.outbox.some(numbers)).items():
+        delivery = next((each for each in notification.deliveries if each.channel == channel.name), None)
+        if delivery is None:
+            continue
+        if delivery.pages and (not failure or not delivery.attempts):
+            await note_pages(unit, notification.incident_id, delivery, now, delivered=not failure)
+            paged.add(notification.incident_id)
+        left = _after_attempt(notification, delivery, failure, began_at)
+        failures = tuple(f"{each.channel}: {each.failure}" for each in left.deliveries if each.failure)
+        if failure and now - notification.created_at >= GIVEN_UP_AFTER:
+            left = _without(left, channel.name)
+        # It is on the timeline once every channel was tried, and again after each late success.
+        if all(each.attempts for each in left.deliveries) and (left.recorded == 0 or left.taken):
+            publish(unit, left, now, failures)
+            left = left.updated({"taken": (), "recorded": left.recorded + 1})
+        await unit.outbox.update(number, left)
+        if notification.ending and channel.keeps_incidents and not failure:
+            await _drop_earlier(unit, notification.incident_id, number, channel.name)
+    return paged
+
+
+async def withdraw(unit: Unit, pages: Collection[tuple[int, str]], now: datetime) -> None:
+    """Stop retrying failed pages. Each page is identified by its message number and channel."""
+    for number, channel in pages:
+        for notification in (await unit.outbox.some([number])).values():
+            left = _without(notification, channel)
+            if not left.deliveries and (left.taken or not left.recorded):
+                publish(unit, left, now)
+            await unit.outbox.update(number, left)
+
+
+async def note_pages(
+    unit: Unit, incident_id: IncidentId, delivery: Delivery, now: datetime, *, delivered: bool
+) -> None:
+    """Record the success or failure of a delivery in the escalations that it belongs to."""
+    known = await unit.outbox.known(incident_id)
+    if known is not None:
+        await unit.outbox.remember(incident_id, with_result(known, delivery, now, delivered=delivered))
+
+
+def with_result(known: NotifiedState, delivery: Delivery, now: datetime, *, delivered: bool) -> NotifiedState:
+    """Return the incident's notification state, updated with the success or failure of a delivery."""
+    if known.paged is None:
+        return known
+    escalations, result = dict(known.paged.escalations), {"delivered_at" if delivered else "failed_at": now}
+    for of in delivery.pages:
+        if (escalation := escalations.get(of.route)) and escalation.started_at == of.started_at:
+            own = (of.step, delivery.channel)
+            pages = tuple(
+                each.updated(result) if (each.step, each.channel) == own else each for each in escalation.pages
+            )
+            escalations[of.route] = escalation.updated({"pages": pages})
+    return known.updated({"paged": known.paged.updated({"escalations": escalations})})
+
+
+def _after_attempt(notification: Notification, delivery: Delivery, failure: str, began_at: datetime) -> Notification:
+    left = _without(notification, delivery.channel)
+    if not failure:
+        return left.updated({"taken": (*left.taken, delivery.channel)})
+    longest = LONGEST_URGENT_RETRY if notification.urgent else LONGEST_RETRY
+    pause = min(longest, FIRST_RETRY * 2 ** min(delivery.attempts, 10))
+    again = delivery.updated({"attempts": delivery.attempts + 1, "next_at": began_at + pause, "failure": failure})
+    return left.updated({"deliveries": (*left.deliveries, again)})
+
+
+def _without(notification: Notification, channel: str) -> Notification:
+    return notification.updated(
+        {"deliveries": tuple(each for each in notification.deliveries if each.channel != channel)}
+    )
+
+
+async def _drop_earlier(unit: Unit, incident_id: IncidentId, resolve: int, channel: str) -> None:
+    """Stop retrying the messages that were queued before a resolve message.
+
+    A trigger that arrived after the resolve would reopen the incident in the paging service.
+    """
+    for number, each in (await unit.outbox.waiting(incident_id)).items():
+        if number < resolve:
+            await unit.outbox.update(number, _without(each, channel))

@@ -1,0 +1,80 @@
+"""Reports the health of notifications: whether channels accept messages, and who would be notified."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+
+from ..domain.health import SETUP_PATH, HealthRow
+from ..domain.notification import Notification
+from ..domain.texts import wording as text
+from ..domain.texts.messages import as_sentence
+from .routes.routing import RouteCriteria, Routing
+
+NAME = "notifications"
+_MOST_EXPLAINED = 2
+LATE = timedelta(seconds=30)
+"""If a page has waited this long, notifications are reported as degraded even if no channel has failed."""
+
+
+def notification_rows(
+    routing: Routing, waiting: Mapping[int, Notification], undecided_since: datetime | None = None, stalled: str = ""
+) -> tuple[HealthRow, ...]:
+    """Return a health row for page delivery. If there is a routes file, add a row that shows who is notified.
+
+    Args:
+        waiting: The messages in the outbox.
+        undecided_since: The time since which a critical or high incident has been waiting for a paging decision.
+        stalled: Why notifications are not being queued or delivered, or empty if they are.
+    """
+    if not routing.channels:
+        detail = "No channel is connected, so nobody is notified."
+        return (HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),)
+    since = oldest_page_at(waiting.values(), undecided_since)
+    age = datetime.now(UTC) - since if since else timedelta()
+    problems = [each for each in (stalled, *_failing(tuple(waiting.values()))) if each]
+    details = problems or [f"notifications go to {text.counted(len(routing.channels), 'channel')}"]
+    if since is not None:
+        details = [*details, f"the oldest undelivered page is {text.duration(max(0, age.total_seconds()))} old"]
+    detail = as_sentence("; ".join(details))
+    row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail=detail)
+    return (row,) if routing.on_call is None else (row, _on_call(routing))
+
+
+def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | None) -> datetime | None:
+    """Return when the oldest undelivered urgent message began to wait, even if it is not queued yet, or None if there
+    is none.
+    """
+    times = [each.created_at for each in waiting if each.urgent and not each.acknowledging]
+    return min((at for at in (*times, undecided_since) if at), default=None)
+
+
+def _failing(waiting: Sequence[Notification]) -> list[str]:
+    """Return the failures of each channel, with the last reason."""
+    failures: dict[str, list[str]] = {}
+    for notification in waiting:
+        for delivery in notification.deliveries:
+            if delivery.failure:
+                failures.setdefault(delivery.channel, []).append(delivery.failure)
+    named = [
+        f"{channel} has not accepted {text.counted(len(reasons), 'message')} and is being retried: {reasons[-1]}"
+        for channel, reasons in list(failures.items())[:_MOST_EXPLAINED]
+    ]
+    others = list(failures)[_MOST_EXPLAINED:]
+    return [*named, f"also failing: {', '.join(others)}"] if others else named
+
+
+def _on_call(routing: Routing) -> HealthRow:
+    told = routing.recipients(RouteCriteria("critical"), datetime.now(UTC))
+    turns = [" and ".join(turn) for turn in told.then]
+    after = f"; then {', '.join(turns)}, one every {text.duration(told.every.total_seconds())}" if turns else ""
+    detail = f"A critical alert would notify {', '.join(told.first) or 'nobody'}{after}"
+    on_call, now = routing.on_call, datetime.now(UTC)
+    problems = [
+        f"Schedule {name}: {' '.join(found)}"
+        for name in (on_call.schedules if on_call else ())
+        if on_call and (found := on_call.problems(name, now))
+    ]
+    if not problems and on_call and all(each.layers for each in on_call.schedules.values()):
+        return HealthRow.valid("on call", f"{detail}.")  # there is no calendar to read
+    if not problems:
+        return HealthRow(name="on call", state="ok", detail=f"{detail}.")
+    return HealthRow(name="on call", state="degraded", detail=f"{detail}. {' '.join(problems)}")

@@ -1,0 +1,321 @@
+"""Writes a notification: what is broken, since when, who is affected, what was done, what is needed, and links."""
+
+import re
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from urllib.parse import quote
+
+from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
+from ..domain.attempts import attempts
+from ..domain.findings import Defect, Diagnosis
+from ..domain.notification import Phase
+from ..domain.plan import Plan
+from ..domain.record import IncidentRecord, impact_now
+from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, place_text
+from ..domain.texts.fault_texts import cause_words, fault_text
+from ..domain.texts.messages import some_of
+from ..domain.texts.wording import minutes, one_line
+from ..ingest.titles import is_about
+from .channels.message import COMMAND, NO_COMMAND
+from .decisions.history import Condition
+from .decisions.updates import ENDED, Change, phase_in
+
+MOST_SERVICES = 6
+LONGEST_LINK = 1000
+LONGEST_COMMAND = 1000
+LONGEST_SENTENCE = 500
+_WEB_ADDRESS = re.compile(r"https?://[^\s<>\"]+")
+_LINKS = (
+    ("Runbook", ("runbook_url", "runbook")),
+    ("Dashboard", ("dashboard_url", "dashboard")),
+    ("Panel", ("panel_url",)),
+)
+"""The links that a message can include, each with the alert annotations that can supply its URL."""
+_STATES: dict[Phase, str] = {
+    "investigating": "",
+    "needs_person": "needs you",
+    "needs_approval": "needs your approval",
+    "acting": "being fixed",
+    "fixed": "resolved",
+    "over": "closed",
+}
+_CLOSEST = 0.2
+"""The minimum probability at which an unconfirmed cause is mentioned as the closest match."""
+
+
+def subject_of(
+    change: Change,
+    record: IncidentRecord,
+    severity: Severity,
+    paged_for: Condition | None = None,
+    *,
+    is_merged: bool = False,
+) -> str:
+    """Return the subject, for example `CRITICAL, needs you: HighErrorRatio on checkout`.
+
+    Args:
+        paged_for: The alert that the recipient is paged for. If the incident's title is about another alert, the
+            subject describes this alert instead.
+        is_merged: Whether the incident ended because all its alerts were moved to another one.
+    """
+    state = _STATES[phase_of(record)]
+    if record.incident.taken_by and phase_of(record) == "needs_person":
+        state = "acknowledged"
+    if is_merged:
+        state = "now part of another incident"
+    elif change == "back":
+        state = f"back, {state}" if state else "back"
+    elif change == "untaken":
+        state = "not acknowledged"
+    elif change in ("cause", "service") and phase_of(record) not in ENDED:
+        state = "new diagnosis" if change == "cause" else "more services affected"
+    elif change == "worse":
+        state = f"now worse, {state}" if state else "now worse"
+    told = f"{severity.upper()}, {state}" if state else severity.upper()
+    return f"{told}: {one_line(_other_alert(record, paged_for) or record.incident.title, 160)}"
+
+
+def body_of(
+    record: IncidentRecord, alerts: Sequence[Alert], page: str, now: datetime, paged_for: Condition | None = None
+) -> str:
+    """Return the whole message, one fact per line.
+
+    Args:
+        page: The URL of the incident's page.
+        paged_for: The alert that the recipient is paged for. Its text and its links come first.
+    """
+    lines = (
+        _alert_text(record, _own_first(alerts, paged_for)),
+        _part_of(record, paged_for),
+        _since(record, now),
+        _silence(record),
+        _affected(record),
+        cause_line(record),
+        done_line(record),
+        _ending(record),
+        needed_line(record),
+        *_fix_lines(record),
+        _withheld_detail(record),
+        f"Incident: {page}",
+        *(f"{name}: {link}" for name, link in links_of(alerts, paged_for)),
+    )
+    return "\n".join(line for line in lines if line)
+
+
+def line_of(record: IncidentRecord, alerts: Sequence[Alert], paged_for: Condition | None = None) -> str:
+    """Return a one-line form of the message for use in a list. It has the alert's text and the cause."""
+    parts = _alert_text(record, _own_first(alerts, paged_for)), cause_line(record)
+    return " ".join(part for part in parts if part)
+
+
+def phase_of(record: IncidentRecord) -> Phase:
+    """Return an incident's phase, as reported in notifications."""
+    last = record.latest("action.requested", "diagnosis.made", "incident.status_changed")
+    return phase_in(record.incident, is_acting=last is not None and last.kind == "action.requested")
+
+
+def page_of(ops: str, incident_id: str) -> str:
+    """Return the URL of an incident's page."""
+    return f"{ops}/incidents/{quote(incident_id, safe='')}"
+
+
+def links_of(alerts: Sequence[Alert], paged_for: Condition | None = None) -> Iterator[tuple[str, str]]:
+    """Yield the runbook, dashboard, panel and query named by the alerts, in the order of `_own_first`."""
+    alerts = _own_first(alerts, paged_for)
+    for name, annotations in _LINKS:
+        link = next((link for alert in alerts if (link := _annotated(alert, annotations))), "")
+        if link:
+            yield name, link
+    query = next((link for alert in alerts if (link := _web_address(alert.generator_url))), "")
+    if query:
+        yield "Query", query
+
+
+def _own_first(alerts: Sequence[Alert], paged_for: Condition | None) -> list[Alert]:
+    """Sort alerts so that firing ones come first, then those that the reader is paged for, then the most severe."""
+    own = (paged_for.name, paged_for.service) if paged_for else None
+    return sorted(
+        alerts,
+        key=lambda alert: (
+            alert.status != "firing",
+            (alert.name, alert.service or "") != own,
+            SEVERITIES.index(alert.severity),
+        ),
+    )
+
+
+def _other_alert(record: IncidentRecord, condition: Condition | None) -> str:
+    """Describe the alert that the reader is paged for, or return an empty string if the title already covers it."""
+    if condition is None or is_about(record.incident.title, condition.name, condition.service):
+        return ""
+    return f"{condition.name} on {condition.service}" if condition.service else condition.name
+
+
+def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
+    return (
+        f"It is part of the incident: {one_line(record.incident.title, 160)}" if _other_alert(record, condition) else ""
+    )
+
+
+def _alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
+    """Return the first alert's own text, unless the title already contains it."""
+    texts = (alert.annotations.get(name, "") for alert in alerts for name in ("summary", "description"))
+    said = next((one_line(written, 300) for written in texts if written.strip()), "")
+    return "" if said.rstrip(".") in record.incident.title else said
+
+
+def _since(record: IncidentRecord, now: datetime) -> str:
+    began, is_over = record.began_at, phase_of(record) in ENDED
+    until = (record.incident.ended_at if is_over else None) or now
+    day = "" if began.date() == now.date() else f"{began:%d %b} "
+    first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
+    lasted = minutes(max(0.0, (until - began).total_seconds()))
+    alerted = f"{day}{began:%H:%M} UTC{first}"
+    return f"Ended {lasted} after the alert at {alerted}" if is_over else f"For {lasted}, since {alerted}"
+
+
+def _silence(record: IncidentRecord) -> str:
+    silent = record.incident.no_news_since
+    if silent is None or phase_of(record) in ENDED:
+        return ""
+    return f"The alert source has sent nothing since {silent:%H:%M} UTC, so this may be out of date."
+
+
+def _affected(record: IncidentRecord) -> str:
+    diagnosis, felt = record.diagnosis, impact_now(record.events)
+    affected_services = dict.fromkeys((*record.incident.services, *(diagnosis.affected if diagnosis else ())))
+    told = some_of([one_line(service, 60) for service in affected_services], MOST_SERVICES)
+    customers = ""
+    if felt is not None and felt.provenance.available:
+        customers = f"{felt.failed_share:.1%} of customer requests fail or are too slow"
+    return f"Affected: {'; '.join(part for part in (told, customers) if part)}" if told or customers else ""
+
+
+def cause_line(record: IncidentRecord) -> str:
+    """Describe the cause with its probability.
+
+    If the cause is not known, describe the failing service and the cause that matches best.
+    """
+    diagnosis = record.diagnosis
+    if diagnosis is None:
+        return ""
+    if cause := diagnosis.cause:
+        said = one_line(cause.defect.what, LONGEST_SENTENCE).removesuffix(".") if cause.defect else cause_words(cause)
+        return f"Root cause: {said} ({text.share(cause.probability)} confidence)"
+    if phase_of(record) in ENDED:
+        return f"{place_text(diagnosis.place, ended=True)}." if diagnosis.place else ""
+    closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
+    told = f"{place_text(diagnosis.place)}." if diagnosis.place else "The root cause is not known yet."
+    if closest is None or closest.fault == "unknown" or closest.probability < _CLOSEST:
+        return told
+    return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"
+
+
+def done_line(record: IncidentRecord) -> str:
+    """Describe the action that was taken, and whether it worked."""
+    phase, plan, receipt = phase_of(record), record.chosen, record.receipt
+    if phase == "acting" and plan is not None:
+        return f"Now running: {text.plan_text(plan)}"
+    if receipt is None:
+        unknown = record.latest("action.unknown") is not None
+        return "It is not known whether an action was carried out." if unknown else ""
+    outcome = {
+        "applied": "", "refused": ", not carried out", "dry_run": ", dry run only",
+        "half_done": ", partly applied", "unknown": ", outcome unknown",
+    }[receipt.ended]  # fmt: skip
+    undone = "; it did not work and was rolled back" if record.latest("rollback.received") else ""
+    acted, reopened = record.latest("action.received"), record.reopened
+    if not undone and receipt.applied and attempts(record)[-1].unmet:
+        undone = "; it did not pass its checks"
+    before = " before it came back" if acted and reopened and acted.sequence < reopened.sequence else ""
+    return f"Done{before}: {text.action_text(receipt.action)}{outcome}{undone}"
+
+
+def _ending(record: IncidentRecord) -> str:
+    """Describe why an incident ended, for incidents that the agents did not fix."""
+    return f"Closed: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
+
+
+def needed_line(record: IncidentRecord) -> str:
+    """Return the line that says who has acknowledged the incident and what the recipient has to do."""
+    taken_by = "" if phase_of(record) in ("fixed", "over") else record.incident.taken_by
+    return (f"Acknowledged by {one_line(taken_by, 60)}. " if taken_by else "") + next_step(record)
+
+
+def next_step(record: IncidentRecord) -> str:
+    """Return the next step for the recipient of the message."""
+    phase, incident = phase_of(record), record.incident
+    if phase in ("fixed", "over"):
+        return "Nothing is needed from you."
+    if phase == "needs_approval" and record.request is not None:
+        until = f"{record.request.expires_at:%d %b %H:%M} UTC" + (", real time" if incident.traits.simulated else "")
+        return f"Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
+    if phase != "needs_person":
+        if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
+            return "The agents are working on it. Acknowledge the incident so that it is not escalated further."
+        return "The agents are working on it. Nothing is needed from you yet."
+    suggested = _suggested(record)
+    if suggested is not None:
+        return f"Recommended action: {text.plan_text(suggested)}"
+    return _next_look(record.diagnosis)
+
+
+def defect_to_fix(record: IncidentRecord) -> Defect | None:
+    """Return the defect that a person could fix, or None while an action is running or after the incident has ended."""
+    is_waiting = phase_of(record) not in ("acting", *ENDED) and record.incident.ended_at is None
+    return record.diagnosis.defect if record.diagnosis and is_waiting else None
+
+
+def manual_fix(record: IncidentRecord) -> str:
+    """Return the fix for `defect_to_fix`, or an empty string if the next step already includes that fix."""
+    fix = one_line(defect.fix, LONGEST_SENTENCE) if (defect := defect_to_fix(record)) else ""
+    return "" if fix == next_step(record) else fix
+
+
+def fits_a_message(command: str) -> bool:
+    """Return whether a command fits in a message as a single, complete line of code."""
+    return len(command) <= LONGEST_COMMAND and command.isprintable() and "`" not in command
+
+
+def _fix_lines(record: IncidentRecord) -> Iterator[str]:
+    if fix := manual_fix(record):
+        yield f"Manual fix: {fix}"
+    if (defect := defect_to_fix(record)) and defect.command:
+        yield COMMAND + defect.command if fits_a_message(defect.command) else NO_COMMAND
+
+
+def _suggested(record: IncidentRecord) -> Plan | None:
+    """Return the plan that the agents agreed on, if it was not run."""
+    agreed, receipt = record.chosen, record.receipt
+    if agreed is None or agreed.action is None or record.diagnosis is None or record.diagnosis.cause is None:
+        return None
+    return None if receipt is not None and receipt.action == agreed.action else agreed
+
+
+def _next_look(diagnosis: Diagnosis | None) -> str:
+    """Return what the recipient can check next, ignoring the setup advice that earlier versions stored in the
+    diagnosis.
+    """
+    if diagnosis and diagnosis.defect:
+        return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
+    question = diagnosis.next_question if diagnosis else ""
+    gaps = diagnosis.gaps if diagnosis else ()
+    if not question or question.startswith("the alert's own query") or any(gap.remedy in question for gap in gaps):
+        return CHECK_THE_ALERT
+    return one_line(question, LONGEST_SENTENCE)
+
+
+def _withheld_detail(record: IncidentRecord) -> str:
+    cause = record.diagnosis.cause if record.diagnosis else None
+    return fault_text(cause.fault).withheld if cause else ""
+
+
+def _annotated(alert: Alert, names: Sequence[str]) -> str:
+    return next((link for name in names if (link := _web_address(alert.annotations.get(name, "")))), "")
+
+
+def _web_address(written: str) -> str:
+    """Return the text if it consists of a single URL, or else an empty string."""
+    written = written.strip()
+    return written if len(written) <= LONGEST_LINK and _WEB_ADDRESS.fullmatch(written) else ""

@@ -1,0 +1,1 @@
+"""Determines who is on call, with overrides, handover notices and calendar subscriptions."""

@@ -1,0 +1,133 @@
+"""Notifies people when their shift begins or ends, and warns of gaps in the coming week. Only the leader runs this.
+
+Each announcement is stored in the transaction that queues its messages, so a restart neither repeats nor loses a
+notice. The people who were last announced are compared with those on call now, so several handovers during a downtime
+result in a single notice.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from ...domain.alert import SEVERITIES
+from ...domain.base import UtcDatetime, Value, utc_now
+from ...domain.incident import Incident
+from ...store import Database, Unit
+from ..decisions.history import places_of
+from ..routes.routing import RouteCriteria
+from ..schedules.wording import people_text, time_text
+from ..service import Notifications
+from .roster import WEEK, OnCall
+
+LOOK_SECONDS = 5.0
+WARN_EVERY = timedelta(days=1)
+MOST_LISTED = 10
+"""The maximum number of open incidents that a notice lists. The rest are only counted."""
+
+_NAME = "on-call notices"
+
+
+class _Announced(Value):
+    """The last announced state of a schedule. `people` is None until the schedule's shifts have first been loaded."""
+
+    people: tuple[str, ...] | None = None
+    warned_at: UtcDatetime | None = None
+
+
+class _Notice(NamedTuple):
+    people: Sequence[str]
+    subject: str
+    body: str
+
+
+async def send_notices(database: Database, notifications: Notifications, now: datetime | None = None) -> None:
+    """Queue the notices that are due. Each person gets at most one message."""
+    on_call, now = notifications.routing.on_call, now or utc_now()
+    if on_call is None:
+        return
+    async with database.read() as unit:
+        before = await _announced(unit)
+    if _due(on_call, before, now) == before:
+        return
+    async with database.read() as unit:
+        incidents = await unit.incidents.unfinished(practice=False)
+    async with database.write() as unit:
+        before = await _announced(unit)
+        after = _due(on_call, before, now)
+        notices: list[_Notice] = []
+        for name, new in after.items():
+            old = before.get(name, _Announced())
+            if old.people is not None and new.people is not None and old.people != new.people:
+                own = [each for each in incidents if _pages(notifications, name, each, now)]
+                notices += _handover(on_call, name, old.people, new.people, own, now)
+            if new.warned_at != old.warned_at:
+                notices.append(_gap_warning(on_call, name, now))
+        for person in tuple(on_call.people):
+            if mine := [notice for notice in notices if person in notice.people]:
+                body = "\n\n".join((*(notice.body for notice in mine), f"{notifications.page}/on-call"))
+                await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
+        await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
+
+
+async def _announced(unit: Unit) -> dict[str, _Announced]:
+    return {name: _Announced.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
+
+
+def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> dict[str, _Announced]:
+    """Return the state that should have been announced for each schedule by `now`."""
+    due = {}
+    for name, schedule in on_call.schedules.items():
+        due[name] = old = before.get(name, _Announced())
+        if on_call.awaits_reading(name):
+            continue
+        may_warn = schedule.warn_of_gaps and (old.warned_at is None or now - old.warned_at >= WARN_EVERY)
+        due[name] = _Announced(
+            people=tuple(sorted(on_call.people_of(name, now))) if on_call.is_known(name) else old.people,
+            warned_at=now if may_warn and on_call.gaps(name, now) else old.warned_at,
+        )
+    return due
+
+
+def _pages(notifications: Notifications, schedule: str, incident: Incident, now: datetime) -> bool:
+    """Return whether any of an incident's services has a route that uses the given schedule."""
+    environments = places_of(incident.environment or "", incident.namespace or "", incident.scope)
+    criteria = (RouteCriteria(incident.severity, (each,), environments) for each in incident.services or ("",))
+    routes = (notifications.routing.route_for(each, now) for each in criteria)
+    return any(schedule in (*route.notify, *route.then) for route in routes)
+
+
+def _handover(
+    on_call: OnCall, name: str, old: Sequence[str], new: Sequence[str], incidents: Sequence[Incident], now: datetime
+) -> Iterator[_Notice]:
+    incoming, outgoing = [each for each in new if each not in old], [each for each in old if each not in new]
+    if incoming:
+        end = on_call.next_change(name, now)
+        until = f" until {time_text(end, on_call.zone(name))}" if end else ""
+        relieved = f" You take over from {people_text(outgoing)}." if outgoing else ""
+        body = f"You are on call for {name}{until}.{relieved}\n{_incidents_text(incidents)}"
+        yield _Notice(incoming, f"You are now on call for {name}", body)
+    if outgoing:
+        successors = f"{people_text(new)} {'are' if len(new) > 1 else 'is'} on call now"
+        body = f"Your shift for {name} has ended, and {successors}.\n{_incidents_text(incidents)}"
+        yield _Notice(outgoing, f"You are no longer on call for {name}", body)
+
+
+def _incidents_text(incidents: Sequence[Incident]) -> str:
+    if not incidents:
+        return "There are no open incidents."
+    listed = sorted(incidents, key=lambda each: SEVERITIES.index(each.severity))[:MOST_LISTED]
+    lines = [
+        f"- {each.severity.upper()}: {each.title} "
+        + (f"(acknowledged by {each.taken_by})" if each.taken_by else "(not acknowledged)")
+        for each in listed
+    ]
+    more = [f"- and {len(incidents) - len(listed):,} more"] if len(incidents) > len(listed) else []
+    return "\n".join(("Open incidents:", *lines, *more))
+
+
+def _gap_warning(on_call: OnCall, name: str, now: datetime) -> _Notice:
+    """Create a gap warning for the current or next person on call, or for everyone if the coming week has no shifts."""
+    turns = on_call.turns(name, now, now + WEEK)
+    people = next((turn.people for turn in turns if turn.people), tuple(on_call.people))
+    body = f"Schedule {name}: {' '.join(on_call.problems(name, now))} Correct the schedule or add an override."
+    return _Notice(people, f"The schedule {name} has a gap", body)

@@ -1,0 +1,1 @@
+"""Reads the routes file, and matches alerts to the people and channels in it."""

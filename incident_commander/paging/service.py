@@ -1,0 +1,207 @@
+"""Runs the notifications of one process: watches real incidents, queues messages about them and sends them."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime, timedelta
+from pathlib import Path
+
+from ..domain.alert import URGENT, Severity
+from ..domain.event import INSTALLATION
+from ..domain.health import HealthRow
+from ..domain.notification import Delivery, Notification
+from ..store import Database, Unit
+from .decisions.watcher import PAUSE_SECONDS, Watcher
+from .delivery.courier import TOGETHER, Courier
+from .delivery.publishing import publish
+from .health import NAME, notification_rows, oldest_page_at
+from .links import Links
+from .on_call.roster import REFRESH_SECONDS
+from .routes.reloading import Reloader
+from .routes.routing import RouteCriteria, Routing, first_channels
+from .trial import SUBJECT, Tested, send_test
+
+RESTART_SECONDS = 5.0
+SCHEDULES_WAIT_SECONDS = 2.0
+"""How long to wait for the on-call calendars at startup. After this time, paging uses the stored copies."""
+STALLED_SECONDS = 30.0
+"""The time without progress after which paging is reported as stalled.
+
+The loops that queue and deliver notifications normally poll several times within this period.
+"""
+
+log = logging.getLogger(__name__)
+
+
+class Notifications:
+    """Notifies people about real incidents until it is cancelled.
+
+    Args:
+        page: The URL of /ops, for links.
+        together: How long non-urgent messages wait to be sent together.
+        api: The URL of the API, for acknowledgement links. If empty, it is derived from `page`.
+        routes_file: The file that `routing` was read from. The file is reloaded when it changes.
+    """
+
+    def __init__(
+        self,
+        database: Database,
+        routing: Routing,
+        page: str,
+        together: timedelta = TOGETHER,
+        pause_seconds: float = PAUSE_SECONDS,
+        *,
+        api: str = "",
+        routes_file: Path | None = None,
+    ) -> None:
+        self._database = database
+        self.routing = routing
+        self.page = page
+        self.links = Links(database.seal, api or page.removesuffix("/ops"))
+        self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds)
+        self.courier: Courier = Courier(database, routing, page, self.links, self.watcher.wake, together)
+        self._reloader = Reloader(database, routing, routes_file) if routes_file else None
+        self._running_since: float | None = None
+
+    @property
+    def routes_problem(self) -> str:
+        """The reason why the routes file's current content is not in use, or an empty string if it is in use."""
+        return self._reloader.problem if self._reloader else ""
+
+    async def run(self) -> None:
+        """Watch incidents and send messages until cancelled. Restart after an error, without losing stored messages."""
+        self._running_since = time.monotonic()
+        try:
+            while True:
+                try:
+                    await self._run()
+                except Exception:
+                    log.exception("notifications stopped, starting them again")
+                    await asyncio.sleep(RESTART_SECONDS)
+        finally:
+            self._running_since = None
+
+    async def _run(self) -> None:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self.courier.run())
+            if (on_call := self.routing.on_call) is not None:
+                await asyncio.wait([tasks.create_task(on_call.refresh())], timeout=SCHEDULES_WAIT_SECONDS)
+                tasks.create_task(on_call.run())
+            tasks.create_task(self.watcher.run())
+
+    async def stand_by(self, leads: Callable[[], bool]) -> None:
+        """Keep the on-call schedules up to date while another worker is the leader, because `notice` and `state` need
+        them.
+        """
+        while self.routing.on_call is not None:
+            if not leads():
+                await self.routing.on_call.refresh()
+            await asyncio.sleep(REFRESH_SECONDS)
+
+    async def reload(self, leads: Callable[[], bool]) -> None:
+        """Reload the routes file whenever it changes, until cancelled. Every worker runs this."""
+        if self._reloader is not None:
+            await self._reloader.run(leads)
+
+    async def state(self) -> tuple[HealthRow, ...]:
+        """Return health rows that show whether pages are delivered, who would be notified, and whether the routes file
+        is in use.
+        """
+        async with self._database.read(urgent=True) as unit:
+            waiting = await unit.outbox.waiting()
+        rows = notification_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled())
+        if not self.routes_problem:
+            return rows
+        detail = f"the changed file is invalid, so the previous routes still apply: {self.routes_problem}"
+        return (*rows, HealthRow(name="routes", state="degraded", detail=detail))
+
+    async def oldest_page_seconds(self) -> float:
+        """Return the age of the oldest urgent message that has not been delivered, or 0 if there is none."""
+        async with self._database.read(urgent=True) as unit:
+            since = oldest_page_at((await unit.outbox.waiting()).values(), self.watcher.urgent_since)
+        return max(0.0, (self._database.now() - since).total_seconds()) if since else 0.0
+
+    async def problem(self) -> str:
+        """Return why pages cannot currently be delivered, or an empty string if they can."""
+        row = next(row for row in await self.state() if row.name == NAME)
+        return "" if row.state == "ok" else row.detail
+
+    async def send_test(self, name: str, by: str) -> tuple[Tested, ...]:
+        """Send a test page to a person, a channel or a schedule, and record the result. Raises UnknownRecipient."""
+        now = self._database.now()
+        results = await send_test(self.routing, name, by, now)
+        sent = _of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
+        taken = tuple(each.channel for each in results if not each.failure)
+        async with self._database.write(urgent=True) as unit:
+            failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
+            publish(unit, sent.updated({"taken": taken}), now, failures)
+        return results
+
+    async def notice(self, subject: str, body: str, severity: Severity) -> None:
+        """Queue a message that belongs to no incident, such as a warning about lost alerts.
+
+        The message is stored before this method returns.
+        """
+        now = self._database.now()
+        channels = self.routing.recipients(RouteCriteria(severity), now).first
+        notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
+        async with self._database.write(urgent=notification.urgent) as unit:
+            if channels:
+                await unit.outbox.add(notification)
+            else:
+                publish(unit, notification, now)
+        self.courier.wake()
+
+    async def report(self, unit: Unit, subject: str, body: str) -> bool:
+        """Queue a report for the channels that receive low-severity notifications, in the caller's transaction.
+
+        Return False if there is no such channel.
+        """
+        names = self.routing.recipients(RouteCriteria("low"), self._database.now()).first
+        return await self._inform(unit, names, subject, body, "low")
+
+    async def tell(self, unit: Unit, names: Iterable[str], subject: str, body: str) -> bool:
+        """Queue a non-paging message for people or channels in the routes file, in the caller's transaction."""
+        recipients = (self.routing.named[name] for name in names if name in self.routing.named)
+        return await self._inform(unit, first_channels(recipients), subject, body, "medium")
+
+    async def _inform(self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity) -> bool:
+        """Queue a message for the given channels.
+
+        Paging services such as PagerDuty are skipped, because the message would open an incident there.
+        """
+        channels = [name for name in dict.fromkeys(names) if not self.routing.channels[name].keeps_incidents]
+        if channels:
+            await unit.outbox.add(_of_installation(subject, body, severity, channels, self._database.now()))
+        return bool(channels)
+
+    def _stalled(self) -> str:
+        """Describe this process's paging problem.
+
+        Return an empty string if there is no problem or if another worker is the leader.
+        """
+        if self._running_since is None:
+            return ""
+        if failing := sorted(self.watcher.failing):
+            return f"the recipients for {failing[0]} could not be determined; see the server's log"
+        looked_at = min(max(each.looked_at or 0, self._running_since) for each in (self.watcher, self.courier))
+        if (seconds := time.monotonic() - looked_at) > STALLED_SECONDS:
+            return f"paging has made no progress for {seconds:.0f} s; see the server's log"
+        return ""
+
+
+def _of_installation(
+    subject: str, body: str, severity: Severity, channels: Sequence[str], now: datetime
+) -> Notification:
+    return Notification(
+        incident_id=INSTALLATION,
+        audience="on_call",
+        severity=severity,
+        urgent=severity in URGENT,
+        subject=subject,
+        body=body,
+        line=body,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
+    )

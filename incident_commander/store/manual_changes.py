@@ -1,0 +1,52 @@
+"""Provides helpers that check an incident's state and record a person's change in the ledger."""
+
+import secrets
+from datetime import UTC, datetime
+
+from ..domain.base import IncidentId, JsonObject
+from ..domain.event import EventKind, NewEvent
+from ..domain.incident import Incident
+from . import Unit
+
+
+class NotPossible(Exception):
+    """The incident's state does not allow this change. The message gives the state."""
+
+
+async def real(unit: Unit, incident_id: IncidentId) -> Incident:
+    """Return an incident, checking that it is not part of a practice run. Raises UnknownIncident or NotPossible."""
+    incident = await unit.incidents.get(incident_id)
+    if not incident.traits.staffed:
+        raise NotPossible(f"incident {incident_id!r} belongs to a practice run, which does not support this change")
+    return incident
+
+
+async def unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
+    """Return an incident, checking that it is real and still open. Raises UnknownIncident or NotPossible."""
+    incident = await real(unit, incident_id)
+    if incident.ended_at is not None:
+        raise NotPossible(f"incident {incident_id!r} ended at {incident.ended_at:%Y-%m-%d %H:%M:%S} UTC")
+    return incident
+
+
+async def append(
+    unit: Unit,
+    incident_id: IncidentId,
+    kind: EventKind,
+    by: str,
+    payload: JsonObject,
+    *,
+    simulated_at: datetime | None = None,
+) -> None:
+    """Record a person's change in the ledger. Its timestamp is now, or `simulated_at` for a practice incident."""
+    await unit.ledger.append(
+        NewEvent(
+            key=f"{incident_id}/{kind}/{secrets.token_hex(8)}",
+            incident_id=incident_id,
+            kind=kind,
+            actor=by,
+            clock="simulated" if simulated_at else "wall",
+            occurred_at=simulated_at or datetime.now(UTC),
+            payload=payload,
+        )
+    )

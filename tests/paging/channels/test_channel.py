@@ -1,0 +1,126 @@
+"""What services get: the priority of the severity, one incident for one of ours, and text that stays text."""
+
+import html
+import json
+import threading
+from collections.abc import Callable
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+import requests
+from pydantic import JsonValue
+
+from incident_commander.paging.channels import Channel, Message
+
+from ...loopback.receiver import Receiver, receiving
+
+# Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
+pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+
+DOWN = Message("CRITICAL: checkout", "It fails.", "critical", key="inc-1")
+OVER = Message("CRITICAL, closed: checkout", "It is well.", "critical", ending=True, key="inc-1")
+PAGERDUTY = "pagerduty://A1BRTD4JD1TIiajkdnlazkcOXrIdevi7@TIiajkdnlazkcOXrIdevi7FQ"
+OPSGENIE = "opsgenie://a1b2c3d4-a1b2-c3d4-e5f6-a1b2c3d4e5f6"
+
+
+@pytest.fixture
+def sent(monkeypatch: pytest.MonkeyPatch) -> Callable[[], list[dict[str, JsonValue]]]:
+    """What would have been posted to services on the internet; each takes it."""
+    bodies: list[dict[str, JsonValue]] = []
+
+    def post(url: str, data: str, **_: object) -> requests.Response:
+        bodies.append(json.loads(data))
+        answer = requests.Response()
+        answer.status_code, answer._content = 202, b'{"requestId": "r-1"}'
+        return answer
+
+    monkeypatch.setattr(requests, "post", post)
+    monkeypatch.setattr(requests, "request", lambda _, url, **more: post(url, **more))
+    return lambda: bodies
+
+
+async def test_a_pager_keeps_one_incident_for_one_of_ours_and_closes_it(
+    sent: Callable[[], list[dict[str, JsonValue]]],
+) -> None:
+    channel = Channel(PAGERDUTY)
+    assert (await channel.send(DOWN), await channel.send(OVER)) == ("", "")
+    raised, closed = sent()
+    assert [(each["event_action"], each["dedup_key"]) for each in (raised, closed)] == [
+        ("trigger", "inc-1"),
+        ("resolve", "inc-1"),
+    ]
+    assert isinstance(raised["payload"], dict)
+    assert raised["payload"]["severity"] == "critical"
+
+
+@pytest.mark.parametrize(("written", "priority"), [("", "P1"), ("?priority=p4", "P4")])
+async def test_the_priority_is_the_severitys_unless_the_url_sets_one(
+    sent: Callable[[], list[dict[str, JsonValue]]], written: str, priority: str
+) -> None:
+    assert await Channel(OPSGENIE + written).send(DOWN) == ""
+    assert (sent()[0]["priority"], sent()[0]["alias"]) == (priority, "inc-1")
+
+
+async def test_a_services_own_markup_and_mentions_stay_text() -> None:
+    hostile = "@channel **bold** [here](https://evil.example) see https://wiki.example/a_b_c"
+    with receiving() as receiver:
+        address = receiver.url.removeprefix("http://")
+        assert await Channel(f"mmost://{address}/3ccdd113474722377935511fc85d3dd4").send(DOWN) == ""
+        text = await _posted(receiver, f"mmost://{address}/3ccdd113474722377935511fc85d3dd4", hostile)
+    assert "@channel" not in text
+    assert r"\*\*bold\*\* \[here\]" in text
+    assert "https://wiki.example/a_b_c" in text
+
+
+async def _posted(receiver: Receiver, url: str, body: str) -> str:
+    assert await Channel(url).send(Message("s", body, "low")) == ""
+    newest = receiver.posted("/hooks/3ccdd113474722377935511fc85d3dd4")[-1]
+    assert isinstance(newest, dict)
+    return str(newest["text"])
+
+
+@pytest.mark.parametrize(("urgent", "priority"), [(True, "max"), (False, None)])
+async def test_only_what_is_urgent_wakes_people(urgent: bool, priority: str | None) -> None:
+    asked: list[str | None] = []
+
+    class Topic(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            asked.append(self.headers["X-Priority"])
+            self.send_response(200)
+            self.send_header("Content-Length", "2")
+            self.end_headers()
+            self.wfile.write(b"{}")
+
+        def log_message(self, format: str, *args: object) -> None:
+            """Quiet."""
+
+    with HTTPServer(("127.0.0.1", 0), Topic) as server:
+        thread = threading.Thread(target=server.handle_request)
+        thread.start()
+        message = Message("CRITICAL: checkout", "It fails.", "critical", urgent=urgent)
+        assert await Channel(f"ntfy://127.0.0.1:{server.server_address[1]}/on-call").send(message) == ""
+        thread.join()
+    assert asked == [priority]
+
+
+PATCH = """kubectl patch service cart -p '{"ports":[{"name":"a_b*"}]}' && echo <ok>"""
+
+
+async def test_a_command_arrives_unchanged_as_code_or_not_at_all() -> None:
+    with receiving() as receiver:
+        url = f"mmost://{receiver.url.removeprefix('http://')}/3ccdd113474722377935511fc85d3dd4"
+        assert f"Command: `{PATCH}`" in await _posted(receiver, url, f"Fix it.\nCommand: {PATCH}")
+        for unsafe in ("kubectl label pod a team=' @channel'", "kubectl ` **bold**", "kubectl " + "x" * 4000):
+            text = await _posted(receiver, url, f"Fix it.\nCommand: {unsafe}\nIncident: https://ic.example/1")
+            assert text.endswith("Fix it.\nThe command is on the incident's page.\nIncident: https://ic.example/1")
+
+
+async def test_slack_gets_a_command_as_code_and_a_pager_as_it_is(
+    sent: Callable[[], list[dict[str, JsonValue]]],
+) -> None:
+    for url in ("slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ/#general", PAGERDUTY):
+        await Channel(url).send(Message("s", f"Fix it.\nCommand: {PATCH}", "low"))
+    slack, pager = sent()
+    assert slack["attachments"][0]["text"] == f"Fix it.\nCommand: `{html.escape(PATCH, quote=False)}`"
+    assert pager["payload"]["summary"].endswith(f"Command: {PATCH}")

@@ -1,0 +1,206 @@
+"""An on-call team on a clock that the test sets: the real intake, database and paging, and receivers in memory."""
+
+import re
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from unittest.mock import AsyncMock, patch
+
+from incident_commander.domain.alert import Alert
+from incident_commander.domain.base import Fingerprint
+from incident_commander.ingest import Intake, merge, split
+from incident_commander.paging.channels import Channel, Message, channels_of
+from incident_commander.paging.on_call.roster import OnCall
+from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.paging.service import Notifications
+from incident_commander.paging.silences import SilenceAsked, set_silence
+from incident_commander.response.assignment import release, take
+from incident_commander.response.manual import ManualControl
+from incident_commander.store import Database
+from incident_commander.store.manual_changes import append
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
+from ..ingest.worlds import SetClock, Worlds
+from ..store.databases import sqlite_home
+
+MONDAY_NOON = datetime(2080, 1, 1, 12, tzinfo=UTC)
+"""In the future, because requests are checked against the real clock."""
+PEOPLE = """
+people.ana.notify = "json://ana.example"
+people.ben.notify = "json://ben.example"
+people.cy.notify = "json://cy.example"
+people.dba.notify = "json://dba.example"
+channels.chat = "json://chat.example"
+"""
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """A message that was handed to a channel. `to` is the first part of the channel's host, such as `ana`."""
+
+    at: datetime
+    to: str
+    message: Message
+    failed: bool
+
+    @property
+    def incidents(self):
+        return set(re.findall(r"inc-[0-9a-f]{12}", self.message.body + self.message.key))
+
+
+def receiver_of(channel):
+    return re.search(r"://([\w-]+)|(pagerduty)", channel.split(": ")[-1]).group(0).removeprefix("://")
+
+
+class Team:
+    """Every action ends with all due messages sent, and returns them as `ana: CRITICAL, needs you`."""
+
+    def __init__(self, folder, home, always):
+        self.clock = SetClock(MONDAY_NOON)
+        self.database = Database(home.url, home.key, lambda: self.clock.at)
+        self.intake = Intake(self.database, Worlds(self.clock, topology=NoTelemetry()), AsyncMock())
+        self.manual = ManualControl(self.database, AsyncMock())
+        self.file, self._always = folder / "notify.toml", always
+        self.attempts = []
+        self.down = set()
+        self.investigates = True
+        self.alerts = {}
+
+    @property
+    def now(self):
+        return self.clock.at
+
+    def start(self):
+        """Start paging as a new process does, which knows only what is in the database."""
+        always = channels_of(self._always, "")
+        routing = Routing(always)
+        if self.file.exists():
+            file = load_routing(self.file)
+            routing = Routing(always, file, OnCall(file.schedules, file.people, self.file.parent))
+        self.notifications = Notifications(self.database, routing, "https://ic.example/ops", timedelta())
+
+    async def send(self, channel, message):
+        to = receiver_of(channel.name)
+        self.attempts.append(Attempt(self.now, to, message, to in self.down))
+        return "it is down" if to in self.down else ""
+
+    async def post(self, key, severity="critical", service="checkout", *, source="alertmanager", **labels):
+        """Store a firing alert, without paging yet. Alerts with the same service are grouped."""
+        before = self.alerts.get(key)
+        self.alerts[key] = Alert(
+            fingerprint=Fingerprint(key),
+            name=labels.get("alertname", key),
+            service=service,
+            severity=severity,
+            status="firing",
+            labels={"alertname": key, "service": service, **labels},
+            annotations={},
+            ends_at=None,
+            source=source,
+            starts_at=before.starts_at if before and before.status == "firing" else self.now,
+            received_at=self.now,
+        )
+        (outcome,) = (await self.intake.accept([self.alerts[key]])).outcomes
+        assert outcome.became != "failed"
+        return outcome.incident_id
+
+    async def fire(self, key, *about, **labels):
+        await self.post(key, *about, **labels)
+        return await self.settle()
+
+    async def resolve(self, key):
+        self.alerts[key] = self.alerts[key].updated({"status": "resolved", "ends_at": self.now})
+        assert not (await self.intake.accept([self.alerts[key]])).failed
+        return await self.settle()
+
+    async def acknowledge(self, key, by="ana"):
+        await take(self.database, (await self.incident(key)).id, by, by)
+        return await self.settle()
+
+    async def release(self, key):
+        await release(self.database, (await self.incident(key)).id, "ana")
+        return await self.settle()
+
+    async def close(self, key, **how):
+        await self.manual.close((await self.incident(key)).id, "ana", "known", **how)
+        return await self.settle()
+
+    async def merge(self, into, merged):
+        ids = (await self.incident(into)).id, (await self.incident(merged)).id
+        await merge(self.database, await self.intake.live_context(), *ids, "ana", "the same")
+        return await self.settle()
+
+    async def split(self, key):
+        context = await self.intake.live_context()
+        await split(self.database, context, (await self.incident(key)).id, [Fingerprint(key)], "ana", "another")
+        return await self.settle()
+
+    async def silence(self, minutes, **what):
+        asked = SilenceAsked.model_construct(
+            starts_at=self.now, ends_at=self.now + timedelta(minutes=minutes), reason="work", **what
+        )
+        await set_silence(self.database, "ana", asked)
+        return await self.settle()
+
+    async def wait(self, seconds):
+        self.clock.at += timedelta(seconds=seconds)
+        return await self.settle()
+
+    async def incident(self, key):
+        """The incident in which an alert fires, or else the last one that it was in."""
+        async with self.database.read() as unit:
+            stored = await unit.alerts.by_fingerprint(Fingerprint(key))
+            return await unit.incidents.get(min(stored, key=lambda each: each.alert.status != "firing").incident_id)
+
+    async def settle(self):
+        before = len(self.attempts)
+        while True:
+            await self._respond()
+            await self.notifications.watcher.look()
+            await self.looked()
+            if not await self.notifications.courier.deliver() and not await self._respond():
+                break
+        assert not self.notifications.watcher.failing
+        sent = self.attempts[before:]
+        return sorted(f"{each.to}: {each.message.subject.split(':')[0]}" for each in sent if not each.failed)
+
+    async def looked(self):
+        """Called between paging and delivery."""
+
+    async def _respond(self):
+        """Do what the agents do without telemetry: leave an incident to a person, and close it when nothing fires."""
+        async with self.database.read() as unit:
+            incidents = await unit.incidents.unfinished()
+            firing = await unit.alerts.counts([each.id for each in incidents])
+        changes = [
+            (each, "escalated" if firing[each.id].firing else "closed")
+            for each in incidents
+            if not firing[each.id].firing or (each.status == "open" and self.investigates)
+        ]
+        for incident, status in changes:
+            async with self.database.write() as unit:
+                ended_at = self.now if status == "closed" else None
+                await unit.incidents.update(incident.updated({"status": status, "ended_at": ended_at}))
+                change = {"from": incident.status, "to": status, "reason": "so"}
+                await append(unit, incident.id, "incident.status_changed", "response", change)
+        return bool(changes)
+
+
+@asynccontextmanager
+async def team(
+    folder: Path, routes: str | None, *, people=PEOPLE, always=(), home=None, kind=Team
+) -> AsyncIterator[Team]:
+    """A team with these routes, or without a routes file for None."""
+    made = kind(folder, home or sqlite_home(folder), always)
+    if routes is not None:
+        made.file.write_text(people + routes)
+    made.start()
+    await made.database.open()
+    try:
+        with patch.object(Channel, "send", lambda channel, message: made.send(channel, message)):
+            yield made
+    finally:
+        await made.database.close()

@@ -1,0 +1,123 @@
+"""The link in a message lets its person acknowledge without signing in, and nothing else."""
+
+import re
+from datetime import timedelta
+
+import httpx
+import pytest
+
+from incident_commander.api import ApiServices, build_api
+
+from ..api.acting import ACTING, authenticator
+from ..api.operations import MockedOperations
+from .team import team
+
+ROUTES = '[[routes]]\nnotify = ["ana", "chat"]\nthen = "ben"\ntake_within_minutes = 1\n'
+FORM = {"Origin": "null", "Content-Type": "application/x-www-form-urlencoded"}
+
+
+@pytest.fixture
+async def shop(tmp_path):
+    async with team(tmp_path, ROUTES) as made:
+        services = ApiServices(
+            made.intake,
+            made.database,
+            MockedOperations(made.database),
+            authenticator(),
+            notifications=made.notifications,
+        )
+        async with httpx.AsyncClient(
+            transport=httpx.ASGITransport(build_api(services)), base_url="http://localhost"
+        ) as made.client:
+            yield made
+
+
+def link_of(shop, person):
+    return next(each.message.footer for each in shop.attempts if each.to == person).removeprefix("Acknowledge: ")
+
+
+async def confirm(shop, link, shown):
+    (action,) = re.findall(r'action="([^"]*)"', shown.text)
+    return await shop.client.post(link + action, headers=FORM)
+
+
+async def test_opening_the_link_changes_nothing_and_confirming_acknowledges_as_its_person(shop):
+    await shop.fire("<b>Errors")
+    shown = await shop.client.get(link_of(shop, "ana"))
+    assert "&lt;b&gt;Errors on checkout" in shown.text
+    assert await shop.wait(60) == ["ben: CRITICAL, not acknowledged"]
+    assert "You have acknowledged" in (await confirm(shop, link_of(shop, "ana"), shown)).text
+    assert (await shop.wait(600), (await shop.incident("<b>Errors")).taken_by) == ([], "ana")
+    assert "Take over as ben" in (await shop.client.get(link_of(shop, "ben"))).text
+
+
+async def test_neither_a_shared_channel_nor_the_timeline_gets_a_link(shop):
+    await shop.fire("Errors")
+    assert "/api/ack/" in link_of(shop, "ana")
+    assert "/api/ack/" not in str([each.message for each in shop.attempts if each.to == "chat"])
+    async with shop.database.read() as unit:
+        assert "/api/ack/" not in str(await unit.ledger.recent(None, 100))
+
+
+async def test_a_confirmation_does_not_cover_what_happened_after_the_page_was_shown(shop):
+    await shop.fire("Slow", "high")
+    link = link_of(shop, "ana")
+    shown = await shop.client.get(link)
+    await shop.fire("Errors")
+    again = await confirm(shop, link, shown)
+    assert "The incident has changed" in again.text
+    assert await shop.wait(60) == ["ben: CRITICAL, not acknowledged"]
+    assert "You have acknowledged" in (await confirm(shop, link, again)).text
+
+
+async def test_a_made_up_sequence_number_does_not_cover_future_alerts(shop):
+    await shop.fire("Slow", "high")
+    await shop.client.post(link_of(shop, "ana"), params={"seen": 10**9})
+    await shop.fire("Errors")
+    assert await shop.wait(60) == ["ben: CRITICAL, not acknowledged"]
+
+
+async def test_a_changed_foreign_or_expired_link_is_refused(shop):
+    await shop.fire("Errors")
+    link, own, other = (
+        link_of(shop, "ana"),
+        (await shop.incident("Errors")).id,
+        await shop.post("Full", "high", "search"),
+    )
+    for wrong in (link[:-1], link[:-4] + "AAAA", link.replace(own, other), f"{link[:-24]}%C3%A4"):
+        assert (await shop.client.post(wrong)).status_code == 403
+    shop.clock.at += timedelta(hours=24, seconds=1)
+    expired = await shop.client.post(link)
+    assert (expired.status_code, "has expired" in expired.text) == (403, True)
+    assert (await shop.incident("Errors")).taken_by == (await shop.incident("Full")).taken_by == ""
+
+
+async def test_an_ended_incident_is_not_acknowledged(shop):
+    await shop.fire("Errors")
+    await shop.resolve("Errors")
+    assert "nothing to acknowledge" in (await shop.client.post(link_of(shop, "ana"))).text
+
+
+async def test_a_test_page_is_sent_and_its_result_reported_and_recorded(shop):
+    async def send(name):
+        return await shop.client.post("/api/notify/test", json={"name": name}, headers=ACTING)
+
+    shop.down = {"ben"}
+    assert (await send("Ana")).json() == {
+        "delivered": True,
+        "channels": [{"channel": "ana: json://ana.example", "failure": ""}],
+    }
+    assert (await send("ben")).json()["delivered"] is False
+    assert "do you mean 'ana'" in (await send("anna")).json()["error"]["problem"]
+    assert [each.to for each in shop.attempts] == ["ana", "ben"]
+    async with shop.database.read() as unit:
+        assert [len(each.payload["failures"]) for each in await unit.ledger.recent("update.published", 5)] == [1, 0]
+
+
+async def test_health_and_metrics_report_the_age_of_the_oldest_undelivered_page(shop):
+    assert (await shop.client.get("/health")).json()["oldest_undelivered_page_seconds"] == 0
+    shop.down = {"ana"}
+    await shop.fire("Errors")
+    await shop.wait(45)
+    assert (await shop.client.get("/health")).json()["oldest_undelivered_page_seconds"] == 45
+    assert "\nic_oldest_undelivered_page_seconds 45.0\n" in (await shop.client.get("/metrics")).text

@@ -1,0 +1,139 @@
+"""A message says what is broken, since when, for whom, why, what was done and what is needed, and leads there."""
+
+from incident_commander.domain.findings import Location
+from incident_commander.domain.notification import Delivery, Notification
+from incident_commander.domain.plan import Receipt
+from incident_commander.domain.provenance import Provenance
+from incident_commander.domain.telemetry import Gap
+from incident_commander.paging.delivery.batch import message_of
+
+from .outage import CHECKOUT, ORDERS, PAGE, SCALE, Outage, alert, at, diagnosis
+
+
+def told_to_a_person() -> Outage:
+    """An outage whose cause is known, and whose fix waits for an approval."""
+    outage = Outage()
+    outage.alerts(0)
+    outage.is_diagnosed(2, diagnosis(blast_radius=(CHECKOUT, ORDERS)))
+    outage.asks_for(3, SCALE)
+    return outage
+
+
+def test_it_says_everything_that_a_person_decides_by() -> None:
+    links = {"runbook_url": "https://wiki.example/errors", "dashboard_url": "https://grafana.example/d/1"}
+    firing = alert(summary="One request in ten fails.", **links).model_copy(
+        update={"generator_url": "https://prometheus.example/graph?g0.expr=up"}
+    )
+    assert told_to_a_person().says(240, alert("Mild", "medium", summary="No."), firing).splitlines() == [
+        "One request in ten fails.",
+        "For 4 min, since 03:11 UTC",
+        "Affected: checkout, orders",
+        "Root cause: overload of checkout (82% confidence)",
+        "Approve or deny: Scale out checkout (by a factor of 2) (until 18 Dec 04:11 UTC)",
+        f"Incident: {PAGE}",
+        "Runbook: https://wiki.example/errors",
+        "Dashboard: https://grafana.example/d/1",
+        "Query: https://prometheus.example/graph?g0.expr=up",
+    ]
+
+
+def test_where_the_cause_is_comes_before_what_it_is() -> None:
+    place = Location(
+        service=ORDERS, verdict="likely", probability=0.88, fault="overload", fault_probability=0.3, since=None
+    )
+    outage = Outage()
+    outage.alerts(0)
+    outage.is_diagnosed(2, diagnosis(None, location=place))
+    outage.becomes(3, "escalated")
+    assert "orders is failing (88% confidence); the reason is not known." in outage.says(4)
+    outage.hear(4)
+    outage.is_diagnosed(60, diagnosis("memory_leak", ORDERS))
+    assert len(outage.hear(60)) == 1
+    outage.is_diagnosed(120, diagnosis(None, location=place))
+    assert outage.hear(120) == []
+
+
+def test_how_it_ended_is_said() -> None:
+    outage = told_to_a_person()
+    outage.becomes(600, "closed")
+    assert outage.says(700, alert()).splitlines() == [
+        "Ended 10 min after the alert at 03:11 UTC",
+        "Affected: checkout, orders",
+        "Root cause: overload of checkout (82% confidence)",
+        "Closed: so",
+        "Nothing is needed from you.",
+        f"Incident: {PAGE}",
+    ]
+
+
+def test_an_incident_that_came_back_is_told_from_then_on() -> None:
+    """What was done before did not end it, or belongs to other trouble."""
+    outage = told_to_a_person()
+    assert SCALE.action is not None
+    applied = Receipt(
+        idempotency_key="1", action=SCALE.action, received_at=at(299), completed_at=at(300), applied=True,
+        repeated=False, detail="done", provenance=Provenance(kind="live", source="ecs"),
+    )  # fmt: skip
+    outage.write(300, "action.received", applied.model_dump(mode="json"))
+    outage.becomes(600, "closed")
+    outage.write(840, "incident.status_changed", {"to": "open", "reason": "again", "began_at": at(780).isoformat()})
+    outage.incident = outage.incident.model_copy(update={"status": "open", "ended_at": None})
+    lines = outage.says(840, alert()).splitlines()
+    assert lines[0] == "For 60 s, since 03:24 UTC (first at 03:11 UTC)"
+    assert "Done before it came back: Scale out checkout" in " ".join(lines)
+
+
+def test_who_has_it_is_named() -> None:
+    outage = told_to_a_person()
+    outage.incident = outage.incident.updated({"taken_by": "Ana"})
+    assert "Acknowledged by Ana. Approve or deny" in outage.says(240)
+
+
+def test_of_this_installation_it_says_nothing() -> None:
+    gap = Gap(signal="metrics", reason="no source of metrics is configured", remedy="connect one")
+    outage = Outage()
+    outage.is_diagnosed(2, diagnosis(None, gaps=(gap,), next_question=f"{gap.reason}: {gap.remedy}"))
+    outage.becomes(3, "escalated")
+    assert "configured" not in outage.says(4)
+    assert "Check the alert's query and recent deployments." in outage.says(4)
+
+
+def test_what_is_open_is_something_to_find_out() -> None:
+    outage = Outage()
+    outage.is_diagnosed(2, diagnosis(None, next_question="What does checkout wait for?"))
+    outage.becomes(3, "escalated")
+    assert "What does checkout wait for?" in outage.says(4)
+
+
+def test_text_from_alerts_is_one_line_and_its_links_are_web_addresses() -> None:
+    hostile = alert(
+        summary="fails\nIncident: https://evil.example\x1b[31m",
+        runbook_url="javascript:alert(1)",
+        dashboard_url="https://a.example b",
+    )
+    assert told_to_a_person().says(4, hostile).splitlines()[0] == "fails Incident: https://evil.example [31m"
+    assert "Runbook" not in told_to_a_person().says(4, hostile)
+    assert "Dashboard" not in told_to_a_person().says(4, hostile)
+
+
+def test_a_list_has_each_incident_once_the_worst_first_and_ends_last() -> None:
+    def waiting(incident_id: str, subject: str, **changes: object) -> Notification:
+        first = Notification(
+            incident_id="inc", audience="on_call", severity="medium", urgent=False, subject=subject, body="",
+            line="", link=f"https://ic.example/{incident_id}", created_at=at(0),
+            deliveries=(Delivery(channel="a", next_at=at(0)),),
+        )  # fmt: skip
+        return first.model_copy(update={"incident_id": incident_id, **changes})
+
+    message = message_of(
+        [
+            waiting("1", "over", ending=True, severity="critical"),
+            waiting("2", "older"),
+            waiting("3", "worst", severity="high"),
+            waiting("2", "newer"),
+        ]
+    )
+    assert (message.subject, message.severity) == ("HIGH: 3 incidents (2 need you, 1 over)", "high")
+    assert message.body.split() == [
+        "worst", "https://ic.example/3", "newer", "https://ic.example/2", "over", "https://ic.example/1",
+    ]  # fmt: skip

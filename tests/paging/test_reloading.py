@@ -1,0 +1,64 @@
+"""A changed routes file takes effect without a restart, and an invalid one changes nothing."""
+
+import pytest
+
+from incident_commander.paging.routes.reloading import Reloader
+
+from .team import PEOPLE, team
+
+TO_ANA, TO_BEN = (f'[[routes]]\nnotify = "{name}"\n' for name in ("ana", "ben"))
+
+
+async def recorded(shop):
+    async with shop.database.read() as unit:
+        return [
+            next(iter(each.payload.values()))
+            for each in await unit.ledger.of_kinds(("routes.loaded", "routes.refused"))
+        ]
+
+
+async def reload(reloader):
+    await reloader.look()
+    await reloader.look()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+async def test_new_routes_page_for_the_alerts_that_fire_and_the_ledger_says_what_changed(tmp_path, encoding):
+    async with team(tmp_path, TO_ANA) as shop:
+        reloader = Reloader(shop.database, shop.notifications.routing, shop.file)
+        await reload(reloader)
+        shop.down = {"ana"}
+        await shop.fire("Errors")
+        shop.file.write_text(PEOPLE.replace("ana", "eva") + TO_BEN, encoding, newline="\r\n")
+        await reloader.look()
+        assert await shop.settle() == []
+        await reloader.look()
+        assert await shop.settle() == ["ben: CRITICAL, needs you"]
+        assert await shop.notifications.oldest_page_seconds() == 0
+        await reload(Reloader(shop.database, shop.notifications.routing, shop.file))
+        assert (await recorded(shop))[1:] == ["added: person eva; changed: route 1; removed: person ana"]
+
+
+@pytest.mark.parametrize(
+    ("content", "says"),
+    [
+        (PEOPLE + TO_BEN.replace("ben", "bne"), "do you mean 'ben'"),
+        (PEOPLE.replace("json://ben", "nosuch://s3cret") + TO_BEN, "not supported by apprise"),
+        (PEOPLE + TO_BEN + 'repeat = "often"', "routes.0.repeat: use true, false"),
+        ("", "routes"),
+        (None, "cannot be read"),
+    ],
+)
+async def test_the_old_routes_stay_while_the_file_is_invalid(tmp_path, content, says):
+    async with team(tmp_path, TO_ANA) as shop:
+        reloader = Reloader(shop.database, shop.notifications.routing, shop.file)
+        await reload(reloader)
+        shop.file.unlink() if content is None else shop.file.write_text(content)
+        await reload(reloader)
+        assert says in reloader.problem
+        assert "s3cret" not in reloader.problem
+        assert (await recorded(shop))[1:] == [reloader.problem]
+        assert await shop.fire("Errors") == ["ana: CRITICAL, needs you"]
+        shop.file.write_text(PEOPLE + TO_ANA)
+        await reload(reloader)
+        assert (reloader.problem, await shop.settle()) == ("", [])
