@@ -97,17 +97,20 @@ export function TabTitle({ text }) {
   return null;
 }
 
+const isShown = (element) => element.checkVisibility?.() ?? element.getClientRects().length > 0;
+
 // A control often disappears with its effect. The focus then goes to the content instead of nowhere.
 function keepFocus() {
   let last = null;
   const note = ({ target }) => (last = target);
   const observer = new MutationObserver(() => {
-    if (last && !last.checkVisibility?.() && document.activeElement === document.body) {
+    // A hidden control stays the active element until the next frame, and no change to the page may follow that frame.
+    if (last && [last, document.body].includes(document.activeElement) && !isShown(last)) {
       (dialogs().pop()?.querySelector("button") ?? document.getElementById("content")).focus({ preventScroll: true });
     }
   });
   document.addEventListener("focusin", note);
-  observer.observe(document.body, { childList: true, subtree: true, attributeFilter: ["open"] });
+  observer.observe(document.body, { childList: true, subtree: true, attributes: true });
   return () => (observer.disconnect(), document.removeEventListener("focusin", note));
 }
 

@@ -145,6 +145,25 @@ def test_selected_incidents_stay_selected_and_are_silenced_and_closed_together(s
     assert viewer.errors == []
 
 
+def test_the_focus_goes_to_the_content_when_the_button_that_opened_a_dialog_is_hidden(server, viewer):
+    _, name = opened(server)
+    page = viewer.open(f"/ops?q={name}")
+    sign_in(page)
+    # The steps run in one script, so that no update from the server can move the focus in between.
+    close_and_deselect = """async (steps) => {
+        for (const step of steps) {
+            document.querySelector(step).click();
+            await new Promise((done) => queueMicrotask(() => queueMicrotask(done)));
+        }
+        return [document.getElementById("selection").hidden, document.activeElement.id];
+    }"""
+    steps = ["dialog[open] [data-closes]", "[data-deselects]"]
+    for order in (steps, steps[::-1]):
+        page.locator("#incidents li").get_by_role("checkbox").click()
+        expect(press(page, "Silence")).to_be_visible()
+        assert page.evaluate(close_and_deselect, order) == [True, "content"]
+
+
 def test_a_new_incident_announces_itself_and_can_be_merged_and_split_off_again(server, viewer):
     first, name = opened(server)
     page = viewer.open(f"/ops/incidents/{first}?tab=evidence")
