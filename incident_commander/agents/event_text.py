@@ -16,6 +16,7 @@ from ..domain.memory import Correction, Recalled, Remembered
 from ..domain.model_investigation import ModelInvestigation, Step
 from ..domain.override import Override
 from ..domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Ended, Plan, Receipt
+from ..domain.reason_codes import coded_reason
 from ..domain.reasoning import AiAnswers
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
@@ -39,11 +40,6 @@ ROUND_WORDS = {
     "stale": "the votes had expired",
     "renewed": "the incident continues, so it is investigated again",
 }
-AFTER_CLOSING = "The incident was closed."
-"""The reason that is recorded when the response stages run one last time after an incident was closed.
-
-That run only completes the incident's record.
-"""
 _STATUSES: dict[str, tuple[str, Tone]] = {
     "open": ("Reopened", "mark"),
     "awaiting_approval": ("Waiting for approval", "warn"),
@@ -102,14 +98,10 @@ class Closing(NamedTuple):
 
 def closing_of(event: Event) -> Closing | None:
     """Return who closed the incident and why, or None if the event does not record a manual closure."""
-    reason, prefix = _string(event.payload, "reason"), f"closed by {event.actor}: "
-    if event.kind != "incident.status_changed" or not reason.startswith(prefix):
+    why = coded_reason(event.kind, event.payload, event.actor)
+    if why.code != "closed_by_person":
         return None
-    closure = _string(event.payload, "closure")
-    comment = reason.removeprefix(prefix)
-    if closure:
-        comment = comment.removeprefix(text.words(closure)).removeprefix("; ")
-    return Closing(event.actor, closure, comment)
+    return Closing(event.actor, _string(event.payload, "closure"), why.comment)
 
 
 def stage_words(stage: str) -> str:
@@ -289,7 +281,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} changed the plan: {edited}", reason, "mark")
         case "round.opened":
             opened = Round.model_validate(payload)
-            if opened.why == "renewed" and reason == AFTER_CLOSING:
+            if opened.why == "renewed" and coded_reason(event.kind, payload).code == "after_closing":
                 return _quiet("Review of the closed incident started")
             if opened.why == "renewed":
                 return EventText("Investigated again", _capitalised(reason), "mark")

@@ -6,13 +6,14 @@ from typing import NamedTuple
 
 from ..domain.event import PAGER, Event, EventKind
 from ..domain.findings import Diagnosis
+from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
 from ..domain.texts.fault_texts import cause_words
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
-from .event_text import event_text
+from .event_text import closing_of, event_text
 
 MOST_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -47,7 +48,7 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     response = next((each for each in record.events if is_response(each.kind, each.payload)), None)
     end = record.latest("incident.status_changed") if record.incident.ended_at else None
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
-    if end and event_text(end).title.startswith("Closed"):
+    if end and end.payload["to"] == "closed" and end.payload.get("closure") != "fixed_by_hand":
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
     rows += _later_alerts(around_start(record, alerts)[1])
     merged: dict[str, KeyEvent] = {}
@@ -66,7 +67,7 @@ def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str
         return event_text(response).title
     if moment.label == "Resolved" and end is not None:
         said = event_text(end)
-        return said.title if " by " in said.title else said.detail.removesuffix(".") or said.title
+        return said.title if closing_of(end) else said.detail.removesuffix(".") or said.title
     return moment.meaning.capitalize()
 
 
@@ -93,7 +94,8 @@ def _words(event: Event, record: IncidentRecord) -> str:
                 return "The agents found no root cause"
             return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"
         case "round.opened":
-            return "The agents investigated again" if event_text(event).title == "Investigated again" else ""
+            is_again = payload["why"] == "renewed" and coded_reason(event.kind, payload).code != "after_closing"
+            return "The agents investigated again" if is_again else ""
         case "quorum.reached":
             said = event_text(event, record.all_plans)
             return f"{said.title.partition(',')[0]}: {said.detail}"

@@ -15,7 +15,7 @@ from ..domain.record import IncidentRecord, impact_now
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import changed_text, place_text
 from ..domain.texts.fault_texts import cause_phrase, cause_words, fault_text, hypothesis_phrase
-from ..domain.texts.stored_reasons import current_wording
+from ..domain.texts.stored_reasons import current_wording, lacks_source
 from ..domain.texts.wording import one_line
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, around_start, counted_names, firings
@@ -203,7 +203,7 @@ def _a_cause(cause: Hypothesis) -> str:
 
 def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
     # Any other gap may concern a single query, while the others were answered.
-    if not has_metrics and any(gap.reason.startswith("no source of metrics") for gap in diagnosis.gaps):
+    if not has_metrics and any(gap.signal == "metrics" and lacks_source(gap) for gap in diagnosis.gaps):
         return "No metrics were available during the last investigation, so the agents could not find the root cause."
     return f"The agents did not find the root cause.{_unread(diagnosis, 'They')}"
 

@@ -96,8 +96,8 @@ def _endpoint_for(post: Post) -> str:
         return _GENERIC
     if isinstance(post.body, dict) and {"alias", "message"} <= post.body.keys() and "name" not in post.body:
         return "/v2/alerts"
-    named = recognise(post.body)[1].removeprefix("send it to ").partition(" ")[0]
-    return named if named in READERS else _GENERIC
+    _, advice = recognise(post.body)
+    return next((word for word in advice.split() if word in READERS), _GENERIC)
 
 
 def _preview(post: Post, endpoint: str) -> Preview:

@@ -8,10 +8,9 @@ from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
 from ..domain.event import Event
 from ..domain.findings import FaultKind, Verdict
 from ..domain.plan import Action
+from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..ingest.regrouping import MERGED
-from ..response.ending import RESPONSE_FAILED
 
 
 class Cause(Value):
@@ -70,7 +69,7 @@ def episodes_of(record: IncidentRecord) -> Iterator[Episode]:
     pages = [at for at, event in enumerate(record.events) if _is_page(event)]
     for number, events in enumerate(_parts(record.events, pages), 1):
         end = next((each for each in events if each.payload.get("to") in ("resolved", "closed")), None)
-        if end is not None and MERGED in str(end.payload["reason"]):
+        if end is not None and coded_reason(end.kind, end.payload).code == "merged":
             continue
         starts = [at for at, event in enumerate(events) if _is_investigation(event)]
         passes = [IncidentRecord(record.incident, part) for part in _parts(events, starts)]
@@ -138,9 +137,9 @@ def _held_back(investigation: IncidentRecord) -> Action | None:
 
 
 def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> str:
-    reasons = (str(each.payload["reason"]) for each in events if each.kind == "incident.status_changed")
-    if failed := next((each for each in reasons if each.startswith((RESPONSE_FAILED, "the response failed"))), ""):
-        return failed
+    for event in events:
+        if coded_reason(event.kind, event.payload).code == "response_failed":
+            return str(event.payload["reason"])
     if investigation is None:
         return "it was not investigated" + (" before it ended" if _ended(events) else " yet")
     plan, decided = investigation.chosen, investigation.authorisation

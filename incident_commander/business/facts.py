@@ -11,7 +11,7 @@ from ..domain.alert import URGENT
 from ..domain.base import Digest, IncidentId, JsonObject, RunId
 from ..domain.findings import Prediction, PredictionOutcome
 from ..domain.impact import Assessment, Costs, Range
-from ..domain.practice import WAS_RESET
+from ..domain.reason_codes import coded_reason
 from ..domain.record import Comparison
 from ..domain.times import is_response, seconds_between, start_of
 from ..domain.traits import traits_of
@@ -165,7 +165,7 @@ def ending_of(key: str, change: JsonObject) -> Ending:
     """Classify how an incident ended, based on the key and payload of the event that ended it."""
     if "/regrouped/" in key:
         return "merged"
-    if change.get("reason") == WAS_RESET:
+    if coded_reason("incident.status_changed", change).code == "practice_reset":
         return "aborted"
     return "no_outage" if change.get("closure") in ("false_alarm", "duplicate") else "outage"
 

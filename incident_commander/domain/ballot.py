@@ -5,6 +5,7 @@ from typing import Literal
 from pydantic import Field
 
 from .base import Digest, IncidentId, UtcDatetime, Value
+from .reason_codes import ReasonCode
 
 Voter = Literal["detection", "diagnosis", "prediction", "resolution", "communication"]
 AgentName = Literal["detection", "diagnosis", "prediction", "resolution", "communication", "verification"]
@@ -68,6 +69,7 @@ class Round(Value):
     why: Literal["first", "disagreement", "edited", "stale", "renewed"]
     candidates: tuple[Digest, ...] | None = None
     reason: str
+    reason_code: ReasonCode = Field(default="", exclude_if=lambda code: not code)
 
 
 FIRST_ROUND = Round(round=1, why="first", reason="plans were proposed")

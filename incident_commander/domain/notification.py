@@ -66,6 +66,7 @@ class NotifiedState(Value):
 
     Attributes:
         cause: The cause as text. Empty until a cause has been reported.
+        cause_key: Identifies the cause, whatever its wording. Empty if an earlier version reported the cause.
         plan: The plan that people were asked to approve.
         asked_at, reminders: The start time and the number of steps of an escalation. These fields are set only in data
             stored by an earlier version.
@@ -79,6 +80,7 @@ class NotifiedState(Value):
     severity: Severity
     services: tuple[ServiceName, ...] = ()
     cause: str = ""
+    cause_key: str = ""
     plan: Digest | None = None
     asked_at: UtcDatetime | None = None
     reminders: int = 0

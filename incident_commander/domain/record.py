@@ -1,6 +1,6 @@
 """Reads an incident's ledger events as domain values. Every stage of the response gets its input from this module.
 
-Payloads, by event kind:
+Payloads, by event kind (`reason_codes.py` describes the fields that accompany a `reason`):
 
 - `incident.status_changed`: `{from, to, reason}`, plus `began_at` if an alert reopened the incident, or
   `silenced_until` if a person closed it while alerts were firing;
@@ -63,6 +63,7 @@ from .model_hypotheses import NO_ADVICE, Advice, advice_of
 from .model_investigation import ModelInvestigation, model_investigations_in
 from .plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, Check, CheckOutcome, Plan, Receipt, Registered
 from .provenance import Provenance
+from .reason_codes import CodedReason, coded_reason
 from .reasoning import NO_AI_ANSWERS, AiAnswers
 from .usage import Usage
 
@@ -427,6 +428,12 @@ class IncidentRecord:
         """The reason for the incident's current status, or an empty string if the status has never changed."""
         event = self.latest("incident.status_changed")
         return str(event.payload["reason"]) if event else ""
+
+    @property
+    def coded_status_reason(self) -> CodedReason:
+        """The reason for the incident's current status, in the form that decisions use."""
+        event = self.latest("incident.status_changed")
+        return coded_reason(event.kind, event.payload, event.actor) if event else CodedReason()
 
     @property
     def comparison(self) -> Comparison | None:

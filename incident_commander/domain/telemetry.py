@@ -303,6 +303,7 @@ class Gap(Value):
     signal: Signal
     reason: str
     remedy: str
+    has_no_source: bool = Field(default=False, exclude_if=lambda value: not value)
 
 
 class Incomplete(tuple[T, ...]):

@@ -52,7 +52,7 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
                 actor=by,
                 clock="wall",
                 occurred_at=now,
-                payload=alert_payload(alert, reason),
+                payload=alert_payload(alert, reason) | {"reason_code": ""},
             )
         )
     return len(ending) < len(firing)

@@ -11,6 +11,7 @@ from ..domain.base import IncidentId, JsonObject, RunId
 from ..domain.event import EventKind, NewEvent
 from ..domain.incident import Incident
 from ..domain.ports import Clock
+from ..domain.reason_codes import ReasonCode
 from ..domain.telemetry import Topology
 from ..domain.traits import Traits
 from ..store import EndpointReport, Unit
@@ -64,6 +65,7 @@ class AlertEvents:
         changes: Sequence[str] = (),
         scope: Mapping[str, str] | None = None,
         was_escalating: bool = False,
+        code: ReasonCode | None = None,
     ) -> None:
         """Append an event about an alert.
 
@@ -74,8 +76,11 @@ class AlertEvents:
             scope: The alert's environment, cluster, account and tenant. Notification routes are matched against these
                 values.
             was_escalating: Whether the alert was moved here from an incident that nobody had acknowledged.
+            code: The code of the reason, for the kinds of events that have one.
         """
         payload = alert_payload(alert, reason, source)
+        if code is not None:
+            payload["reason_code"] = code
         if scope is not None and self._context.traits.staffed:
             payload["scope"] = dict(scope)
         if was_escalating:
@@ -93,6 +98,7 @@ class AlertEvents:
             "from": incident.status,
             "to": "open",
             "reason": reason,
+            "reason_code": "",
             "began_at": cause.starts_at.isoformat(),
         }
         key = f"{incident.id}/reopened/{secrets.token_hex(8)}"

@@ -15,7 +15,6 @@ from .placement import Placement
 from .regrouping import split_left_over
 from .senders import resolving_sender_of
 
-NEVER_RESOLVED = "The alert was not sent again for"
 """The prefix of the expiry reason that the ledger records for an alert whose sender never resolves alerts."""
 
 
@@ -58,5 +57,5 @@ async def expire_alerts(unit: Unit, live: Context, due: Sequence[StoredAlert], d
             continue
         lasted = text.duration((alert.expires_at - alert.received_at).total_seconds())
         ended = StoredAlert(alert.updated({"ends_at": live.now}), stored.incident_id, stored.doors)
-        await placement.end(ended, f"{NEVER_RESOLVED} {lasted}, and {why}.")
+        await placement.end(ended, f"The alert was not sent again for {lasted}, and {why}.", "never_resolved")
     await split_left_over(unit, live, {each.incident_id for each in due if each.incident_id})

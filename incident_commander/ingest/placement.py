@@ -12,6 +12,7 @@ from typing import Literal
 from ..domain.alert import SEVERITIES, Alert, AlertSource, is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
 from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
+from ..domain.reason_codes import ReasonCode
 from ..store import EndpointReport, StoredAlert, Unit
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
@@ -152,13 +153,13 @@ class Placement:
             return
         await self.end(stored, "The alert was not sent again before its end time.")
 
-    async def end(self, stored: StoredAlert, reason: str) -> None:
+    async def end(self, stored: StoredAlert, reason: str, code: ReasonCode = "") -> None:
         """Mark an alert as expired, and record the reason on its incident's timeline."""
         alert = stored.alert.model_copy(update={"status": "expired"})
         reports = tuple(report.model_copy(update={"status": "expired"}) for report in stored.doors)
         await self._unit.alerts.save(alert, stored.incident_id, reports)
         if stored.incident_id is not None:
-            self._events.record("alert.expired", stored.incident_id, alert, reports, reason)
+            self._events.record("alert.expired", stored.incident_id, alert, reports, reason, code=code)
 
     async def _is_without_news(self, stored: StoredAlert) -> bool:
         """Return whether an alert's sender has been silent since shortly before the alert's end time.
@@ -299,16 +300,20 @@ class Placement:
             await self._widen(await self._unit.incidents.get(stored.incident_id), alert)
         return Outcome(fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="resolved", reason=reason)
 
-    async def regroup(self, stored: StoredAlert, into: Incident | None, reason: str) -> IncidentId:
+    async def regroup(
+        self, stored: StoredAlert, into: Incident | None, reason: str, code: ReasonCode = ""
+    ) -> IncidentId:
         """Add an alert to `into` after its removal from another incident. If `into` is None, open a new incident."""
         new = subject(stored.alert, self._context.paths)
         if into is None:
-            outcome = await self._open(new, reason, stored)
+            outcome = await self._open(new, reason, stored, code)
         else:
-            outcome = await self._join(new, into, reason, stored)
+            outcome = await self._join(new, into, reason, stored, code=code)
         return outcome.incident_id or IncidentId("")
 
-    async def _open(self, new: Subject, reason: str, stored: StoredAlert | None = None) -> Outcome:
+    async def _open(
+        self, new: Subject, reason: str, stored: StoredAlert | None = None, code: ReasonCode = ""
+    ) -> Outcome:
         alert, about, run = new.alert, new.about, self._context.run
 
         async def is_taken(title: str) -> bool:
@@ -343,7 +348,7 @@ class Placement:
                 "reason": reason,
             },
         )
-        await self._keep(new, incident, reason, stored, (), opened=True)
+        await self._keep(new, incident, reason, stored, (), opened=True, code=code)
         return Outcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="opened", reason=reason)
 
     async def _reopen(self, incident: Incident, alert: Alert, meaning: str) -> Incident:
@@ -365,6 +370,7 @@ class Placement:
         stored: StoredAlert | None = None,
         *,
         after_end: str | None = None,
+        code: ReasonCode = "",
     ) -> Outcome:
         """Add an alert to an incident.
 
@@ -376,7 +382,7 @@ class Placement:
             incident = await self._reopen(incident, new.alert, after_end)
         moved = stored if stored and stored.incident_id != incident.id else None
         changes = await self._widen(incident, new.alert, new, moved)
-        await self._keep(new, incident, reason, stored, changes, opened=False)
+        await self._keep(new, incident, reason, stored, changes, opened=False, code=code)
         return Outcome(
             fingerprint=new.alert.fingerprint,
             incident_id=incident.id,
@@ -394,6 +400,7 @@ class Placement:
         changes: Sequence[str],
         *,
         opened: bool,
+        code: ReasonCode,
     ) -> None:
         merged = merge(stored, new.alert) if stored else None
         alert, reports = (merged.alert, merged.doors) if merged else (new.alert, (EndpointReport.of(new.alert),))
@@ -410,6 +417,7 @@ class Placement:
             changes=changes,
             scope=new.about.scope,
             was_escalating=source is not None and not (await self._unit.incidents.get(source)).taken_by,
+            code=code,
         )
 
     async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> Outcome:

@@ -9,6 +9,7 @@ from itertools import product
 from ..domain.alert import is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject
 from ..domain.incident import Incident
+from ..domain.reason_codes import CodedReason, ReasonCode, coded_reason
 from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
 from .correlation import CallPaths
 from .events import AlertEvents, Context
@@ -24,10 +25,6 @@ _MOST_PAIRS = 100
 This allows ten rules in each of the two groups of alerts. More rules than that indicate an alert storm.
 """
 
-MERGED = " merged it into "
-"""The text in an incident's closing reason that indicates a merge."""
-
-_MERGED_HERE = " into this incident: "
 _OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
 _MOST_LEFT_OVER, _ARRIVALS_READ = 20, 200
 
@@ -61,7 +58,7 @@ async def merge(
     """
     if into == merged:
         raise CannotRegroup(f"incident {into!r} cannot be merged with itself")
-    why = f"{by} merged {merged}{_MERGED_HERE}{reason}"
+    why = f"{by} merged {merged} into this incident: {reason}"
     while True:
         async with database.write() as unit:
             await _unfinished(unit, into)
@@ -72,9 +69,10 @@ async def merge(
                 await _learn(unit, context, batch, staying, by=by, reason=reason, together=True)
                 learn = False
             for stored in batch:
-                await _move_to(unit, context, stored, into, why)
+                await _move_to(unit, context, stored, into, why, "" if by == "response" else "merged_by_person")
             if not batch:
-                await _close(unit, context, other, f"{by}{MERGED}{into}: {reason}", by)
+                coded = CodedReason("merged", successor=into)
+                await _close(unit, context, other, f"{by} merged it into {into}: {reason}", by, coded)
                 return await unit.incidents.get(into)
 
 
@@ -156,10 +154,12 @@ async def split_left_over(unit: Unit, context: Context, incidents: Collection[In
         source = await unit.incidents.get(key)
         if not (left := await _left_over(unit, source)):
             continue
-        to = await _move_to(unit, context, left[0], None, f"It was split from {key}. {_OUTLASTED}")
+        to = await _move_to(unit, context, left[0], None, f"It was split from {key}. {_OUTLASTED}", "outlasted_outage")
         for stored in left[1:]:
-            await _move_to(unit, context, stored, to, f"It was split from {key}. {_OUTLASTED}")
-        await _record_moved(unit, context, source, left, to, by="ingest", reason=_OUTLASTED, any_left=True)
+            await _move_to(unit, context, stored, to, f"It was split from {key}. {_OUTLASTED}", "outlasted_outage")
+        await _record_moved(
+            unit, context, source, left, to, by="ingest", reason=_OUTLASTED, any_left=True, outlasted=True
+        )
         any_moved = True
     return any_moved
 
@@ -177,9 +177,9 @@ async def _left_over(unit: Unit, incident: Incident) -> Sequence[StoredAlert]:
     ):
         return ()
     arrivals = await unit.ledger.newest_of(incident.id, ("alert.grouped",), _ARRIVALS_READ)
-    reasons = (str(event.payload.get("reason")) for event in arrivals)
+    codes = (coded_reason(event.kind, event.payload).code for event in arrivals)
     # An outage that returns may join the incident of the alerts that outlasted it, and must be able to end again.
-    by_hand = any(_OUTLASTED in why or (_MERGED_HERE in why and not why.startswith("response ")) for why in reasons)
+    by_hand = any(code in ("outlasted_outage", "merged_by_person") for code in codes)
     return firing if by_hand else ()
 
 
@@ -213,12 +213,14 @@ async def _taken_out(
     return moved, [stored for stored in others if stored.alert.fingerprint not in fingerprints]
 
 
-async def _move_to(unit: Unit, context: Context, stored: StoredAlert, to: IncidentId | None, reason: str) -> IncidentId:
+async def _move_to(
+    unit: Unit, context: Context, stored: StoredAlert, to: IncidentId | None, reason: str, code: ReasonCode = ""
+) -> IncidentId:
     """Move an alert to the incident `to`, or to a new incident if `to` is None."""
     if stored.incident_id is not None:
         await unit.alerts.remove(stored.alert.fingerprint, stored.incident_id)
     into = None if to is None else await unit.incidents.get(to)
-    return await Placement(unit, context).regroup(stored, into, reason)
+    return await Placement(unit, context).regroup(stored, into, reason, code)
 
 
 async def _record_moved(
@@ -231,6 +233,7 @@ async def _record_moved(
     by: str,
     reason: str,
     any_left: bool,
+    outlasted: bool = False,
 ) -> None:
     """Record on an incident's timeline which alerts were moved out of it, then update its start time and grouping
     keys.
@@ -244,27 +247,28 @@ async def _record_moved(
             "fingerprint": alert.fingerprint,
             "to": to,
             "by": by,
-            "reason": f"It was moved to {to}. {reason}" if reason == _OUTLASTED else f"{by} moved it to {to}: {reason}",
+            "reason": f"It was moved to {to}. {reason}" if outlasted else f"{by} moved it to {to}: {reason}",
         }
         key = f"{source.id}/alert.moved/{alert.fingerprint}/{context.now.isoformat()}"
         events.append(key, "alert.moved", source.id, payload, by)
     await unit.ties.remove(source.id)
-    if any_left and reason != _OUTLASTED and any(stored.alert.starts_at <= source.began_at for stored in moved):
+    if any_left and not outlasted and any(stored.alert.starts_at <= source.began_at for stored in moved):
         left = await unit.alerts.stored_of_incident(source.id)
         start = common_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)
         if source.began_at < start <= (source.ended_at or context.now):
             await unit.incidents.update(restarted(source, start, left, events))
     if not any_left:
-        await _close(unit, context, source, f"{by} moved its last alert to {to}: {reason}", by)
+        coded = CodedReason("last_alert_moved", successor=to)
+        await _close(unit, context, source, f"{by} moved its last alert to {to}: {reason}", by, coded)
     elif source.ended_at is None:
         await tie(unit, [source.id], context)
 
 
-async def _close(unit: Unit, context: Context, incident: Incident, reason: str, by: str) -> None:
+async def _close(unit: Unit, context: Context, incident: Incident, reason: str, by: str, coded: CodedReason) -> None:
     await unit.ties.remove(incident.id)
     if incident.ended_at is None:
         await unit.incidents.update(incident.model_copy(update={"status": "closed", "ended_at": context.now}))
-        payload: JsonObject = {"from": incident.status, "to": "closed", "reason": reason}
+        payload: JsonObject = {"from": incident.status, "to": "closed", "reason": reason, **coded.fields()}
         key = f"{incident.id}/regrouped/{context.now.isoformat()}"
         AlertEvents(unit, context).append(key, "incident.status_changed", incident.id, payload, by)
 

@@ -15,6 +15,7 @@ from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, place_text
 from ..domain.texts.fault_texts import cause_words, fault_text
 from ..domain.texts.messages import some_of
+from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import minutes, one_line
 from ..ingest.titles import is_about
 from .channels.message import COMMAND, NO_COMMAND
@@ -192,21 +193,25 @@ def _affected(record: IncidentRecord) -> str:
     return f"Affected: {'; '.join(part for part in (told, customers) if part)}" if told or customers else ""
 
 
-def cause_line(record: IncidentRecord) -> str:
+def cause_line(record: IncidentRecord, *, under_heading: bool = False) -> str:
     """Describe the cause with its probability.
 
     If the cause is not known, describe the failing service and the cause that matches best.
+
+    Args:
+        under_heading: Whether to omit the words "root cause", because a heading already says them.
     """
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ""
     if cause := diagnosis.cause:
         said = one_line(cause.defect.what, LONGEST_SENTENCE).removesuffix(".") if cause.defect else cause_words(cause)
-        return f"Root cause: {said} ({text.share(cause.probability)} confidence)"
+        return f"{'' if under_heading else 'Root cause: '}{said} ({text.share(cause.probability)} confidence)"
     if phase_of(record) in ENDED:
         return f"{place_text(diagnosis.place, ended=True)}." if diagnosis.place else ""
     closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    told = f"{place_text(diagnosis.place)}." if diagnosis.place else "The root cause is not known yet."
+    unknown = "Not known yet." if under_heading else "The root cause is not known yet."
+    told = f"{place_text(diagnosis.place)}." if diagnosis.place else unknown
     if closest is None or closest.fault == "unknown" or closest.probability < _CLOSEST:
         return told
     return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"
@@ -294,16 +299,11 @@ def _suggested(record: IncidentRecord) -> Plan | None:
 
 
 def _next_look(diagnosis: Diagnosis | None) -> str:
-    """Return what the recipient can check next, ignoring the setup advice that earlier versions stored in the
-    diagnosis.
-    """
+    """Return what the recipient can check next."""
     if diagnosis and diagnosis.defect:
         return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
-    question = diagnosis.next_question if diagnosis else ""
-    gaps = diagnosis.gaps if diagnosis else ()
-    if not question or question.startswith("the alert's own query") or any(gap.remedy in question for gap in gaps):
-        return CHECK_THE_ALERT
-    return one_line(question, LONGEST_SENTENCE)
+    question = current_question(diagnosis) if diagnosis else ""
+    return one_line(question, LONGEST_SENTENCE) if question else CHECK_THE_ALERT
 
 
 def _withheld_detail(record: IncidentRecord) -> str:

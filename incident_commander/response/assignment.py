@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import PAGER, Event, EventKind, NewEvent
+from ..domain.reason_codes import CodedReason
 from ..paging.silences import moment
 from ..store import Database
 from .manual import NotPossible
@@ -20,7 +21,14 @@ separately.
 
 
 async def take(
-    database: Database, incident_id: IncidentId, by: str, operator: str, reason: str = "", *, seen: int | None = None
+    database: Database,
+    incident_id: IncidentId,
+    by: str,
+    operator: str,
+    reason: str = "",
+    *,
+    seen: int | None = None,
+    via_pagerduty: bool = False,
 ) -> None:
     """Record that a person has acknowledged an incident, replacing the previous assignee.
 
@@ -34,16 +42,18 @@ async def take(
         UnknownIncident: There is no incident with this id.
         NotPossible: The incident has ended.
     """
-    await _hand_over(database, incident_id, "incident.taken", by, operator, reason, seen)
+    await _hand_over(database, incident_id, "incident.taken", by, operator, reason, seen, via_pagerduty=via_pagerduty)
 
 
-async def release(database: Database, incident_id: IncidentId, operator: str, reason: str = "") -> None:
+async def release(
+    database: Database, incident_id: IncidentId, operator: str, reason: str = "", *, via_pagerduty: bool = False
+) -> None:
     """Record that an incident is unassigned.
 
     Raises:
         UnknownIncident: There is no incident with this id.
     """
-    await _hand_over(database, incident_id, "incident.released", "", operator, reason)
+    await _hand_over(database, incident_id, "incident.released", "", operator, reason, via_pagerduty=via_pagerduty)
 
 
 async def _hand_over(
@@ -54,6 +64,8 @@ async def _hand_over(
     operator: str,
     reason: str,
     seen: int | None = None,
+    *,
+    via_pagerduty: bool,
 ) -> None:
     async with database.write(urgent=True) as unit:
         incident = await unit.incidents.get(incident_id)
@@ -67,6 +79,7 @@ async def _hand_over(
         now = events[-1].occurred_at if incident.clock == "simulated" and events else database.now()
         await unit.incidents.update(incident.updated({"taken_by": to}))
         payload: JsonObject = {"by": to or before, "before": before, "reason": reason}
+        payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
         if seen is not None:
             payload["seen"] = seen
         silences = [each for each in (await moment(unit, database.now())).silences if each.applies_to(incident)]

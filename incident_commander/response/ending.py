@@ -2,9 +2,9 @@
 
 from ..domain.attempts import attempts
 from ..domain.incident import IncidentStatus
+from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..ingest.expiry import NEVER_RESOLVED
 
 RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 """The prefix of the status reason when an incident is escalated because the response itself failed."""
@@ -16,8 +16,8 @@ def how_it_ended(record: IncidentRecord) -> tuple[IncidentStatus, str]:
     The status is `resolved` if the agents' last action passed its checks, and `closed` otherwise.
     """
     tried = attempts(record)
-    expiries = (str(each.payload["reason"]) for each in record.of_kind("alert.expired"))
-    if not tried and any(reason.startswith(NEVER_RESOLVED) for reason in expiries):
+    expiries = (coded_reason(each.kind, each.payload).code for each in record.of_kind("alert.expired"))
+    if not tried and "never_resolved" in expiries:
         return "closed", "No alert is firing, but one only expired: its sender did not report that the problem is over."
     if not tried:
         return "closed", "All alerts cleared before any action was taken."

@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ..agents.event_text import AFTER_CLOSING
 from ..domain.ballot import Round
 from ..domain.base import IncidentId
 from ..domain.event import Event, NewEvent
 from ..domain.incident import Incident, Stage
+from ..domain.reason_codes import ReasonCode
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.wording import full_stop
@@ -66,6 +66,7 @@ class Due(NamedTuple):
     reason: str
     at: datetime
     scheduled: bool = False
+    code: ReasonCode = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -269,13 +270,13 @@ class FollowUp:
         elif due.at > now:
             self._due[incident_id] = due.at
         elif not due.scheduled or self._what_changed is None:
-            await self._begin(incident_id, newest, due.reason)
+            await self._begin(incident_id, newest, due.reason, due.code)
         elif change := await self._what_changed(incident_id):
             await self._begin(incident_id, newest, f"{full_stop(due.reason)} {change}")
         else:
             self._changed.add(incident_id)  # the next look finds when it is due again
 
-    async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str) -> None:
+    async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str, code: ReasonCode = "") -> None:
         round = newest.newest_round + 1
         async with self._database.write() as unit:
             await unit.ledger.append_once(
@@ -286,7 +287,7 @@ class FollowUp:
                     actor="response",
                     clock="wall",
                     occurred_at=self._database.now(),
-                    payload=Round(round=round, why="renewed", reason=reason).model_dump(mode="json"),
+                    payload=Round(round=round, why="renewed", reason=reason, reason_code=code).model_dump(mode="json"),
                 )
             )
         await self._ensure(incident_id, round)
@@ -328,7 +329,7 @@ async def _why_again(
     """Return the reason and time for an incident's next investigation, or None if no investigation is needed."""
     since = last.began_at or now
     if incident.ended_at is not None:
-        return None if last.learned else Due(AFTER_CLOSING, now)
+        return None if last.learned else Due("The incident was closed.", now, code="after_closing")
     if not incident.held_open and not await unit.alerts.any_firing(incident.id):
         return Due("All alerts have cleared.", now)
     if since > now + LOOK_AT_ALL_EVERY:

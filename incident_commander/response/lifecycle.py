@@ -390,7 +390,7 @@ async def _close(database: Database, context: StageContext) -> Next:
             await unit.alerts.save(
                 stored.alert.updated({"status": "expired", "ends_at": now}), context.incident.id, doors
             )
-    await context.set_status("closed", WAS_RESET)
+    await context.set_status("closed", WAS_RESET, "practice_reset")
     return "stop"
 
 
@@ -408,7 +408,7 @@ def _is_cancelled(record: IncidentRecord, stage: Stage) -> bool:
 async def _skip_stage(context: StageContext, reason: str) -> Next:
     """End a stage that failed on every attempt and note the error on the timeline, so that the incident continues."""
     if context.incident.ended_at is None:
-        await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500])
+        await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500], "response_failed")
     context.error = reason[:500]
     return "stop" if context.stage == "communicate" and context.environment.traits.followed_up else "go_on"
 

@@ -7,6 +7,7 @@ from ..domain.base import IncidentId, JsonObject
 from ..domain.incident import SILENCE_AFTER_CLOSE, Incident
 from ..domain.manual import CLOSED_BY, Closure
 from ..domain.plan import ApprovalAnswer
+from ..domain.reason_codes import CodedReason
 from ..domain.texts import wording as text
 from ..ingest.closing import end_alerts
 from ..store import Database
@@ -53,6 +54,7 @@ class ManualControl:
         *,
         silence: timedelta | None = None,
         alerts_ended: bool = False,
+        via_pagerduty: bool = False,
     ) -> Incident:
         """Close an incident, and temporarily silence its firing alerts. A running action is still verified.
 
@@ -70,6 +72,7 @@ class ManualControl:
             now = self._database.now()
             why = "; ".join(part for part in (text.words(closure or ""), reason) if part)
             change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"{CLOSED_BY} {by}: {why}"}
+            change |= CodedReason("closed_by_person", via_pagerduty, comment=reason).fields()
             if closure is not None:
                 change["closure"] = closure
             closed = incident.updated(
@@ -84,7 +87,7 @@ class ManualControl:
             await self._answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
         return closed
 
-    async def reopen(self, incident_id: IncidentId, by: str, reason: str) -> Incident:
+    async def reopen(self, incident_id: IncidentId, by: str, reason: str, *, via_pagerduty: bool = False) -> Incident:
         """Reopen an incident that has ended. If no alert is firing, it stays open until a person closes it.
 
         Raises:
@@ -103,6 +106,7 @@ class ManualControl:
             reopened = incident.reopened(held_open=not alerts.firing)
             await unit.incidents.update(reopened)
             change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
+            change |= CodedReason("reopened_by_person", via_pagerduty).fields()
             await append(unit, incident_id, "incident.status_changed", by, change)
             await append(unit, incident_id, "investigation.requested", by, {"reason": "The incident was reopened."})
         return reopened

@@ -11,6 +11,7 @@ from ..domain.findings import Impact
 from ..domain.incident import Incident
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.provenance import Provenance
+from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
 from ..ingest.stages import changes_for
@@ -48,8 +49,8 @@ def has_telemetry(environment: Environment) -> bool:
 def lacked_telemetry(record: IncidentRecord) -> bool:
     """Return whether the incident was last escalated for lack of telemetry, even if an earlier release escalated it."""
     changes = record.of_kind("incident.status_changed")
-    reasons = [str(event.payload["reason"]) for event in changes if event.payload["to"] == "escalated"]
-    if not reasons or not reasons[-1].startswith((NO_TELEMETRY, "no telemetry is connected")):
+    codes = [coded_reason(each.kind, each.payload).code for each in changes if each.payload["to"] == "escalated"]
+    if not codes or codes[-1] != "no_telemetry":
         return False
     return record.newest_investigation.latest("ballot.cast", "order.accepted") is None
 

@@ -16,6 +16,7 @@ from ..domain.findings import Verdict
 from ..domain.incident import Incident, IncidentStatus, Stage
 from ..domain.plan import Plan
 from ..domain.ports import Environment, Environments
+from ..domain.reason_codes import CodedReason, ReasonCode
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
 from ..store import Database, Unit
@@ -117,7 +118,9 @@ class StageContext:
         """Return whether this stage wrote the given event before it was interrupted."""
         return self._key(kind, name) in self.record.keys
 
-    async def set_status(self, status: IncidentStatus, reason: str, *, when_clear: bool = False) -> None:
+    async def set_status(
+        self, status: IncidentStatus, reason: str, code: ReasonCode = "", *, when_clear: bool = False
+    ) -> None:
         """Change the incident's status at the next flush.
 
         Setting the current status again does nothing, unless the incident is escalated again for a different reason.
@@ -130,6 +133,7 @@ class StageContext:
         if status != self.incident.status or (status == "escalated" and reason != self.record.status_reason):
             self._status = (status, reason)
             change: dict[str, object] = {"from": self.incident.status, "to": status, "reason": reason}
+            change |= CodedReason(code).fields()
             await self.note("incident.status_changed", "response", change, name=status)
 
     def _key(self, kind: EventKind, name: str) -> str:

@@ -22,6 +22,7 @@ from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.model_hypotheses import NO_ADVICE
 from ..domain.plan import ApprovalAnswer, ApprovalRequest, Plan
 from ..domain.ports import Environment, Notifier
+from ..domain.reason_codes import ReasonCode
 from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
@@ -142,7 +143,7 @@ class Stages:
                 return "stop"
         # AI services can still find a runbook or a similar incident, so with them only the vote is left out.
         if self.advisor is None and await self._skips_vote(context):
-            return await self._without_vote(context)
+            return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
         return "go_on"
 
     async def predict(self, context: StageContext) -> Next:
@@ -179,7 +180,7 @@ class Stages:
             await context.set_status("open", f"{order.by} ordered an action.")
             return "go_on"
         if await self._skips_vote(context):
-            return await self._without_vote(context)
+            return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
         if (reason := no_cure(context.findings)) and not await self.faults.live():
             return await self._without_vote(context, reason)
         case = await self._case(context)
@@ -225,9 +226,10 @@ class Stages:
             decided = await self.gate.decide(context.incident, plan, context.environment, ordered=True)
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
             return await _escalate(context, why) if (why := order_refusal(decided, proof)) else "go_on"
-        refused = refusal(plan, context.findings.diagnosis, context.record) or await self._held_back(context)
-        if refused:
+        if refused := refusal(plan, context.findings.diagnosis, context.record):
             return await _escalate(context, refused)
+        if held_back := await self._held_back(context):
+            return await _escalate(context, *held_back)
         now = await context.environment.clock.now()
         decided = await self.gate.decide(context.incident, plan, context.environment)
         await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
@@ -335,7 +337,7 @@ class Stages:
     async def give_up(self, context: StageContext, reason: str) -> Next:
         """Escalate the incident to a person because the response itself failed."""
         if context.incident.status in ("open", "awaiting_approval"):
-            await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500])
+            await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500], "response_failed")
             await context.flush()
         return await self.communicate(context)
 
@@ -402,17 +404,17 @@ class Stages:
             return False
         return not await self.faults.live()
 
-    async def _without_vote(self, context: StageContext, reason: str = NO_TELEMETRY) -> Next:
-        return "stop" if await self._is_over(context) else await _escalate(context, reason)
+    async def _without_vote(self, context: StageContext, reason: str, code: ReasonCode = "") -> Next:
+        return "stop" if await self._is_over(context) else await _escalate(context, reason, code)
 
-    async def _held_back(self, context: StageContext) -> str:
-        """Describe the silence or order that prevents the agents from acting. Return an empty string if none does."""
+    async def _held_back(self, context: StageContext) -> tuple[str, ReasonCode] | None:
+        """Describe the silence or order that prevents the agents from acting. Return None if there is none."""
         if order := context.record.waiting_order(context.began_at):
-            return f"{order.by} ordered a different action."
+            return f"{order.by} ordered a different action.", ""
         async with self.database.read() as unit:
             now = await silences_at(unit, context.began_at)
             silenced = await unit.incident_list.is_silenced(context.incident.id, now)
-        return "The alerts are silenced, so the agents take no action." if silenced else ""
+        return ("The alerts are silenced, so the agents take no action.", "silenced") if silenced else None
 
     async def _is_over(self, context: StageContext) -> bool:
         """End the incident if all its alerts have stopped firing. Return whether it ended."""
@@ -529,7 +531,7 @@ def _certified(context: StageContext) -> tuple[Plan, Certificate]:
     return plan, outcome.certificate
 
 
-async def _escalate(context: StageContext, reason: str) -> Next:
+async def _escalate(context: StageContext, reason: str, code: ReasonCode = "") -> Next:
     """Escalate the incident to a person."""
-    await context.set_status("escalated", reason)
+    await context.set_status("escalated", reason, code)
     return "stop"

@@ -94,7 +94,8 @@ class NoTelemetry:
         raise self._unavailable("impact")
 
     def _unavailable(self, signal: Signal) -> NotConfigured:
-        return NotConfigured(Gap(signal=signal, reason=self._reason.format(signal=signal), remedy=self._remedy))
+        reason = self._reason.format(signal=signal)
+        return NotConfigured(Gap(signal=signal, reason=reason, remedy=self._remedy, has_no_source=True))
 
 
 def live_environment(

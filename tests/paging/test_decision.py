@@ -3,6 +3,8 @@
 import pytest
 
 from incident_commander.domain.alert import Severity
+from incident_commander.domain.findings import Diagnosis
+from incident_commander.paging.decisions import history
 
 from .outage import CHECKOUT, ORDERS, SCALE, Outage, diagnosis
 
@@ -86,6 +88,23 @@ def test_another_service_and_another_cause_are_told() -> None:
     outage.is_diagnosed(240, diagnosis("memory_leak", ORDERS))
     outage.is_diagnosed(360, diagnosis(None))
     assert outage.hear(400) == []
+
+
+def test_rewording_a_cause_sends_no_update(monkeypatch: pytest.MonkeyPatch) -> None:
+    outage = escalated()
+    assert len(outage.hear(4)) == 1
+    monkeypatch.setattr(history, "cause_words", lambda _: "the same cause in other words")
+    outage.is_diagnosed(120, diagnosis())
+    assert outage.hear(200) == []
+
+
+@pytest.mark.parametrize(("found", "updates"), [(diagnosis(), 0), (diagnosis("memory_leak", ORDERS), 1)])
+def test_a_cause_that_an_earlier_version_reported_is_compared_by_its_text(found: Diagnosis, updates: int) -> None:
+    outage = escalated()
+    outage.hear(4)
+    outage.known = outage.known.updated({"cause_key": ""})
+    outage.is_diagnosed(120, found)
+    assert len(outage.hear(200)) == updates
 
 
 def test_an_approval_is_asked_for_and_whoever_gave_it_hears_how_it_went() -> None:

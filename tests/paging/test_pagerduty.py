@@ -215,3 +215,12 @@ async def test_reopening_counts_in_whichever_order_the_events_arrive(linked: Lin
         await linked.post(events[int(number)])
     async with linked.database.read() as unit:
         assert ((await unit.incidents.get(outcome.incident_id)).ended_at is None) == is_open
+
+
+async def test_a_typed_reason_is_not_mistaken_for_a_change_in_pagerduty(linked: Linked) -> None:
+    await breaks(linked.database, ONE)
+    await linked.look()
+    late = event("unacknowledged")
+    await take(linked.database, ONE, "Ben", "Ben", "acknowledged in PagerDuty")
+    assert await linked.sent() == ["trigger", "acknowledge"]
+    assert await linked.ignores(late)

@@ -1,6 +1,7 @@
 """Injects one fault under load, and compares the accepted work with the database and the delivered notifications."""
 
 import contextlib
+import json
 import tempfile
 import time
 from collections import Counter
@@ -10,7 +11,6 @@ import httpx
 from sqlalchemy import text
 
 from ...domain.base import Value
-from ...response.ending import RESPONSE_FAILED
 from ...store.dialect import snapshot
 from ..figures import or_dash, table
 from ..process_group import EndedTooSoon, NeverHappened, wait_until
@@ -124,6 +124,6 @@ def _count(site: Installation, work: Workload) -> tuple[int, int]:
         stored = Counter(database.scalars(text("SELECT name FROM alerts")))
         deliveries = sum(database.scalars(text("SELECT deliveries FROM practice_journal")))
         changes = database.scalars(text("SELECT payload FROM ledger_events WHERE kind = 'incident.status_changed'"))
-        lost += sum(RESPONSE_FAILED in each for each in changes)
+        lost += sum(json.loads(each).get("reason_code") == "response_failed" for each in changes)
     lost += sum(not stored[name] for name in work.accepted)
     return lost, max(0, deliveries - 1) + sum(stored[name] > 1 for name in work.accepted)

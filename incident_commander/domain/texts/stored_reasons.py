@@ -5,6 +5,8 @@ from pathlib import Path
 
 from ..event import Event
 from ..files.toml import read_toml
+from ..findings import Diagnosis
+from ..telemetry import Gap
 
 _LONGEST = 600
 """The maximum length of a reason that is translated. Longer reasons quote external text, which could make the patterns
@@ -20,6 +22,18 @@ def reason_of(event: Event) -> str:
     is_request = event.kind == "investigation.requested" and event.actor != "response"
     is_typed = event.clock == "wall" and (is_request or "by" in event.payload)
     return reason if is_typed else current_wording(reason)
+
+
+def current_question(diagnosis: Diagnosis) -> str:
+    """Return what a diagnosis suggests checking next, unless it is the general advice that earlier versions stored."""
+    question = diagnosis.next_question
+    is_setup_advice = any(gap.remedy and gap.remedy in question for gap in diagnosis.gaps)
+    return "" if is_setup_advice or question.startswith("the alert's own query") else question
+
+
+def lacks_source(gap: Gap) -> bool:
+    """Return whether no source was connected for a gap's signal. Earlier versions stored this only as text."""
+    return gap.has_no_source or gap.reason.startswith("no source of ")
 
 
 def current_wording(reason: str) -> str:

@@ -4,9 +4,6 @@ import httpx
 from apprise.plugins.pagerduty import PAGERDUTY_API_LOOKUP, NotifyPagerDuty
 from pydantic import BaseModel, SecretStr, ValidationError
 
-ACKNOWLEDGED = "acknowledged in PagerDuty"
-
-
 LOOKUP_SECONDS = 4.0
 """The timeout for looking up an incident's alerts. PagerDuty waits only five seconds for a webhook response."""
 

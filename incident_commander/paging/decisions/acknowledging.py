@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 from ...domain.base import IncidentId
 from ...domain.event import EventKind
 from ...domain.notification import Delivery, Notification, NotifiedState
+from ...domain.reason_codes import coded_reason
 from ...domain.record import reopens
 from ...store import Database, Unit
-from ..channels.pagerduty import ACKNOWLEDGED
 from .updates import ENDED
 
 NEWEST_EVENTS = 100
@@ -45,7 +45,7 @@ async def _due(
     if last is None or last.kind != "incident.taken" or last.sequence <= known.acknowledged:
         return None
     channels = [name for name in known.channels if name in pagers]
-    if not channels or (len(channels) == 1 and last.payload.get("reason") == ACKNOWLEDGED):
+    if not channels or (len(channels) == 1 and coded_reason(last.kind, last.payload).via_pagerduty):
         return None
     now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by}."
     notification = Notification(

@@ -162,8 +162,7 @@ async def _reopen(unit: Unit, incident: Incident) -> Incident:
     if not await unit.alerts.any_firing(incident.id):
         return incident.updated({"silenced_until": None})
     reason = "The silence that began when the incident was closed has ended, and its alerts are still firing."
-    await append(
-        unit, incident.id, "incident.status_changed", PAGER, {"from": incident.status, "to": "open", "reason": reason}
-    )
+    change: JsonObject = {"from": incident.status, "to": "open", "reason": reason, "reason_code": ""}
+    await append(unit, incident.id, "incident.status_changed", PAGER, change)
     await append(unit, incident.id, "investigation.requested", "response", {"reason": "The incident was reopened."})
     return incident.reopened()

@@ -12,10 +12,10 @@ from ...domain.base import Digest, Fingerprint, JsonObject
 from ...domain.event import PAGER, EventKind
 from ...domain.findings import Diagnosis, Location
 from ...domain.incident import ACKNOWLEDGER
-from ...domain.manual import CLOSED_BY, Silence
+from ...domain.manual import Silence
+from ...domain.reason_codes import coded_reason
 from ...domain.texts.fault_texts import cause_words
 from ...ingest.identity import identify, stage_in
-from ...ingest.regrouping import MERGED
 from ...store.paging import Fact
 from ..routes.routing import RouteCriteria
 
@@ -92,6 +92,7 @@ class History:
         snoozed: The conditions that were firing when the incident was last snoozed.
         asked_at: The time since which a person has been needed.
         returned_at: When the incident was last reopened.
+        cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
         plan: The plan of the newest approval request.
         was_announced: Whether any message about the incident is on the timeline.
     """
@@ -111,6 +112,7 @@ class History:
     diagnosed_at: datetime | None = None
     cause: str = ""
     place: str = ""
+    cause_key: str = ""
     plan: Digest | None = None
     was_announced: bool = False
     _alerts: dict[Fingerprint, tuple[Severity, Condition]] = field(default_factory=dict)
@@ -215,8 +217,8 @@ class History:
             self._acknowledge(fact.actor, fact, self.acknowledgement.silences)
 
     def _status_changed(self, fact: Fact) -> None:
-        before, status, reason = fact.payload.get("from"), fact.payload["to"], str(fact.payload.get("reason"))
-        self.is_acting, self.closed_by_person = False, reason.startswith(CLOSED_BY)
+        before, status, code = fact.payload.get("from"), fact.payload["to"], coded_reason(fact.kind, fact.payload).code
+        self.is_acting, self.closed_by_person = False, code == "closed_by_person"
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at
         if status in ("resolved", "closed"):
@@ -224,7 +226,7 @@ class History:
             self.attended = fact.sequence if self.closed_by_person else self.attended
             if until := fact.payload.get("silenced_until"):
                 self._change_firing(fact, silenced_until=datetime.fromisoformat(str(until)))
-            elif MERGED in reason and not self.closed_by_person:
+            elif code == "merged":
                 self.firing.clear()
         elif before in ("resolved", "closed"):
             self.returned_at = fact.at
@@ -235,10 +237,14 @@ class History:
         self.diagnosed_at, self.is_acting, place = fact.at, False, diagnosis.location
         self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
         self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
+        if cause := diagnosis.cause:
+            self.cause_key = f"{cause.fault}/{cause.service}"
+        else:
+            self.cause_key = f"unknown/{place.service}" if place and self.place else ""
 
 
 def place_words(place: Location) -> str:
-    """Describe the failing service when the cause is unknown. The text is stored and compared with later diagnoses."""
+    """Describe the failing service when the cause is unknown."""
     return f"an unknown fault in {place.service}"
 
 

@@ -124,11 +124,15 @@ def _current(
     """
     phase = phase_in(incident, is_acting=history.is_acting)
     alerts = [each.condition for each in active[:1]] or (() if phase in ENDED else history.last_firing)
+    cause, cause_key = history.cause or history.place, history.cause_key
+    if known and known.cause and not history.cause:
+        cause, cause_key = known.cause, known.cause_key
     return NotifiedState(
         phase=phase,
         severity=min((each.severity for each in alerts), key=SEVERITIES.index, default=(known or incident).severity),
         services=incident.services,
-        cause=history.cause or (known.cause if known else "") or history.place,
+        cause=cause,
+        cause_key=cause_key,
         plan=history.plan if phase == "needs_approval" else None,
     )
 
@@ -143,7 +147,7 @@ def _change(known: NotifiedState | None, current: NotifiedState) -> Change | Non
         return current.phase
     if is_worse(current.severity, known.severity):
         return "worse"
-    if current.cause and current.cause != known.cause:
+    if current.cause and (current.cause_key != known.cause_key if known.cause_key else current.cause != known.cause):
         return "cause"
     return "service" if set(current.services) - set(known.services) else None
 
@@ -160,6 +164,7 @@ def _learned(known: NotifiedState | None, current: NotifiedState, change: Change
             "severity": known.severity if is_milder else current.severity,
             "services": current.services,
             "cause": current.cause,
+            "cause_key": current.cause_key,
             "plan": current.plan or (known.plan if phase == "needs_approval" else None),
             "returns": known.returns + (change == "back"),
         }

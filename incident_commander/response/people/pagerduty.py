@@ -10,19 +10,19 @@ from pydantic import BaseModel, Field, JsonValue, SecretStr
 
 from ...domain.base import IncidentId, UtcDatetime
 from ...domain.event import Event
+from ...domain.reason_codes import coded_reason
 from ...domain.record import reopens
 from ...domain.texts.wording import one_line
-from ...paging.channels.pagerduty import ACKNOWLEDGED
 from ...store import Database
 from ...store.manual_changes import NotPossible
 from ..assignment import release, take
 from ..manual import ManualControl
 
+ACKNOWLEDGED = "acknowledged in PagerDuty"
 UNACKNOWLEDGED = "no longer acknowledged in PagerDuty"
 REASSIGNED = "reassigned in PagerDuty"
 RESOLVED = "resolved in PagerDuty"
 REOPENED = "reopened in PagerDuty"
-_REASONS = (ACKNOWLEDGED, UNACKNOWLEDGED, REASSIGNED, RESOLVED, REOPENED)
 _ALSO_OURS = ("incident.acknowledged", "incident.resolved")
 """The event types that PagerDuty also sends when this installation itself acknowledges or resolves an incident.
 
@@ -145,23 +145,22 @@ class PagerDutyWebhooks:
     async def _change(self, event: WebhookEvent, incident_id: IncidentId) -> str:
         by = event.person or "PagerDuty"
         if event.event_type == "incident.resolved":
-            await self._manual.close(incident_id, by, RESOLVED)
+            await self._manual.close(incident_id, by, RESOLVED, via_pagerduty=True)
             return "closed"
         reopened = event.event_type == "incident.reopened"
         if reopened:
-            await self._manual.reopen(incident_id, by, REOPENED)
+            await self._manual.reopen(incident_id, by, REOPENED, via_pagerduty=True)
         if event.holder:
-            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED)
+            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True)
         else:
             reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED
-            await release(self._database, incident_id, by, reason)
+            await release(self._database, incident_id, by, reason, via_pagerduty=True)
         return "reopened" if reopened else "took" if event.holder else "released"
 
 
 def _overrides(ours: Event, theirs: WebhookEvent) -> bool:
     """Return whether a later change in this installation makes a delayed webhook obsolete."""
-    from_pagerduty = str(ours.payload.get("reason")).endswith(_REASONS)
-    if ours.recorded_at <= theirs.occurred_at or from_pagerduty:
+    if ours.recorded_at <= theirs.occurred_at or coded_reason(ours.kind, ours.payload).via_pagerduty:
         return False
     if theirs.event_type == "incident.reopened":
         return ours.kind == "incident.status_changed" and ours.payload.get("to") in ("resolved", "closed")

@@ -40,7 +40,7 @@ def obstacle(data: IncidentData) -> Obstacle | None:
     fix, authorisation = text.plan_text(plan), decided.authorisation
     if authorisation is not None and authorisation.decision == "deny":
         return _denied(data, authorisation, fix)
-    if "alerts are silenced" in record.status_reason:
+    if record.coded_status_reason.code == "silenced":
         return Obstacle(
             reason=f"The alerts were silenced, so the agents did not run their fix: {fix}.",
             remedy="The agents try again when the silence ends.",

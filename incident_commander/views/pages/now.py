@@ -1,7 +1,5 @@
 """Summarises an incident: what is broken, when it began, who is affected, what is being done, and the next step."""
 
-import re
-
 from ...agents.event_text import closing_of, event_text
 from ...domain.alert import SEVERITIES
 from ...domain.base import Value
@@ -16,8 +14,6 @@ from ..alerts import LinkRow, day_and_time, firing_count, link_rows
 from .address import incident_href
 from .inaction import Obstacle, obstacle
 from .incident_data import IncidentData
-
-_SUCCESSOR = re.compile(r"(?:merged it into|moved its last alert to) (inc-\w+)")
 
 
 class AnswersView(Value):
@@ -84,10 +80,10 @@ def _firing(data: IncidentData) -> str:
 def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
     if found and (found.place or found.defect):
-        return cause_line(data.record).removeprefix("Root cause: ")
+        return cause_line(data.record, under_heading=True)
     if data.is_blind and not (found and found.cause):
         return "Unknown"
-    said = cause_line(data.record).removeprefix("Root cause: ").removeprefix("The root cause is ")
+    said = cause_line(data.record, under_heading=True)
     return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")
 
 
@@ -164,6 +160,5 @@ def _warning(data: IncidentData) -> str:
 
 
 def _successor(record: IncidentRecord) -> str:
-    changed = record.latest("incident.status_changed")
-    named = _SUCCESSOR.search(record.status_reason) if changed and "/regrouped/" in changed.key else None
-    return incident_href(named[1]) if named else ""
+    successor = record.coded_status_reason.successor
+    return incident_href(successor) if successor else ""

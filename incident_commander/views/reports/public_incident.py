@@ -8,6 +8,7 @@ from typing import Literal
 from ...business.facts import ending_of
 from ...domain.base import UtcDatetime, Value
 from ...domain.event import Event, EventKind
+from ...domain.reason_codes import coded_reason
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.times import START_KINDS, incident_times
@@ -132,11 +133,11 @@ def _without_undone(events: Sequence[Event]) -> list[Event]:
     kept: list[Event] = []
     closed: Event | None = None
     for event in events:
-        reason = str(event.payload.get("reason"))
-        if closed and reason.startswith("reopened by") and event.occurred_at - closed.occurred_at <= _UNDONE_WITHIN:
+        code = coded_reason(event.kind, event.payload).code
+        if closed and code == "reopened_by_person" and event.occurred_at - closed.occurred_at <= _UNDONE_WITHIN:
             kept.remove(closed)
         else:
             kept.append(event)
         if event.kind == "incident.status_changed":
-            closed = event if reason.startswith("closed by") and event.payload.get("from") not in _ENDED else None
+            closed = event if code == "closed_by_person" and event.payload.get("from") not in _ENDED else None
     return kept
