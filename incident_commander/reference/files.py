@@ -16,7 +16,7 @@ from .markdown import names, table
 
 _FILES = {
     "policy": "actions.policy_file:FilePolicy",
-    "routes": "notify.routing_file:RoutingFile",
+    "routes": "paging.routes.routing_file:RoutingFile",
     "resources": "actions.aws.resources_file:Resources",
     "clusters": "kube.clusters_file:_File",
     "topology": "telemetry.topology_file:_Written",
