@@ -10,6 +10,7 @@ from ..access.identity import accounts_of
 from ..access.overview import account_url, limit_warning, people
 from ..access.rights import BadRole
 from ..domain.settings import read_settings
+from ..paging.on_call.subscriptions import revocation_reminder
 from .installed import on_database, person
 
 T = TypeVar("T")
@@ -46,6 +47,8 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
 def revoke(name: Name, by: By = "") -> None:
     """Revoke a person's access, including their sessions and API tokens."""
     typer.echo(f"{_run(lambda accounts: accounts.revoke(name, person(by))).name} no longer has access")
+    if reminder := _run(lambda accounts: revocation_reminder(accounts.database)):
+        typer.echo(reminder, err=True)
 
 
 def _warn(roles: list[str]) -> None:

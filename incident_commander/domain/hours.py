@@ -1,15 +1,24 @@
-"""Parses weekly hours in a time zone, for policies and notification routes: `Mon-Fri 09:00-17:00 Europe/Berlin`."""
+"""Parses the weekly hours of policies, routes and schedules.
+
+`Mon-Fri 09:00-17:00 Europe/Berlin` recurs on each of the days. `Fri 18:00-Mon 09:00 Europe/Berlin` is a single range.
+"""
 
 import re
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, TypeVar
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict
 
 DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
-_FORM = re.compile(r"(?P<days>\S+) +(?P<start>\d\d:\d\d)-(?P<end>\d\d:\d\d) +(?P<zone>\S+)")
-_EXAMPLE = "write it as 'Mon-Fri 09:00-17:00 Europe/Berlin'"
+_FULL_DAYS = ("mondays", "tuesdays", "wednesdays", "thursdays", "fridays", "saturdays", "sundays")
+_TIME = r"\d\d?(?::\d\d(?: ?[ap]m)?| ?[ap]m)"
+_FORM = re.compile(rf"(?P<days>[^\d\s]+) (?P<start>{_TIME})-(?:(?P<last>[a-z]+) )?(?P<end>{_TIME})", re.IGNORECASE)
+_DASH = re.compile(r" ?[-\u2010-\u2015\u2212] ?| (?:to|until|through) ", re.IGNORECASE)
+_EXAMPLE = (
+    "write 'Mon-Fri 09:00-17:00 Europe/Berlin' for the same hours on each day, "
+    "or 'Fri 18:00-Mon 09:00 Europe/Berlin' for one continuous range"
+)
 _DAY = 24 * 60
 
 T = TypeVar("T")
@@ -21,7 +30,7 @@ class WeeklyHours(BaseModel):
     Attributes:
         days: The days of the week, where 0 is Monday.
         start: The start, in minutes after midnight.
-        end: The end, in minutes after midnight on the start day. It exceeds 1440 if the range ends on the next day.
+        end: The end, in minutes after midnight on the start day. It exceeds 1440 if the range ends on a later day.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", arbitrary_types_allowed=True)
@@ -39,7 +48,8 @@ class WeeklyHours(BaseModel):
         """Return the end of the time range that contains `moment`, or None if `moment` is outside these hours."""
         local = moment.astimezone(self.zone)
         minute = local.hour * 60 + local.minute
-        for day, offset in ((local.weekday(), 0), ((local.weekday() - 1) % 7, _DAY)):
+        for offset in range(0, self.end, _DAY):
+            day = (local.weekday() - offset // _DAY) % 7
             if day in self.days and self.start <= minute + offset < self.end:
                 midnight = local.replace(hour=0, minute=0, second=0, microsecond=0)
                 end = midnight + timedelta(minutes=self.end - offset)
@@ -49,24 +59,28 @@ class WeeklyHours(BaseModel):
 
 
 def weekly_hours(written: str) -> WeeklyHours:
-    """Parse weekly hours.
+    """Parse weekly hours. Letter case, full day names, `9:00`, `6pm`, and `to` in place of a dash are accepted.
 
     Raises:
         ValueError: the format is wrong, or a day, time or time zone does not exist.
     """
-    parts = _FORM.fullmatch(written.strip())
+    *words, zone = written.split() or [""]
+    parts = _parts(words)
     if parts is None:
+        if _parts([*words, zone]):
+            raise ValueError(f"{written!r} has no time zone; add yours, as in '{written.strip()} Europe/Berlin'")
         raise ValueError(f"{written!r} is not valid; {_EXAMPLE}")
+    days = _days(written, parts["days"])
     start, end = _minutes(written, parts["start"]), _minutes(written, parts["end"])
-    if start in (end, _DAY):
+    if parts["last"]:
+        if len(days) > 1:
+            raise ValueError(f"{written!r} begins on several days but ends on one; {_EXAMPLE}")
+        end += (_day(written, parts["last"]) - min(days)) % 7 * _DAY
+    elif start in (end, _DAY):
         raise ValueError(f"{written!r} begins and ends at the same time; a whole day is 00:00-24:00")
-    return WeeklyHours(
-        written=written.strip(),
-        days=frozenset(_days(written, parts["days"])),
-        start=start,
-        end=end if end > start else end + _DAY,
-        zone=_zone(written, parts["zone"]),
-    )
+    if end <= start:
+        end += 7 * _DAY if parts["last"] else _DAY
+    return WeeklyHours(written=written.strip(), days=frozenset(days), start=start, end=end, zone=_zone(written, zone))
 
 
 def _read(value: T) -> T | WeeklyHours:
@@ -86,8 +100,15 @@ A time matches the field if it falls within any of those hours.
 """
 
 
+def _parts(words: list[str]) -> re.Match[str] | None:
+    return _FORM.fullmatch(re.sub(" ?, ?", ",", _DASH.sub("-", " ".join(words))))
+
+
 def _minutes(written: str, time: str) -> int:
-    hours, minutes = int(time[:2]), int(time[3:])
+    hour, _, minute = time.lower().rstrip(" apm").partition(":")
+    hours, minutes = int(hour), int(minute or 0)
+    if time[-1].isalpha() and hours <= 12:
+        hours = hours % 12 + (12 if "p" in time.lower() else 0)
     if minutes > 59 or hours * 60 + minutes > _DAY:
         raise ValueError(f"{written!r}: there is no {time}; times go from 00:00 to 24:00")
     return hours * 60 + minutes
@@ -97,16 +118,23 @@ def _days(written: str, named: str) -> set[int]:
     found: set[int] = set()
     for part in named.split(","):
         first, _, last = part.partition("-")
-        unknown = [day for day in (first, last or first) if day not in DAYS]
-        if unknown:
-            raise ValueError(f"{written!r}: {unknown[0]!r} is not a day; days are {', '.join(DAYS)}")
-        begin, end = DAYS.index(first), DAYS.index(last or first)
+        begin, end = _day(written, first), _day(written, last or first)
         found.update((begin + step) % 7 for step in range((end - begin) % 7 + 1))
     return found
+
+
+def _day(written: str, name: str) -> int:
+    for number, day in enumerate(_FULL_DAYS):
+        if len(name) >= 3 and day.startswith(name.lower()):
+            return number
+    raise ValueError(f"{written!r}: {name!r} is not a day; days are {', '.join(DAYS)}")
 
 
 def _zone(written: str, name: str) -> ZoneInfo:
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
-        raise ValueError(f"{written!r}: {name!r} is not a known time zone; {_EXAMPLE}") from error
+        if known := next((each for each in available_timezones() if each.lower() == name.lower()), None):
+            return ZoneInfo(known)
+        remedy = "use a name such as 'Europe/Berlin' or 'UTC'"
+        raise ValueError(f"{written!r}: {name!r} is not a known time zone; {remedy}") from error

@@ -12,6 +12,7 @@ from incident_commander.access import accounts
 from incident_commander.access.attempts import CLIENT_BURST
 from incident_commander.access.rights import ROLES, BadRole, Rights, parse_roles
 from incident_commander.cli import command_line
+from incident_commander.paging.on_call.subscriptions import subscription_keys
 
 from ..api.acting import TOKEN
 from .team import PASSWORD, name_of, team_in
@@ -145,7 +146,10 @@ async def test_the_command_manages_people(team, tmp_path):
     assert "is not a role" in await people("roles grace boss")
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"
-    assert "no longer has access" in await people("revoke grace")
+    await subscription_keys(team.commander.database)
+    revoked = await people("revoke grace")
+    assert "no longer has access" in revoked
+    assert "Reset calendar links" in revoked
 
 
 @given(st.lists(st.sampled_from([*ROLES, ":", ",", " ", "@", "shop", "Admin"]) | st.text(max_size=2)).map("".join))

@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
-from tests.paging.on_call.conftest import ROTATION
+from tests.paging.on_call.conftest import PAIR
 from tests.paging.schedules.teams import routes_file
 from tests.telemetry.json_server import Reply, json_server
 
@@ -24,21 +24,24 @@ def test_an_override_is_added_and_removed_and_a_pager_is_tested(browser, axe, tm
     request.addfinalizer(viewer.close)
     with json_server() as pager:
         pager.answer = lambda _: Reply({})
-        file = routes_file(tmp_path, ROTATION)
+        file = routes_file(tmp_path, PAIR)
         file.write_text(file.read_text().replace("json://127.0.0.1:9", pager.url.replace("http", "json"), 1))
         server.start(IC_NOTIFY_FILE=str(file))
         page = viewer.open("/ops/on-call")
         sign_in(page)
         now = page.locator("[data-turn=now] strong")
-        press(page, "Add an override").get_by_label("Who is on call instead").select_option("cleo")
+        dialog = press(page, "Add an override")
+        dialog.get_by_label("Who is on call instead").select_option("cleo")
+        expect(dialog.get_by_label("In place of")).to_have_value("")
+        dialog.get_by_label("In place of").select_option("ana")
         press(page, "Add the override")
-        expect(now).to_have_text("cleo")
+        expect(now).to_have_text("ben and cleo")
         for name, result in (("ana", "json channel accepted"), ("ben", "json channel failed")):
             page.locator(f"[data-recipient={name}]").get_by_role("button", name="Send a test page").click()
             expect(page.locator(f"[data-recipient={name}]")).to_contain_text(result)
         assert (axe(page), "secret-" in page.content()) == ([], False)
         press(page, "Remove", "Remove the override")
-        expect(now).not_to_have_text("cleo")
+        expect(now).to_have_text("ana and ben")
         file.write_text("[people")
         expect(page.locator("#routes-problem")).to_contain_text("is not TOML")
         assert viewer.errors == []

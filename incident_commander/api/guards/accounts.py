@@ -75,6 +75,7 @@ def accounts_router(identity: Identity) -> APIRouter:
 
     @router.delete("/api/people/{name}", summary="Revoke a person's access, sessions and tokens")
     async def revoke(name: str, operator: Acting) -> Person:
+        """Calendar addresses that the person copied still work until `POST /api/on-call/subscriptions/reset`."""
         return person(accounts, await accounts.revoke(name, operator.name))
 
     @router.put(

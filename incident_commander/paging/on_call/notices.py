@@ -15,6 +15,7 @@ from ...domain.incident import Incident
 from ...store import Database, Unit
 from ..decisions.history import places_of
 from ..routes.routing import RouteCriteria
+from ..schedules.model import LONGEST_TURN
 from ..schedules.wording import people_text, time_text
 from ..service import Notifications
 from .roster import WEEK, OnCall
@@ -100,12 +101,13 @@ def _handover(
     on_call: OnCall, name: str, old: Sequence[str], new: Sequence[str], incidents: Sequence[Incident], now: datetime
 ) -> Iterator[_Notice]:
     incoming, outgoing = [each for each in new if each not in old], [each for each in old if each not in new]
-    if incoming:
-        end = on_call.next_change(name, now)
+    turns = on_call.turns(name, now, now + LONGEST_TURN) if incoming else ()
+    for person in incoming:
+        end = next((turn.start for turn in turns if person not in turn.people), None)
         until = f" until {time_text(end, on_call.zone(name))}" if end else ""
         relieved = f" You take over from {people_text(outgoing)}." if outgoing else ""
         body = f"You are on call for {name}{until}.{relieved}\n{_incidents_text(incidents)}"
-        yield _Notice(incoming, f"You are now on call for {name}", body)
+        yield _Notice([person], f"You are now on call for {name}", body)
     if outgoing:
         successors = f"{people_text(new)} {'are' if len(new) > 1 else 'is'} on call now"
         body = f"Your shift for {name} has ended, and {successors}.\n{_incidents_text(incidents)}"

@@ -17,6 +17,7 @@ from ...domain.override import Override
 from ..routes.routing_file import Person
 from ..schedules.copies import load_copy, source_of, store_copy
 from ..schedules.matching import Matched, matched
+from ..schedules.mistakes import people_without_shifts
 from ..schedules.model import LONGEST_TURN, Schedule
 from ..schedules.rotation import rotation_covers
 from ..schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading
@@ -120,6 +121,10 @@ class OnCall:
         """Return the on-call turns in a time range, including the gaps in which nobody is on call."""
         return turns_of(self._covers(schedule, start, end), start, end, tuple(self.people))
 
+    def event_starts(self, schedule: str, person: str) -> set[datetime]:
+        """Return the times at which a person's events begin in a schedule's calendar. A rotation has no events."""
+        return {cover.start for cover in self._match(schedule).covers if person in cover.people}
+
     def gaps(self, schedule: str, now: datetime) -> tuple[Turn, ...]:
         """Return the periods in the coming week in which nobody is on call."""
         return tuple(turn for turn in self.turns(schedule, now, now + WEEK) if not turn.people)
@@ -142,7 +147,7 @@ class OnCall:
 
     def problems(self, schedule: str, now: datetime) -> tuple[str, ...]:
         """Return a message for each problem with a schedule. Gaps in coverage are listed last."""
-        found = []
+        found = list(people_without_shifts(self.schedules[schedule], now.date()))
         if schedule in self.troubles:
             copy = "Its last copy is used" if self.is_known(schedule) else "There is no earlier copy to use"
             found.append(f"It could not be read: {self.troubles[schedule]}. {copy}.")
@@ -173,7 +178,8 @@ class OnCall:
         yield from rotation_covers(schedule, start, end) if schedule.layers else self._match(name).covers
         for number, each in enumerate(self.overrides):
             if each.schedule == name and each.person in self.people:
-                yield Cover(each.starts_at, each.ends_at, (each.person,), (_OVERRIDE_RANK, number), each.id)
+                replaces = frozenset([each.replaces] if each.replaces else [])
+                yield Cover(each.starts_at, each.ends_at, (each.person,), (_OVERRIDE_RANK, number), each.id, replaces)
 
     def _match(self, name: str) -> Matched:
         if name not in self._matched:

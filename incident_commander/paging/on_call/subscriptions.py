@@ -2,14 +2,19 @@
 
 import hmac
 import json
+import logging
 import secrets
 from dataclasses import dataclass, field
+
+from cryptography.fernet import InvalidToken
 
 from ...domain.event import INSTALLATION
 from ...store import Database, Unit
 from ...store.manual_changes import append
 
 _NAME = "on-call subscriptions"
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,34 +30,56 @@ class SubscriptionKeys:
 
 async def subscription_keys(database: Database) -> SubscriptionKeys:
     """Return the installation's keys. Their secret is created at the first call."""
-    async with database.read() as unit:
-        if keys := await _stored(unit):
-            return keys
+    if keys := await _existing(database):
+        return keys
     async with database.write() as unit:
-        return await _stored(unit) or await _renew(unit)
+        return await _stored(database, unit) or await _store(database, unit, secrets.token_hex(32))
 
 
 async def opens(database: Database, key: str, schedule: str, person: str) -> bool:
     """Return whether a key grants access to a calendar."""
-    async with database.read() as unit:
-        keys = await _stored(unit)
+    keys = await _existing(database)
     return keys is not None and key.isascii() and hmac.compare_digest(key, keys.of(schedule, person))
 
 
 async def reset_subscriptions(database: Database, by: str) -> None:
     """Replace all keys, which invalidates every existing subscription URL, and record the reset in the ledger."""
     async with database.write() as unit:
-        await _renew(unit)
+        await _store(database, unit, secrets.token_hex(32))
         payload = {"name": "Calendar subscriptions", "change": "reset", "detail": "Earlier addresses no longer work."}
         await append(unit, INSTALLATION, "access.changed", by, {**payload})
 
 
-async def _stored(unit: Unit) -> SubscriptionKeys | None:
-    stored = await unit.values.get(_NAME)
-    return SubscriptionKeys(str(stored["secret"])) if stored else None
+async def revocation_reminder(database: Database) -> str:
+    """Return a reminder that revoking an account does not end subscriptions. It is empty if there can be none."""
+    if await _existing(database) is None:
+        return ""
+    return (
+        "Any on-call calendar addresses that they copied still work. "
+        "To invalidate everybody's addresses, select Reset calendar links on the On call page."
+    )
 
 
-async def _renew(unit: Unit) -> SubscriptionKeys:
-    keys = SubscriptionKeys(secrets.token_hex(32))
-    await unit.values.put(_NAME, {"secret": keys.secret})
-    return keys
+async def _existing(database: Database) -> SubscriptionKeys | None:
+    """Return the stored keys. If an earlier version stored their secret as plain text, encrypt it."""
+    async with database.read() as unit:
+        if "secret" not in (await unit.values.get(_NAME) or {}):
+            return await _stored(database, unit)
+    async with database.write() as unit:
+        keys = await _stored(database, unit)
+        return keys and await _store(database, unit, keys.secret)
+
+
+async def _stored(database: Database, unit: Unit) -> SubscriptionKeys | None:
+    if not (stored := await unit.values.get(_NAME)):
+        return None
+    try:
+        return SubscriptionKeys(str(stored.get("secret") or database.cipher.decrypt(str(stored["encrypted"])).decode()))
+    except InvalidToken:
+        log.warning("the secret of the calendar addresses cannot be decrypted, so everybody must subscribe again")
+        return None
+
+
+async def _store(database: Database, unit: Unit, secret: str) -> SubscriptionKeys:
+    await unit.values.put(_NAME, {"encrypted": database.cipher.encrypt(secret.encode()).decode()})
+    return SubscriptionKeys(secret)

@@ -49,9 +49,13 @@ def matched(shifts: Sequence[Shift], people: Mapping[str, Sequence[str]], schedu
     names = Names(people, schedule, shifts)
     found = [(shift, names.of(shift)) for shift in sorted(shifts, key=lambda shift: shift.start)]
     return Matched(
-        tuple(Cover(shift.start, shift.end, named.people, _rank(shift)) for shift, named in found if named.people),
+        tuple(_cover(shift, named) for shift, named in found if named.people),
         tuple((shift, named) for shift, named in found if named.stranger),
     )
+
+
+def _cover(shift: Shift, named: Named) -> Cover:
+    return Cover(shift.start, shift.end, named.people, _rank(shift), replaces=named.replaced)
 
 
 def _rank(shift: Shift) -> tuple[int, int]:

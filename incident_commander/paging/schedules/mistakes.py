@@ -2,14 +2,21 @@
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from datetime import UTC, date, datetime, time, timedelta
+from functools import lru_cache
 
 from pydantic import ValidationError
 from pydantic_core import InitErrorDetails, PydanticCustomError
 
 from ...domain.texts.toml_text import line_of, nearest
-from .model import Schedule
+from .model import Layer, Schedule
+from .rotation import outside_hours, rotation_covers
+from .turns import turns_of
+from .wording import people_text
 
 Location = Sequence[int | str]
+_LONGEST_CYCLE = timedelta(days=5 * 366)
+"""A layer with a longer cycle is not checked for people without shifts, because the check would be slow."""
 
 
 def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> None:
@@ -20,11 +27,43 @@ def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> 
     """
     for name, schedule in schedules.items():
         for number, layer in enumerate(schedule.layers):
-            for person in (person for turn in layer.people for person in turn if person not in people):
+            for person in (person for person in layer.everybody if person not in people):
                 hint = nearest(person, tuple(people)) if people else f"; add a table [people.{person}]"
                 problem = PydanticCustomError("person", "{text}", {"text": f"{person!r} is not under [people]{hint}"})
                 where = ("schedules", name, "layers", number, "people")
                 raise ValidationError.from_exception_data("file", [InitErrorDetails(type=problem, loc=where, input="")])
+
+
+@lru_cache(maxsize=256)
+def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
+    """Return a message for each layer that lists people who will never be on call for the schedule.
+
+    A layer that ends before everybody can have had a turn is not checked.
+    """
+    checked = {
+        number: layer
+        for number, layer in enumerate(schedule.layers, 1)
+        if layer.cycle <= min(_LONGEST_CYCLE, (layer.end or date.max) - max(layer.start, today))
+    }
+    missing = {person for layer in checked.values() for person in layer.everybody}
+    # The pattern repeats until a layer begins or ends, so one cycle after each such day shows every shift.
+    for day in {max(day, today) for layer in schedule.layers for day in (layer.start, layer.end) if day}:
+        if missing:
+            start = datetime.combine(day, time(), UTC)
+            end = start + max(layer.cycle for layer in checked.values())
+            turns = turns_of(rotation_covers(schedule, start, end), start, end, tuple(missing))
+            missing -= {person for turn in turns for person in turn.people}
+    return tuple(
+        f"Layer {number} never puts {people_text(people)} on call, because {_why_no_shifts(schedule, layer, people)}."
+        for number, layer in checked.items()
+        if (people := [person for person in layer.everybody if person in missing])
+    )
+
+
+def _why_no_shifts(schedule: Schedule, layer: Layer, people: Sequence[str]) -> str:
+    if layer.count_days != "covered" and outside_hours(schedule, layer).intersection(people):
+        return "all of their turns are outside its hours. Set count_days = 'covered' in that layer"
+    return "later layers take priority during all of their turns. Change the order of the layers, or their 'hours'"
 
 
 def layer_line(text: str, location: Location) -> int | None:

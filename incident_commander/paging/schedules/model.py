@@ -80,6 +80,8 @@ class Layer(Value):
         end: The day on which the layer ends, at `handover`.
         time_zone: The time zone of `handover`, if it differs from the schedule's time zone.
         hours: The hours during which the layer applies.
+        count_days: Whether a daily rotation counts all days, or only those that `hours` covers. By default, it counts
+            all days unless that would leave somebody without any shift in the schedule.
     """
 
     people: Annotated[tuple[tuple[str, ...], ...], BeforeValidator(_groups)]
@@ -90,11 +92,22 @@ class Layer(Value):
     handover: Annotated[time, BeforeValidator(_time_of_day)] = time(9)
     time_zone: Zone | None = None
     hours: Annotated[HoursList, Field(min_length=1)] | None = None
+    count_days: Literal["all", "covered"] | None = None
 
     @property
     def turn_days(self) -> int:
-        """The length of a turn in calendar days."""
+        """The length of a turn in days."""
         return self.every * (7 if self.rotation == "weekly" else 1)
+
+    @property
+    def everybody(self) -> tuple[str, ...]:
+        """The people of all turns, each listed once."""
+        return tuple(dict.fromkeys(person for turn in self.people for person in turn))
+
+    @property
+    def cycle(self) -> timedelta:
+        """A time in which everybody has their turn on every possible weekday, with a week's margin for time zones."""
+        return timedelta(weeks=len(self.people) * self.every + 1)
 
     @model_validator(mode="after")
     def _in_order(self) -> Self:

@@ -31,11 +31,13 @@ class Named:
     Attributes:
         stranger: Text that names somebody who is not in the routes file, or an empty string.
         certain: Whether `stranger` certainly refers to a person rather than to an unrelated calendar event.
+        replaced: The people whom the title says are replaced, such as Ana in "Cleo covering for Ana".
     """
 
     people: tuple[str, ...] = ()
     stranger: str = ""
     certain: bool = False
+    replaced: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,8 +91,8 @@ class Names:
         mentions = [mention for title in titles for mention in self._mentions(_plain(title))]
         invited = {attendee: self._attendee(attendee) for attendee in shift.attendees}
         strangers = [attendee for attendee, people in invited.items() if not people and not attendee.declined]
-        out = {person for attendee, people in invited.items() if attendee.declined for person in people}
-        out |= {person for mention in mentions if _is_replaced(mention) for person in mention.people}
+        replaced = frozenset(person for mention in mentions if _is_replaced(mention) for person in mention.people)
+        out = replaced | {person for attendee, people in invited.items() if attendee.declined for person in people}
         confirmed = {person for people in invited.values() for person in people}
         exported = titles != list(shift.names)
         titled = [
@@ -105,7 +107,7 @@ class Names:
         for candidates in (titled, required):
             if people := tuple(dict.fromkeys(person for person in candidates if person not in out)):
                 has_namesake = any({*mention.people}.isdisjoint((*people, *out)) for mention in mentions)
-                return Named(people, title if has_namesake else "", certain=has_namesake)
+                return Named(people, title if has_namesake else "", certain=has_namesake, replaced=replaced)
         if out and not strangers and all(person in out for mention in mentions for person in mention.people):
             return Named()
         who = ", ".join(each.name or each.address for each in strangers[:3] if not exported)

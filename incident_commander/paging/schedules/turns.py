@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from itertools import pairwise
+from itertools import groupby, pairwise
 
 
 @dataclass(frozen=True, slots=True)
@@ -13,6 +13,8 @@ class Cover:
     Attributes:
         rank: The cover's precedence. Where covers overlap, only the highest-ranked covers apply.
         override: The ID of the override that created this cover, if any.
+        replaces: The people whose place this cover takes. The others in lower ranks stay on call. If none of these
+            people is on call, an override has no effect, and a calendar event replaces everybody.
     """
 
     start: datetime
@@ -20,6 +22,7 @@ class Cover:
     people: tuple[str, ...]
     rank: tuple[int, int] = (0, 0)
     override: str = ""
+    replaces: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,13 +53,22 @@ def turns_of(covers: Iterable[Cover], start: datetime, end: datetime, order: Seq
         while waiting and waiting[-1].start <= begin:
             active.append(waiting.pop())
         active = [each for each in active if each.end > begin]
-        highest = max((each.rank for each in active), default=None)
-        used = [each for each in active if each.rank == highest]
-        named = {person for each in used for person in each.people}
+        named, overridden = _on_call(active)
         people = tuple(person for person in order if person in named)
-        overridden = any(each.override for each in used)
         if turns and turns[-1].people == people:
             turns[-1] = replace(turns[-1], end=until, overridden=turns[-1].overridden or overridden)
         else:
             turns.append(Turn(begin, until, people, overridden))
     return tuple(turns)
+
+
+def _on_call(covers: Iterable[Cover]) -> tuple[set[str], bool]:
+    """Return who is on call while all of these covers overlap, and whether an override applies."""
+    people: set[str] = set()
+    overridden = False
+    for _, group in groupby(sorted(covers, key=lambda each: each.rank), key=lambda each: each.rank):
+        if used := [each for each in group if not (each.override and each.replaces and not each.replaces & people)]:
+            staying = people if all(each.replaces & people for each in used) else set()
+            people = staying.difference(*(each.replaces for each in used)).union(*(each.people for each in used))
+            overridden = any(each.override for each in used)
+    return people, overridden

@@ -10,6 +10,7 @@ from ...access.accounts import Accounts
 from ...access.overview import OwnCredential, Person, account_url, limit_warning, own_credentials, people
 from ...access.rights import RIGHTS
 from ...domain.base import Value
+from ...paging.on_call.subscriptions import revocation_reminder
 from ...views.operations import Operations
 from ..operator import CALLER, TOAST, OperatorState, act
 from ..services import access
@@ -119,7 +120,8 @@ class AccountState(OperatorState):
         """Revoke a person's access."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
-            return f"Access was revoked for {(await accounts.revoke(form['name'], by)).name}."
+            account = await accounts.revoke(form["name"], by)
+            return f"Access was revoked for {account.name}. {await revocation_reminder(accounts.database)}".strip()
 
         await _apply(self, form, change)
 

@@ -5,6 +5,7 @@ from reflex.event import EventHandler
 
 from ..components.dialogs import dialog
 from ..components.operator import control_form, field, problem, submit
+from .rows import EVERYBODY
 from .state import CONTROL, OnCallState
 
 
@@ -21,6 +22,17 @@ def dialogs() -> rx.Component:
             rx.el.label(
                 rx.el.span("Who is on call instead"),
                 rx.el.select(rx.el.option("Choose a person", value=""), people, name="person", required=True),
+                class_name="wide",
+            ),
+            rx.el.label(
+                rx.el.span("In place of"),
+                rx.el.select(
+                    rx.el.option("Choose one person or everybody", value=""),
+                    rx.el.option("Everybody who is on call", value=EVERYBODY),
+                    people,
+                    name="replaces",
+                    required=True,
+                ),
                 class_name="wide",
             ),
             field("From (empty: now)", "starts", type="datetime-local"),

@@ -178,7 +178,7 @@ def _turn(card: ScheduleCard, turn: TurnRow) -> rx.Component:
 
 def _override_button(label: rx.Var[str] | str, card: ScheduleCard, turn: TurnRow, style: str) -> rx.Component:
     fill = {"schedule": card.name, "zone": card.zone, "starts": turn.starts, "ends": turn.ends}
-    return rx.cond(may("respond"), opener(label, "override", style, **fill))
+    return rx.cond(may("respond"), opener(label, "override", style, replaces=card.replaces, **fill))
 
 
 def _calendar(url: str) -> rx.Component:

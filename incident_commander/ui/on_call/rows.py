@@ -8,6 +8,8 @@ from ...paging.schedules.wording import people_text, time_text
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}
+EVERYBODY = "*"
+"""The choice in the override form that replaces everybody who is on call."""
 
 
 class TurnRow(Value):
@@ -31,7 +33,10 @@ class OverrideRow(Value):
 
 
 class ScheduleCard(Value):
-    """A schedule as the page shows it. `next.who` is empty if nobody is on call after the current turn."""
+    """A schedule as the page shows it. `next.who` is empty if nobody is on call after the current turn.
+
+    `replaces` prefills the override form. It is empty if people share a turn, so that the user has to choose.
+    """
 
     name: str
     source: str
@@ -40,6 +45,7 @@ class ScheduleCard(Value):
     next: TurnRow
     week: list[TurnRow]
     overrides: list[OverrideRow]
+    replaces: str
     problems: list[str]
     calendar_url: str
 
@@ -65,12 +71,13 @@ def card_of(schedule: ScheduleOverview) -> ScheduleCard:
         overrides=[
             OverrideRow(
                 id=each.id,
-                who=each.person,
+                who=each.person + each.in_place_of,
                 when=_period(each.starts_at, each.ends_at, zone, now),
                 note=f"Added by {each.by}" + (f": {each.reason}" if each.reason else ""),
             )
             for each in schedule.overrides
         ],
+        replaces="" if any(len(turn.people) > 1 for turn in schedule.week) else EVERYBODY,
         problems=list(schedule.problems),
         calendar_url=schedule.calendar_url,
     )

@@ -18,7 +18,7 @@ from ...views.operations import Operations
 from ..hosting.links import server_url
 from ..operator import TOAST, OperatorState, act, sentence
 from ..services import NotRunning, running
-from .rows import RecipientRow, ScheduleCard, card_of, recipient_row
+from .rows import EVERYBODY, RecipientRow, ScheduleCard, card_of, recipient_row
 
 PATH = "/ops/on-call"
 CONTROL = f"{TOAST}on-call"
@@ -74,10 +74,12 @@ class OnCallState(OperatorState):
             known = on_call is not None and form["schedule"] in on_call.schedules
             zone = on_call.zone(form["schedule"]) if on_call and known else ZoneInfo("UTC")
             asked = {name: form[name] for name in ("schedule", "person", "reason")}
+            if form["replaces"] not in ("", EVERYBODY):
+                asked["replaces"] = form["replaces"]
             times = {"starts_at": _moment(form["starts"], zone), "ends_at": _moment(form["ends"], zone)}
             added = await operations.overrides.add(by, OverrideAsked.model_validate(asked | times))
             period = f"from {time_text(added.starts_at, zone)} to {time_text(added.ends_at, zone)}"
-            return f"{added.person} is on call for {added.schedule} {period}."
+            return f"{added.person} is on call for {added.schedule}{added.in_place_of} {period}."
 
         await _apply(self, CONTROL, form, change)
 

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Iterator
 from datetime import datetime, timedelta
-from itertools import groupby
+from itertools import groupby, pairwise
 
 import icalendar
 
@@ -14,6 +14,8 @@ from ...paging.schedules.turns import Turn
 EXPORTED = timedelta(days=90)
 """How far into the future shifts are exported. Schedules that are imported from calendars cover a shorter period."""
 _REFRESH = timedelta(hours=1)
+_LOOK_BACK_DAYS = (8, 64, 512, 4096, 32768)
+"""How far back to look for the start of a running shift. Each step is tried only if the one before it is too short."""
 
 
 def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> bytes:
@@ -26,9 +28,11 @@ def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> b
     calendar.add("X-PUBLISHED-TTL", icalendar.vDuration(_REFRESH))
     today = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for name in [schedule] if schedule else on_call.schedules:
-        turns = on_call.turns(name, today - BEHIND, today + EXPORTED)
+        turns = _whole_turns(on_call, name, today - BEHIND, today + EXPORTED)
         for who in [person] if person else on_call.people:
-            for start, end in _shifts(turns, who):
+            for start, end in _shifts(turns, who, on_call.event_starts(name, who)):
+                if end <= today - BEHIND:
+                    continue
                 event = icalendar.Event()
                 event.add("UID", hashlib.sha256(f"{name}\n{who}\n{start}".encode()).hexdigest()[:32])
                 event.add("DTSTAMP", now)
@@ -41,8 +45,21 @@ def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> b
     return written
 
 
-def _shifts(turns: tuple[Turn, ...], person: str) -> Iterator[tuple[datetime, datetime]]:
-    """Yield a person's continuous on-call periods."""
+def _whole_turns(on_call: OnCall, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
+    """Return the turns in a time range, and enough earlier ones to show when the shifts running at `start` began.
+
+    A shift's UID is derived from its start, and must stay the same while the shift runs (RFC 5545).
+    """
+    for days in _LOOK_BACK_DAYS:
+        turns = on_call.turns(schedule, start - timedelta(days), end)
+        if not set.intersection(*(set(turn.people) for turn in turns if turn.start <= start)):
+            break
+    return turns
+
+
+def _shifts(turns: tuple[Turn, ...], person: str, event_starts: set[datetime]) -> Iterator[tuple[datetime, datetime]]:
+    """Yield a person's on-call periods. A calendar's events are not merged, because past events are not kept."""
     for on_call, group in groupby(turns, key=lambda turn: person in turn.people):
         if on_call and (own := list(group)):
-            yield own[0].start, own[-1].end
+            start, end = own[0].start, own[-1].end
+            yield from pairwise((start, *sorted(at for at in event_starts if start < at < end), end))

@@ -6,13 +6,14 @@ from pathlib import Path
 import pytest
 
 from incident_commander.domain.base import utc_now
+from incident_commander.domain.override import Override
 from incident_commander.paging.on_call.notices import send_notices
 from incident_commander.store import Outbox
 from tests.access.team import Team, team_in
 from tests.paging.schedules.on_call_sites import site
 from tests.paging.schedules.teams import event, ics, routes_file, utc
 
-from .conftest import APPRISE, ROTATION
+from .conftest import APPRISE, PAIR, ROTATION
 
 pytestmark = APPRISE
 ANAS_WEEK, BENS_WEEK = "2020-01-13 07:59", "2020-01-13 08:00"
@@ -78,3 +79,16 @@ async def test_a_calendar_is_not_reported_before_it_was_read_and_its_first_shift
             there.down = False
             await on_call.refresh()
             assert await new_messages(team, f"{utc_now() + timedelta(days=2):%F}") == {}
+
+
+async def test_an_override_for_one_of_a_pair_does_not_concern_the_other(tmp_path: Path) -> None:
+    pair_then_nobody = f"{PAIR}end = 2020-02-03"
+    period = {"starts_at": utc("2020-01-08"), "ends_at": utc("2020-01-09")}
+    override = Override(id="1", schedule="shop", person="cleo", replaces="ana", by="Ada", **period)
+    async with team_in(tmp_path / "data", notify_file=routes_file(tmp_path, pair_then_nobody)) as team:
+        team.commander.notifications.routing.on_call.set_overrides([override])
+        await new_messages(team, "2020-01-06")
+        assert "until Mon 3 Feb 09:00 CET" in (await new_messages(team, "2020-01-07"))["ben"]
+        told = await new_messages(team, "2020-01-08")
+        assert told.keys() == {"ana", "cleo"}
+        assert "until Thu 9 Jan 01:00 CET. You take over from ana." in told["cleo"]

@@ -12,11 +12,11 @@ from incident_commander.cli.checks.notifications import notifications
 from incident_commander.domain.base import utc_now
 from incident_commander.paging.on_call import overrides
 from incident_commander.paging.on_call.overrides import load_overrides
-from tests.access.team import Team
+from tests.access.team import Team, team_in
 from tests.api.served import assert_refused
-from tests.paging.schedules.teams import on_call_of
+from tests.paging.schedules.teams import on_call_of, routes_file
 
-from .conftest import APPRISE, ROTATION
+from .conftest import APPRISE, PAIR, ROTATION
 
 pytestmark = APPRISE
 PATH = "/api/on-call/overrides"
@@ -84,3 +84,28 @@ async def test_a_bad_override_is_refused_with_the_field_and_a_remedy(team: Team,
 
 async def test_a_responder_for_one_service_cannot_add_an_override(team: Team) -> None:
     assert (await add(await team.member("responder:checkout"))).status_code == 403
+
+
+async def test_an_override_can_replace_one_of_a_pair(tmp_path: Path) -> None:
+    async with team_in(tmp_path / "data", notify_file=routes_file(tmp_path, PAIR)) as team:
+        for person, replaces, says in (
+            ("ana", "cleo", "cleo is not on call in that period, which is covered by ana and ben"),
+            ("ana", "ana", "cannot replace themselves"),
+            ("cleo", "anna", "there is no person 'anna'"),
+        ):
+            refused = await add(team.operator, person=person, replaces=replaces)
+            assert says in assert_refused(refused, 422, "replaces")["problem"]
+        await add(team.operator, starts_at=hours(6), ends_at=hours(7))
+        assert (await add(team.operator, replaces="Ana")).json()["replaces"] == "ana"
+        found = (await team.operator.get("/api/on-call")).json()
+        week = [" ".join(turn["people"]) for turn in found["schedules"][0]["week"]]
+        assert week == ["ben cleo", "ana ben", "cleo", "ana ben"]
+        assert found["changes"][0]["detail"].startswith("cleo is on call for shop in place of ana from ")
+        exported = await team.operator.get("/api/on-call/calendar.ics?person=ben")
+        assert exported.text.count("BEGIN:VEVENT") == 2
+
+
+async def test_an_override_for_one_person_applies_only_to_their_shifts(team: Team) -> None:
+    await add(team.operator, replaces="ana", ends_at=hours(24 * 30))
+    turns = team.commander.notifications.routing.on_call.turns("shop", utc_now(), utc_now() + timedelta(days=29))
+    assert {(turn.people, turn.overridden) for turn in turns} == {(("cleo",), True), (("ben",), False)}

@@ -1,16 +1,24 @@
 """Who is on call, through the API and as calendars."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 
+import icalendar
+import pytest
+
 from incident_commander.domain.base import utc_now
+from incident_commander.paging.on_call.roster import OnCall
+from incident_commander.paging.on_call.subscriptions import SubscriptionKeys, revocation_reminder
 from incident_commander.paging.schedules.ical_events import shifts_in
 from incident_commander.paging.schedules.ical_text import split_calendar
 from incident_commander.paging.schedules.matching import matched
+from incident_commander.views.on_call.export import calendar_of
 from tests.access.team import Team, team_in
 from tests.api.served import assert_refused
+from tests.paging.schedules.on_call_sites import calendar, site
+from tests.paging.schedules.teams import on_call_of, utc
 
-from .conftest import APPRISE
+from .conftest import APPRISE, PAIR, ROTATION
 from .test_overrides import add
 
 pytestmark = APPRISE
@@ -59,3 +67,43 @@ async def test_without_a_routes_file_there_is_nothing_to_show_or_override(tmp_pa
         found = (await team.operator.get("/api/on-call")).json()
         assert (found["has_routes_file"], found["schedules"]) == (False, [])
         assert "IC_NOTIFY_FILE" in assert_refused(await add(team.operator), 422, "schedule")["remedy"]
+
+
+def running_shift(on_call: OnCall, person: str, now: datetime) -> tuple[str, datetime]:
+    """The UID and the start of the shift that is running at `now`, as a calendar app reads them."""
+    events = icalendar.Calendar.from_ical(calendar_of(on_call, "shop", person, now)).events
+    assert all(each.end > now - timedelta(days=2) for each in events)
+    return next((str(each["UID"]), each.start) for each in events if each.start <= now < each.end)
+
+
+@pytest.mark.parametrize(("schedule", "start"), [(ROTATION, "2020-11-09 08:00"), (PAIR, "2020-01-06 08:00")])
+def test_a_running_shift_keeps_its_uid_and_start(tmp_path: Path, schedule: str, start: str) -> None:
+    on_call = on_call_of(tmp_path, schedule)
+    ((_, began),) = {running_shift(on_call, "ana", utc(f"2020-11-{day} 12:00")) for day in (10, 12, 15)}
+    assert began == utc(start)
+
+
+async def test_a_running_shift_keeps_its_uid_when_the_event_before_it_is_no_longer_read(tmp_path: Path) -> None:
+    now, seen = utc_now(), set()
+    shifts = [("ana", now - timedelta(hours=hours)) for hours in (25, 1)]
+    with site() as there:
+        on_call = on_call_of(tmp_path, f'[schedules.shop]\nical = "{there.url}/shop"')
+        for there.calendar in (calendar(*shifts), calendar(shifts[1])):
+            await on_call.refresh()
+            seen.add(running_shift(on_call, "ana", now))
+    assert len(seen) == 1
+
+
+async def test_the_secret_of_an_earlier_version_is_encrypted_and_its_addresses_keep_working(team: Team) -> None:
+    database, name, secret = team.commander.database, "on-call subscriptions", "5e" * 32
+    assert await revocation_reminder(database) == ""
+    async with database.write() as unit:
+        await unit.values.put(name, {"secret": secret})
+    url = f"/api/on-call/subscription.ics?schedule=shop&key={SubscriptionKeys(secret).of('shop', '')}"
+    assert [(await team.visitor().get(url)).status_code for _ in range(2)] == [200, 200]
+    async with database.write() as unit:
+        assert secret not in str(await unit.values.get(name))
+        await unit.values.put(name, {"encrypted": "damaged"})
+    assert_refused(await team.visitor().get(url), 403, "key")
+    renewed = (await team.operator.get("/api/on-call")).json()["schedules"][0]["calendar_url"]
+    assert (await team.visitor().get(renewed)).status_code == 200

@@ -1,5 +1,6 @@
 """Rotations in the routes file: turns, layers, daylight saving, and mistakes."""
 
+import re
 from datetime import UTC, date, datetime, time, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
@@ -91,9 +92,10 @@ def test_a_mistake_is_refused_with_its_line_and_a_remedy(tmp_path: Path, old: st
         on_call_of(tmp_path, (WEEKLY + NIGHTS).replace(old, new, 1))
 
 
-PEOPLE = {name: Person(notify=("json://127.0.0.1:9",)) for name in "abcd"}
+PEOPLE = {name: Person(notify=("json://127.0.0.1:9",)) for name in "abcdefg"}
 ZONES = st.sampled_from(["UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Pacific/Kiritimati"])
 MOMENTS = st.datetimes(datetime(2026, 1, 1), datetime(2027, 1, 1), timezones=st.just(UTC))  # noqa: DTZ001
+HOURS = st.sampled_from(["Mon-Fri 09:00-17:00", "Sat,Sun 20:00-06:00", "Fri 18:00-Mon 09:00"])
 LAYERS = st.builds(
     Layer,
     people=st.lists(st.sampled_from("abcd"), min_size=1, max_size=4),
@@ -103,7 +105,7 @@ LAYERS = st.builds(
     end=st.none() | st.dates(date(2026, 6, 2), date(2027, 1, 1)),
     handover=st.builds(time, st.integers(0, 23), st.sampled_from([0, 30])),
     time_zone=ZONES,
-    hours=st.none() | st.builds("{} {}".format, st.sampled_from(["Mon-Fri 09:00-17:00", "Sat,Sun 20:00-06:00"]), ZONES),
+    hours=st.none() | st.builds("{} {}".format, HOURS, ZONES),
 )
 
 
@@ -139,3 +141,71 @@ def test_day_and_night_layers_leave_no_gap_in_a_year(zone: str, change: str) -> 
     )
     on_call = OnCall({"shop": Schedule(layers=layers, time_zone=zone)}, PEOPLE, Path())
     assert all(turn.people for turn in on_call.turns("shop", utc("2026-01-01"), utc("2027-01-01")))
+
+
+def daily(*layers: dict[str, object]) -> OnCall:
+    """A schedule whose layers default to a daily rotation of seven people on working days, from Monday 1 June 2026."""
+    usual = {"people": list("abcdefg"), "rotation": "daily", "start": "2026-06-01", "hours": "Mon-Fri 09:00-17:00 UTC"}
+    schedule = {"time_zone": "UTC", "warn_of_gaps": False, "layers": [usual | layer for layer in layers]}
+    return OnCall({"shop": Schedule.model_validate(schedule)}, PEOPLE, Path())
+
+
+WEEKEND = {"hours": "Sat,Sun 09:00-17:00 UTC"}
+
+
+@pytest.mark.parametrize(
+    ("layers", "fortnight"),
+    [
+        ([{}], "abcde--fgabc--"),
+        ([{"count_days": "all"}], "abcde--abcde--"),
+        ([{"people": list("abc")}], "abcab--bcabc--"),
+        ([{"people": list("abc"), "count_days": "covered"}], "abcab--cabca--"),
+        ([{"count_days": "covered", "every": 3}], "aaabb--bcccd--"),
+        ([{"count_days": "covered", "rotation": "weekly"}], "aaaaa--bbbbb--"),
+        ([{"hours": "Mon-Fri 08:00-18:00 UTC"}], "abcde--fgabc--"),
+        ([{"hours": "Sat 09:00-Mon 09:00 UTC"}], "-----ab-----cd"),
+        ([{}, WEEKEND], "abcdefgabcdefg"),
+    ],
+)
+def test_covered_days_are_counted_if_asked_or_if_somebody_would_have_no_shift(layers: list, fortnight: str) -> None:
+    on_call = daily(*layers)
+    noons = (utc("2026-06-01 12:00") + timedelta(days=day) for day in range(14))
+    assert "".join("".join(on_call.people_of("shop", noon)) or "-" for noon in noons) == fortnight
+
+
+@settings(derandomize=True, max_examples=25, deadline=None)
+@given(ZONES, ZONES, st.sampled_from(["10:00-18:00", "22:00-06:00"]), st.integers(0, 6), st.integers(2, 400))
+def test_covered_days_give_everybody_shifts_whenever_the_lookup_begins(
+    zone: str, hours_zone: str, hours: str, weekday: int, days: int
+) -> None:
+    start = date(2026, 6, 1) + timedelta(weekday)
+    on_call = daily(
+        {"count_days": "covered", "start": start, "time_zone": zone, "hours": f"Mon-Fri {hours} {hours_zone}"}
+    )
+    begin = utc("2026-06-08") + timedelta(days)
+    end = begin + timedelta(weeks=2)
+    late = on_call.turns("shop", begin, end)[1:]
+    assert {person for turn in late for person in turn.people} == set(PEOPLE)
+    assert on_call.turns("shop", utc("2026-05-01"), end)[-len(late) :] == late
+
+
+@pytest.mark.parametrize(
+    ("layers", "says"),
+    [
+        ([{"count_days": "all"}], "Layer 1 never puts f and g on call, .* Set count_days = 'covered'"),
+        (
+            [{"hours": None}, WEEKEND | {"people": "a", "hours": "Sat 09:00-Mon 09:00 UTC"}],
+            ".* f and g .* later layers.*",
+        ),
+        ([WEEKEND | {"people": "a"}, {"people": "b", "hours": None}], "Layer 1 never puts a on call, .* order .*"),
+        ([{}], ""),
+        ([{"rotation": "weekly", "every": 8}], ""),
+        ([{"count_days": "all", "end": "2026-06-20"}], ""),
+        ([{"people": "a"}, {"people": "b", "end": "2029-01-01"}], ""),
+        ([{"people": "a"}, {"people": "b", "start": "2026-08-01"}], ""),
+    ],
+)
+def test_a_person_who_never_has_a_shift_is_reported(layers: list, says: str) -> None:
+    problems = daily(*layers).problems("shop", utc("2026-07-01"))
+    assert len(problems) == bool(says)
+    assert re.match(says, "".join(problems))
