@@ -16,8 +16,8 @@ _TIME = r"\d\d?(?::\d\d(?: ?[ap]m)?| ?[ap]m)"
 _FORM = re.compile(rf"(?P<days>[^\d\s]+) (?P<start>{_TIME})-(?:(?P<last>[a-z]+) )?(?P<end>{_TIME})", re.IGNORECASE)
 _DASH = re.compile(r" ?[-\u2010-\u2015\u2212] ?| (?:to|until|through) ", re.IGNORECASE)
 _EXAMPLE = (
-    "write 'Mon-Fri 09:00-17:00 Europe/Berlin' for the same hours on each day, "
-    "or 'Fri 18:00-Mon 09:00 Europe/Berlin' for one continuous range"
+    "write it as 'Mon-Fri 09:00-17:00 Europe/Berlin' for the same hours on each day, "
+    "or as 'Fri 18:00-Mon 09:00 Europe/Berlin' for one continuous range"
 )
 _DAY = 24 * 60
 
