@@ -167,6 +167,7 @@ def conclude(
         location=_location(ranking, blind, gaps),
         also_changed=_also_changed(gathered, ranking.first_failing),
         side_notes=_side_notes(gathered, ranking),
+        has_path=ranking.link == "known",
     )
     cited = (*lead.evidence, *lead.against) if lead else ()
     return DiagnosisFindings(
@@ -397,6 +398,8 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], re
     if not ranking.hypotheses:
         return "Check which signal triggered the alert. All available telemetry looks normal now."
     lead = ranking.hypotheses[0]
+    if ranking.link == "none":
+        return f"{CHECK_THE_ALERT} {lead.service} has a problem too, but nothing links that problem to the alert."
     if any(each.rule == "signal_did_not_move" for each in lead.against):
         return "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
     if verdict == "inconclusive":

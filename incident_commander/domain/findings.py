@@ -221,6 +221,7 @@ class Diagnosis(Value):
         also_changed: The suspected services' metrics that changed most when the problem began. The clearest change
             comes first.
         side_notes: Defects in the Kubernetes clusters that do not explain the alerts.
+        has_path: Whether the leading hypothesis is in an alerting service, or is known to be able to affect one.
     """
 
     verdict: Verdict
@@ -232,6 +233,7 @@ class Diagnosis(Value):
     location: Location | None = None
     also_changed: tuple[ChangedMetric, ...] = Field(default=(), exclude_if=lambda changed: not changed)
     side_notes: tuple[Defect, ...] = Field(default=(), exclude_if=lambda notes: not notes)
+    has_path: bool = Field(default=True, exclude_if=lambda has_path: has_path)
 
     @property
     def cause(self) -> Hypothesis | None:

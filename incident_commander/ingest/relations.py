@@ -11,6 +11,7 @@ from typing import Literal, get_args
 
 from ..domain.alert import Alert
 from ..store import Relation
+from .heartbeats import is_trial
 from .identity import Identity, is_read, says_something, usual_label, words_of
 from .labels import earlier_fingerprint
 from .sources.alarm_rule import alarms_in
@@ -115,6 +116,8 @@ def keys_of(alert: Alert, about: Identity, neighbours: Iterable[str] = ()) -> Ke
     Args:
         neighbours: The services that are within a few hops of the alert's service in the call graph.
     """
+    if is_trial(alert):
+        return Keys((key("rule", alert.fingerprint, alert.name),), ())  # a test is related to no other alert
     own, asked = [key("name", alert.name)], []
     inside = about.namespace or ""
     for name in about.names:

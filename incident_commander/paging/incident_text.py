@@ -161,7 +161,8 @@ def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
 
 def _alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
     """Return the first alert's own text, unless the title already contains it."""
-    texts = (alert.annotations.get(name, "") for alert in alerts for name in ("summary", "description"))
+    alike = (alert for alert in alerts if (alert.name, alert.service) == (alerts[0].name, alerts[0].service))
+    texts = (alert.annotations.get(name, "") for alert in alike for name in ("summary", "description"))
     said = next((one_line(written, 300) for written in texts if written.strip()), "")
     return "" if said.rstrip(".") in record.incident.title else said
 

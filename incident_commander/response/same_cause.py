@@ -5,9 +5,10 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
-from ..domain.findings import Diagnosis
+from ..domain.findings import Diagnosis, Hypothesis
 from ..domain.incident import Incident
 from ..domain.texts.fault_texts import hypothesis_phrase
+from ..ingest.heartbeats import is_trial
 from ..ingest.sources.plugins import UNREADABLE
 from ..store import Database, Unit
 
@@ -41,10 +42,12 @@ class SameCause:
     async def other(self, incident: Incident, found: Diagnosis) -> IncidentId | None:
         """Return the oldest open incident in the same environment whose newest diagnosis has the same cause.
 
+        Both diagnoses need a known path from the cause to their alerts, because two problems may only be simultaneous.
+
         An incident that is newer than this one qualifies only if it is more severe. A more severe incident is
         investigated first, so it could not be compared with this incident's diagnosis at the time.
         """
-        if (ours := found.cause) is None:
+        if (ours := _linked_cause(found)) is None:
             return None
         async with self._database.read() as unit:
             unfinished = await unit.incidents.unfinished(practice=False)
@@ -55,16 +58,20 @@ class SameCause:
                     continue
                 await asyncio.sleep(0)  # SQLite is read in the event loop
                 for event in await unit.ledger.newest_of(other.id, ("diagnosis.made",), 1):
-                    theirs = Diagnosis.model_validate(event.payload).cause
+                    theirs = _linked_cause(Diagnosis.model_validate(event.payload))
                     same = theirs is not None and (theirs.service, theirs.fault) == (ours.service, ours.fault)
-                    if same and not await _is_unread(unit, incident) and not await _is_unread(unit, other):
+                    if same and not await _stays_apart(unit, incident) and not await _stays_apart(unit, other):
                         return other.id
         return None
 
 
-async def _is_unread(unit: Unit, incident: Incident) -> bool:
-    """Return whether an incident was opened for an unreadable request, so that its subject is unknown."""
-    return any(alert.name == UNREADABLE for alert in await unit.alerts.of_incident(incident.id))
+def _linked_cause(diagnosis: Diagnosis) -> Hypothesis | None:
+    return diagnosis.cause if diagnosis.has_path else None
+
+
+async def _stays_apart(unit: Unit, incident: Incident) -> bool:
+    """Return whether an incident has a test alert, or was opened for a request that could not be read."""
+    return any(alert.name == UNREADABLE or is_trial(alert) for alert in await unit.alerts.of_incident(incident.id))
 
 
 def _ahead_of(incident: Incident, unfinished: Sequence[Incident]) -> list[Incident]:

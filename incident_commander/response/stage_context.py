@@ -19,6 +19,7 @@ from ..domain.ports import Environment, Environments
 from ..domain.reason_codes import CodedReason, ReasonCode
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
+from ..ingest.heartbeats import is_trial
 from ..store import Database, Unit
 
 Next = Literal["go_on", "ask", "again", "stop"]
@@ -151,6 +152,11 @@ class StageContext:
         """Return the incident's current alerts, including resolved ones."""
         async with self._database.read() as unit:
             return tuple(await unit.alerts.of_incident(self.incident.id))
+
+    async def is_test(self) -> bool:
+        """Return whether the incident has only test alerts, such as those of a monitoring tool's test button."""
+        alerts = await self.alerts()
+        return bool(alerts) and all(map(is_trial, alerts))
 
     async def firing(self) -> bool:
         """Return whether an alert of the incident is firing now."""

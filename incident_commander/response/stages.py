@@ -26,6 +26,7 @@ from ..domain.reason_codes import ReasonCode
 from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import ONLY_A_TEST
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..paging.silences import moment as silences_at
 from ..store import Database
@@ -101,7 +102,7 @@ class Stages:
         if context.round > 1 and (context.incident.ended_at is not None or await self._is_over(context)):
             return "stop"
         await self._publish(context, "opened")
-        if self.advisor is None and await self._skips_vote(context):
+        if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
         case = await self._case(context)
         done = await ask(context, "detection", case, self.analysts.examine(detection.examine, case))
@@ -117,6 +118,12 @@ class Stages:
 
     async def diagnose(self, context: StageContext) -> Next:
         """Rank the possible root causes, with evidence for and against each, and give a verdict."""
+        if await context.is_test():
+            context.set_verdict("inconclusive")
+            await context.note(
+                "diagnosis.made", "diagnosis", Diagnosis(verdict="inconclusive", next_question=ONLY_A_TEST)
+            )
+            return await self._without_vote(context, ONLY_A_TEST)
         case = await self._case(context)
         case = replace(case, recalled=await self._recalled(context, case))
         found = context.findings.diagnosis  # set already if the stage was interrupted later

@@ -137,3 +137,8 @@ def test_a_list_has_each_incident_once_the_worst_first_and_ends_last() -> None:
     assert message.body.split() == [
         "worst", "https://ic.example/3", "newer", "https://ic.example/2", "over", "https://ic.example/1",
     ]  # fmt: skip
+
+
+def test_the_text_of_another_alert_never_stands_in_for_the_alert_that_is_named() -> None:
+    other = alert("DiskFilling", "medium", ORDERS, summary="The disk is 80% full.")
+    assert "disk" not in told_to_a_person().says(240, other, alert())

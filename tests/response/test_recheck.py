@@ -90,6 +90,26 @@ def page(watched: Watched, record: IncidentRecord, tab: str, checked_at: datetim
     return tab_view(data, tab, watched.serving.operations.rule)
 
 
+async def test_an_unrelated_alert_and_a_test_alert_stay_apart_from_an_outage(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched = Watched(monkeypatch, OVERLOADED)
+    async with watched.served(sqlite_home(tmp_path)):
+        records = []
+        for labels in (
+            {"alertname": "TestAlert", "instance": "Grafana", "service": "search"},
+            LABELS,
+            {"alertname": "ExportFailed", "service": "invoices", "severity": "critical"},
+        ):
+            (incident_id,) = await post(watched.serving, labels)
+            records.append(await handed_over(watched.serving, incident_id))
+    test, outage, unrelated = records
+    assert (test.diagnosis.hypotheses, test.all_ballots) == ((), ())
+    assert "This is a test alert" in test.status_reason
+    assert outage.diagnosis.cause.service == "search"
+    assert (unrelated.diagnosis.cause, unrelated.incident.ended_at) == (None, None)
+
+
 async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:

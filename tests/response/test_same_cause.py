@@ -26,6 +26,7 @@ def diagnosis(service: str, fault: FaultKind = "memory_leak") -> Diagnosis:
         ({}, diagnosis("orders", "overload"), False),
         ({}, diagnosis("search"), False),
         ({}, diagnosis("orders").model_copy(update={"verdict": "inconclusive"}), False),
+        ({}, diagnosis("orders").updated({"has_path": False}), False),
         ({"environment": "staging"}, diagnosis("orders"), False),
         ({"status": "closed", "ended_at": NOON + timedelta(minutes=5)}, diagnosis("orders"), False),
     ],
@@ -64,8 +65,26 @@ async def test_an_incident_joins_a_newer_one_that_was_investigated_first_for_its
         assert await SameCause(database, AsyncMock()).other(older, diagnosis("orders")) == into
 
 
+async def test_an_incident_does_not_join_one_whose_alerts_have_no_path_to_the_cause(tmp_path: Path) -> None:
+    newer = incident("inc-2")
+    async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(incident("inc-1", verdict="likely"))
+            await unit.incidents.add(newer)
+            made = new_event(
+                "inc-1/diagnosis", diagnosis("orders").updated({"has_path": False}).model_dump(mode="json")
+            )
+            await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
+        assert await SameCause(database, AsyncMock()).other(newer, diagnosis("orders")) is None
+
+
 @pytest.mark.parametrize("unread", ["inc-1", "inc-2"])
-async def test_a_request_that_could_not_be_read_stays_an_incident_of_its_own(tmp_path: Path, unread: str) -> None:
+@pytest.mark.parametrize(
+    "kind", [{"name": "UnreadableAlert"}, {"labels": {"alertname": "TestAlert", "instance": "Grafana"}}]
+)
+async def test_an_unreadable_request_or_a_test_stays_an_incident_of_its_own(
+    tmp_path: Path, unread: str, kind: dict[str, object]
+) -> None:
     newer = incident("inc-2")
     async with opened(tmp_path) as database:
         async with database.write() as unit:
@@ -76,5 +95,5 @@ async def test_a_request_that_could_not_be_read_stays_an_incident_of_its_own(tmp
         same_cause = SameCause(database, AsyncMock())
         assert await same_cause.other(newer, diagnosis("orders")) == "inc-1"
         async with database.write() as unit:
-            await unit.alerts.save(alert().model_copy(update={"name": "UnreadableAlert"}), IncidentId(unread))
+            await unit.alerts.save(alert().model_copy(update=kind), IncidentId(unread))
         assert await same_cause.other(newer, diagnosis("orders")) is None

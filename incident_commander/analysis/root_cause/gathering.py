@@ -5,7 +5,7 @@ This is the expensive part of a diagnosis, and does not depend on the fitted wei
 
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ...domain.base import ServiceName
@@ -19,6 +19,7 @@ from ..symptoms import Symptom
 from ..weights import Weights, prior_weights
 from . import rules
 from .candidates import Candidate
+from .links import Link, link_of
 from .plugin_rules import PREFIX, plugin_leads, weight_of
 from .reading import Reading
 from .registry import CANDIDATE_RULES, FOR_ALL_AGENTS
@@ -35,6 +36,8 @@ _LOOKED_INTO = 8
 """The number of top suspects whose changes are reviewed."""
 _LEAST = 0.02
 """The minimum strength of a clue. Weaker clues are dropped."""
+_UNLINKED_BEHIND = 2.5
+"""How far a cause without a link to the alerts ranks behind the best cause that has one, in natural log-odds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +73,7 @@ class Suspect:
     clues: tuple[tuple[str, Clue], ...]
     is_guess: bool
     defect: Defect | None = None
+    link: Link = "known"
 
     @property
     def row(self) -> Row:
@@ -132,8 +136,24 @@ def gather(
 def _suspects(context: CauseContext) -> tuple[Suspect, ...]:
     """Return the candidates with their clues. Among duplicates, keep the candidate with the most evidence."""
     priors = prior_weights()
-    judged = sorted((_judged(each, context) for each in context.candidates), key=lambda each: each.row.score(priors))
+    judged = _unlinked_behind([_judged(each, context) for each in context.candidates], priors)
+    judged.sort(key=lambda each: each.row.score(priors))
     return tuple(reversed({(each.service, each.fault): each for each in judged}.values()))
+
+
+def _unlinked_behind(suspects: list[Suspect], weights: Weights) -> list[Suspect]:
+    """Rank the suspects that nothing links to the alerts behind the others, however clear their own faults are."""
+    linked = max((each.row.score(weights) for each in suspects if each.link != "none"), default=0.0)
+    ahead = max(
+        (each.row.score(weights) - linked for each in suspects if each.link == "none"), default=-_UNLINKED_BEHIND
+    )
+    strength = (ahead + _UNLINKED_BEHIND) / -weights["no_path_to_alert"]
+
+    def behind(suspect: Suspect) -> Suspect:
+        clue = Clue("topology", f"Nothing links the problem in {suspect.service} to the alert.", strength)
+        return replace(suspect, clues=(*suspect.clues, ("no_path_to_alert", clue)))
+
+    return [behind(each) if each.link == "none" and strength >= _LEAST else each for each in suspects]
 
 
 def _judged(candidate: Candidate, context: CauseContext) -> Suspect:
@@ -152,7 +172,8 @@ def _judged(candidate: Candidate, context: CauseContext) -> Suspect:
     shown = context.defect_of(candidate)
     fault, is_guess = (shown.fault, shown.is_guess) if shown else _kind(candidate, context)
     kept = tuple((name, clue) for name, clue in once.values() if abs(clue.strength) >= _LEAST)
-    return Suspect(candidate.service, fault, candidate.onset, kept, is_guess, shown.defect if shown else None)
+    link, defect = link_of(candidate, context), shown.defect if shown else None
+    return Suspect(candidate.service, fault, candidate.onset, kept, is_guess or link == "none", defect, link)
 
 
 def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]:

@@ -22,6 +22,7 @@ from ..changes.review import Review
 from ..weights import Weights, shipped_weights
 from .affected_services import affected_services
 from .gathering import Gathered, Row, Suspect, gather
+from .links import Link
 from .plugin_rules import weight_of
 from .resources import SIMULTANEOUS_SECONDS
 
@@ -47,6 +48,7 @@ class Ranking:
             `unaided`.
         guessed: Whether the top hypothesis's kind of fault is based only on keywords in logs, or whether timing is
             its only link to the alerts.
+        link: How the top hypothesis is linked to the alerts.
     """
 
     hypotheses: tuple[Hypothesis, ...]
@@ -59,6 +61,7 @@ class Ranking:
     unaided: float
     unaided_there: float
     guessed: bool = False
+    link: Link = "known"
 
 
 def rank_causes(
@@ -128,6 +131,7 @@ def rank(
         unaided=float(unaided[order[0]]) if order else 0.0,
         unaided_there=min(1.0, sum(float(unaided[i]) for i in order if suspects[i].service == leading)),
         guessed=bool(order) and suspects[order[0]].is_guess,
+        link=suspects[order[0]].link if order else "known",
     )
 
 

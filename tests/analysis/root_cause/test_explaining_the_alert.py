@@ -176,3 +176,52 @@ def test_a_secret_in_a_label_is_hidden_in_what_else_changed():
     )
     assert found.also_changed
     assert "hunter22" not in found.model_dump_json()
+
+
+def overloaded():
+    """The metrics of an overloaded `search`, and of other services that are healthy."""
+    return [
+        *calm("search"),
+        slow("search"),
+        series("search", "cpu_utilization", "percent", step(30, 97, BROKE, N, 5)),
+        series("search", "error_ratio", "ratio", step(0.002, 0.4, BROKE, N, 6)),
+    ]
+
+
+def diagnosis_during_overload(fired, calls, more=()):
+    seen = replace(observe([*overloaded(), *more], calls=calls), alerts=(fired,), onset_hint=fired.fired_at)
+    return diagnose(seen, {fired.service: fired.fired_at} if fired.service else {}).diagnosis
+
+
+@pytest.mark.parametrize("calls", [(), CALLS, (*CALLS, ("invoices", "printer"))])
+@pytest.mark.parametrize(
+    ("name", "service"),
+    [
+        ("ExportFailed", "invoices"),
+        ("HighErrorRate", "invoices"),
+        ("BudgetExceeded", None),
+        ("BackupFailed", "orders-db"),
+    ],
+)
+def test_a_fault_that_nothing_links_to_the_alert_is_only_a_lead(name, service, calls):
+    found = diagnosis_during_overload(alert(name, service), calls)
+    assert found.cause is None
+    assert found.place is None or found.place.service == service
+    lead = next(each for each in found.hypotheses if each.service == "search")
+    assert lead.probability < 0.2
+    assert "Nothing links the problem in search to the alert." in [each.what for each in lead.against]
+
+
+def test_an_alert_keeps_its_own_cause_during_an_unrelated_outage():
+    found = diagnosis_during_overload(alert("CertificateExpiresSoon", "invoices"), ())
+    assert first(found) == ("invoices", "certificate_expiry")
+
+
+def test_a_service_without_metrics_takes_the_cause_of_a_service_that_it_calls():
+    found = diagnosis_during_overload(alert("ExportFailed", "invoices"), (*CALLS, ("invoices", "search")))
+    assert (found.cause.service, found.cause.fault, found.has_path) == ("search", "overload", True)
+
+
+def test_simultaneous_symptoms_are_not_a_known_path():
+    found = diagnosis_during_overload(alert("SlowExports", "invoices"), (), [slow("invoices")])
+    assert (first(found), found.has_path) == (("search", "overload"), False)
