@@ -1,6 +1,6 @@
 """Reports the health of each dependency and how to enable disabled dependencies. This module makes no requests."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
@@ -37,13 +37,14 @@ async def health(
     end_of_life: "EndOfLifeCheck | None",
     notifications: Notifications,
     exports: Mapping[str, HealthRow],
+    broken_parts: Callable[[], Awaitable[Sequence[HealthRow]]],
 ) -> tuple[HealthRow, ...]:
     """Return a health row for each dependency of this installation."""
     try:
         async with database.read() as unit:
             newest = await unit.ledger.recent(None, 1)
         events = newest[0].sequence if newest else 0
-        notifying = await notifications.state()
+        notifying = (*await notifications.state(), *await broken_parts())
         stored = HealthRow(name="database", state="ok", detail=shown_url(settings.resolved_database_url()))
         ledger = HealthRow(name="ledger", state="ok", detail=f"The ledger contains {counted(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:

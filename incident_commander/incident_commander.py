@@ -41,7 +41,7 @@ app = app_of(commander.api, settings, shortcut_of(commander.api).before)
 @contextlib.asynccontextmanager
 async def response() -> AsyncIterator[Operations]:
     """Open the database and run the incident response services until the block ends."""
-    async with running(commander):
+    async with running(commander, wait=False):
         yield commander.operations
 
 

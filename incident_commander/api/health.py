@@ -10,6 +10,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from ..access.identity import Identity
 from ..domain.health import HealthRow
 from ..store import DatabaseClosed, LedgerReport
+from ..store.upkeep.readiness import Readiness
 from .problems import Problem
 from .services import ApiServices
 
@@ -33,10 +34,11 @@ class Health(BaseModel):
 def health_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the routes `GET /health` and `GET /api/ledger/verify`."""
     router = APIRouter(tags=["operations"])
+    readiness = Readiness(services.database)
 
     @router.get("/health", summary="200 while the process serves")
     async def health(request: Request) -> Health:
-        page_age = None
+        page_age, unwritable = None, await readiness.problem()
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
                 page_age = await services.notifications.oldest_page_seconds() if services.notifications else None
@@ -44,6 +46,9 @@ def health_router(services: ApiServices, identity: Identity) -> APIRouter:
         except (SQLAlchemyError, DatabaseClosed, OSError, TimeoutError) as error:
             detail = f"the dependencies could not be checked: {type(error).__name__}; see the server's log"
             dependencies = (HealthRow(name="database", state="down", detail=detail),)
+        if unwritable:
+            down = HealthRow(name="database", state="down", detail=f"Alerts cannot be stored: {unwritable}.")
+            dependencies = tuple(down if (row.name, row.state) == ("database", "ok") else row for row in dependencies)
         well = all(row.state in ("ok", "off") for row in dependencies)
         if not (identity.nobody.rights.has("read") or (await identity.or_nobody(request)).rights.has("read")):
             dependencies, page_age = (), None

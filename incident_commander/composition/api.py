@@ -15,12 +15,13 @@ from ..response.people.pagerduty import PagerDutyWebhooks
 from ..response.people.permission import Permission
 from ..views.operations import Operations
 from .environments import AllEnvironments
+from .foundation import Foundation
 from .people import SlackServices
 from .response import Response
 
 
 def api_services(
-    settings: Settings,
+    base: Foundation,
     environments: AllEnvironments,
     response: Response,
     operations: Operations,
@@ -31,6 +32,7 @@ def api_services(
     sns: Sns | None,
 ) -> ApiServices:
     """Return the services of the API. If `sns` is None, the real Amazon SNS is used."""
+    settings = base.settings
     return ApiServices(
         response.intake,
         operations.database,
@@ -50,7 +52,7 @@ def api_services(
         overrides=operations.overrides,
         notifications=operations.notifications,
         assistance=Assistance(response.stages, environments.connect, environments.connections.environment.policy),
-        leads=lambda: response.lifecycle.engine.launched,
+        leads=lambda: base.leadership.leads,
     )
 
 

@@ -62,14 +62,13 @@ def build(
     operations, slack = build_operations(base, environments, models, response)
     permission = Permission(Identity(settings, base.database, access))
     lost_alerts = LostAlerts(operations.notifications.notice)
-    api = build_api(
-        api_services(settings, environments, response, operations, access, permission, lost_alerts, slack, sns)
-    )
+    api = build_api(api_services(base, environments, response, operations, access, permission, lost_alerts, slack, sns))
     api.routes.append(ManualRoute(settings))
     environments.own_endpoint.open(api)
     return Commander(
         settings=settings,
         database=base.database,
+        leadership=base.leadership,
         company=environments.company,
         intake=response.intake,
         lifecycle=response.lifecycle,

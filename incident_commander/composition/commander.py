@@ -12,6 +12,7 @@ from ..domain.health import HealthRow
 from ..domain.settings import Settings
 from ..ingest import Intake
 from ..onboarding.live import LiveConnections
+from ..operating.leadership import Leadership
 from ..paging.on_call.overrides import Overrides
 from ..paging.service import Notifications
 from ..response.follow_up import FollowUp
@@ -42,6 +43,7 @@ class Commander:
 
     settings: Settings
     database: Database
+    leadership: Leadership
     company: PracticeCompany
     intake: Intake
     lifecycle: Lifecycle

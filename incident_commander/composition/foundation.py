@@ -14,6 +14,7 @@ from ..domain.plan import Plan
 from ..domain.settings import Settings
 from ..extensions.loading import load_all
 from ..operating.keys import database_of, given_voter_keys
+from ..operating.leadership import Leadership
 from ..practice.trust import installed_ladder
 from ..response.voter_processes import VoterProcesses, voter_command
 from ..response.voting import Voters, VotersHere
@@ -35,6 +36,7 @@ class Foundation:
 
     settings: Settings
     database: Database
+    leadership: Leadership
     catalogue: Catalogue
     ladder: Ladder
     quorum: QuorumRule
@@ -62,6 +64,7 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
     return Foundation(
         settings=settings,
         database=database,
+        leadership=Leadership(database),
         catalogue=catalogue,
         ladder=installed_ladder(catalogue),
         quorum=rule(),

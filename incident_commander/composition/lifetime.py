@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import secrets
 from collections.abc import AsyncIterator
 from functools import partial
 
@@ -13,37 +12,38 @@ from ..operating import retention
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
-from ..operating.traces import tracing
+from ..operating.leadership import REPORT_SECONDS
 from ..paging.heartbeat import Heartbeat
 from ..paging.on_call import notices
 from ..paging.on_call.overrides import LOAD_SECONDS
 from ..process import installation_id
 from ..response import expiry
 from ..store import migrate
-from ..store.url import make_folder
+from . import optional
 from .commander import Commander
 
 TIDY_SECONDS = 1.0
 """How often alerts are expired, practice simulations are advanced and missing workflows are started."""
 OTHERS_SECONDS = 0.5
 """How often a worker checks for changes that other processes have made."""
-RESUME_SECONDS = 4.0
-"""How often the leader checks for workflows that no worker is running."""
 
 
 @contextlib.asynccontextmanager
-async def running(commander: Commander) -> AsyncIterator[Commander]:
+async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[Commander]:
     """Migrate the database and run a worker until the `async with` block ends.
 
     The worker becomes the leader if no other worker is the leader.
 
+    Args:
+        wait: Whether to enter the block only after investigations have started, or have been reported as down. Intake
+            and paging start without them in either case.
+
     Raises:
-        UnusableKey, LedgerKeyUnusable: A key cannot be used.
+        LedgerKeyUnusable: The ledger's key cannot be used.
     """
-    settings, database = commander.settings, commander.database
+    settings, database, leadership = commander.settings, commander.database, commander.leadership
     prepare_data_folder(settings)
     await asyncio.to_thread(migrate, settings.resolved_database_url())
-    await asyncio.to_thread(commander.voters.public_keys)
     await commander.company.lead(False)
     await database.open()
     async with contextlib.AsyncExitStack() as stack:
@@ -61,13 +61,12 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
             commander.analysts.warm,
             commander.sources.check,
             commander.lost_alerts.run,
-            lambda: commander.notifications.stand_by(lambda: commander.lifecycle.engine.launched),
-            lambda: commander.notifications.reload(lambda: commander.lifecycle.engine.launched),
+            lambda: commander.notifications.stand_by(lambda: leadership.leads),
+            lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
         if commander.ai_services is not None:
-            await commander.ai_services.open()
             stack.callback(commander.ai_services.close)
-            jobs.append(commander.ai_services.warm)
+            jobs += (commander.ai_services.open, commander.ai_services.warm)
         if commander.end_of_life is not None:
             stack.callback(commander.end_of_life.close)
             jobs.append(commander.end_of_life.look)
@@ -78,64 +77,57 @@ async def running(commander: Commander) -> AsyncIterator[Commander]:
             stack.push_async_callback(commander.executor.close)
         stack.push_async_callback(commander.sources.close)
         stack.push_async_callback(commander.company.close)
-        commander.lifecycle.tracer = await stack.enter_async_context(tracing(settings))
-        duties = partial(_leading, commander, installation_id(settings.data_dir))
-        async with election(leader_lock(settings), database.require_own_key, duties), in_background(*jobs):
+        investigations = optional.Investigations(commander, installation_id(settings.data_dir), TIDY_SECONDS)
+        duties = partial(_leading, commander, investigations.run)
+        watch = partial(leadership.watch, commander.notifications.is_stalled)
+        async with (
+            in_background(partial(optional.run_tracing, commander), investigations.load_keys),
+            election(leader_lock(settings), leadership.require_eligible, duties, watch),
+            in_background(*jobs),
+        ):
+            if wait:
+                await investigations.settled()
             yield commander
 
 
 @contextlib.asynccontextmanager
-async def _leading(commander: Commander, name: str) -> AsyncIterator[None]:
+async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[None]:
     """Run the jobs that only the leader may run."""
-    lifecycle, follow_up, intake = commander.lifecycle, commander.follow_up, commander.intake
+    settings, intake = commander.settings, commander.intake
     jobs: list[Job] = [
-        every(TIDY_SECONDS, intake.expire, lifecycle.take_up),
+        every(REPORT_SECONDS, commander.leadership.report),
+        every(TIDY_SECONDS, intake.expire),
         every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
-        partial(follow_up.fill, lifecycle.queue),
-        partial(lifecycle.queue.run, follow_up.follow),
-        every(RESUME_SECONDS, lifecycle.engine.resume_idle),
+        investigations,
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
-        lambda: follow_up.watch(commander.sources),
         every(RELOAD_SECONDS, commander.sources.investigate_again),
     ]
-    if (url := commander.settings.heartbeat_url) is not None:
+    if (url := settings.heartbeat_url) is not None:
         heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)
-        jobs.append(every(commander.settings.heartbeat_seconds, heartbeat.beat))
-    if commander.model_queue is not None:
-        jobs.append(commander.model_queue.run)
+        jobs.append(every(settings.heartbeat_seconds, heartbeat.beat))
     if commander.asking is not None:
         jobs.append(commander.asking.run)
     if commander.slack_threads is not None:
         jobs.append(commander.slack_threads.run)
-    if (days := commander.settings.retention_days) is not None:
-        jobs.append(every(retention.EVERY_SECONDS, partial(_retire, commander, days)))
-    make_folder(lifecycle.engine.url)
+    if (days := settings.retention_days) is not None:
+        jobs.append(every(retention.EVERY_SECONDS, partial(_archive, commander, days)))
+    if settings.ledger_mirror_table or settings.cloudwatch_installation:
+        jobs.append(partial(optional.run_exports, commander))
     await commander.company.lead(True)
-    follow_up.open()
+    commander.leadership.leads = True
     try:
-        async with lifecycle.running(lifecycle.engine.url, f"{name}-{secrets.token_hex(4)}"):
-            await lifecycle.take_up()
-            async with _exporting(commander), in_background(*jobs):
-                try:
-                    yield
-                finally:
-                    lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
+        async with in_background(*jobs):
+            try:
+                yield
+            finally:
+                commander.lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
     finally:
-        follow_up.close()
+        commander.leadership.leads = False
         await commander.company.lead(False)
 
 
-def _exporting(commander: Commander) -> contextlib.AbstractAsyncContextManager[None]:
-    if not (commander.settings.ledger_mirror_table or commander.settings.cloudwatch_installation):
-        return contextlib.nullcontext()
-    from ..operating.exports import exporting  # the AWS client loads slowly
-
-    return exporting(commander.settings, commander.operations, commander.exports)
-
-
-async def _retire(commander: Commander, days: int) -> None:
+async def _archive(commander: Commander, days: int) -> None:
     await retention.archive(commander.settings, commander.database, retention.cutoff(days))
-    await commander.lifecycle.engine.forget(retention.cutoff(days))

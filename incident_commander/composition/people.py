@@ -79,7 +79,7 @@ def build_operations(
         setup=Setup(
             changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model
         ),
-        health=partial(health, settings, database, *parts, response.exports),
+        health=partial(health, settings, database, *parts, response.exports, base.leadership.rows),
         public_keys=base.voters.public_keys,
         rule=base.quorum,
         ai_services=(*([endpoint_state(model.endpoint)] if model else []), *configured(settings.model_dump())),

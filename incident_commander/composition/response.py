@@ -67,7 +67,7 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
     environments.connections.listeners.append(assessor.use)
     memory, learning = LocalMemory(database, mode), Learning(database)
     stages = _stages(base, environments, models, intake, assessor, memory, learning)
-    workflows = workflow_url(settings.resolved_workflow_database_url())
+    workflows = workflow_url(settings.resolved_workflow_database_url(), with_limits=True)
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
     drive = PracticeDriver(database, environments.company).drive
     lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(paced, database))

@@ -126,7 +126,7 @@ class LiveConnections:
         self._unusable.pop("metrics", None)
         try:
             source = prometheus.source(self._settings) if prometheus else None
-        except ValueError as error:  # as when IC_PROMETHEUS_QUERIES is invalid; alerts must still be handled
+        except Exception as error:  # noqa: BLE001 - whatever is wrong with the source, alerts must still be paged
             source, self._unusable["metrics"] = None, f"The saved Prometheus cannot be used: {error}."
         if self._prometheus is not None:
             self._retired.append((time.monotonic() + RETIRED_SECONDS, self._prometheus))

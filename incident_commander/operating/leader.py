@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 from typing import Protocol
@@ -14,7 +14,7 @@ from ..domain.settings import Settings
 from ..process import AlreadyRunning, single_process
 from ..store.upkeep.outage import despite_outages
 from ..store.url import sqlite_file
-from .jobs import in_background
+from .jobs import Job, in_background
 
 TRY_SECONDS = 1.0
 """How often the other workers try to become the leader."""
@@ -52,7 +52,7 @@ def leader_lock(settings: Settings) -> LeaderLock:
 
 @contextlib.asynccontextmanager
 async def election(
-    lock: LeaderLock, eligible: Callable[[], Awaitable[None]], duties: Callable[[], AbstractAsyncContextManager[None]]
+    lock: LeaderLock, eligible: Job, duties: Callable[[], AbstractAsyncContextManager[None]], watch: Job
 ) -> AsyncIterator[None]:
     """Take part in the leader election, and run `duties` whenever this worker holds the lock.
 
@@ -60,6 +60,7 @@ async def election(
 
     Args:
         eligible: A check that raises an error if this worker must not become the leader.
+        watch: Runs while this worker is the leader, and raises an error if the worker must resign.
 
     Raises:
         Exception: Any error from the first attempt. Later failures are retried.
@@ -82,7 +83,7 @@ async def election(
                 _log.info("this worker is now the leader")
                 settle()
                 with _LEADS.track_inprogress():
-                    await _keep(lock, eligible)
+                    await _keep(lock, eligible, watch)
         except Exception as error:
             if decided.done():
                 raise
@@ -95,16 +96,20 @@ async def election(
         yield
 
 
-async def _keep(lock: LeaderLock, eligible: Callable[[], Awaitable[None]]) -> None:
+async def _keep(lock: LeaderLock, eligible: Job, watch: Job) -> None:
+    async def stay_eligible() -> None:
+        while True:
+            await asyncio.sleep(CHECK_SECONDS)
+            await despite_outages(eligible)
+
+    checks = [asyncio.ensure_future(check()) for check in (lock.hold, stay_eligible, watch)]
     try:
-        async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(lock.hold())
-            while True:
-                await asyncio.sleep(CHECK_SECONDS)
-                await despite_outages(eligible)
-    except ExceptionGroup as group:
+        ended, _ = await asyncio.wait(checks, return_when=asyncio.FIRST_COMPLETED)
         _log.warning("this worker is no longer the leader")
-        raise group.exceptions[0] from None
+        ended.pop().result()
+    finally:
+        for check in checks:
+            check.cancel()  # without waiting, because cancelling a query on a lost connection takes seconds
 
 
 class _FileLock:

@@ -258,9 +258,11 @@ def next_step(record: IncidentRecord) -> str:
         until = f"{record.request.expires_at:%d %b %H:%M} UTC" + (", real time" if incident.traits.simulated else "")
         return f"Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
     if phase != "needs_person":
+        has_begun = incident.stage is not None or record.diagnosis is not None
+        state = "The agents are working on it." if has_begun else "The investigation has not started yet."
         if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
-            return "The agents are working on it. Acknowledge the incident so that it is not escalated further."
-        return "The agents are working on it. Nothing is needed from you yet."
+            return f"{state} Acknowledge the incident so that it is not escalated further."
+        return f"{state} Nothing is needed from you yet." if has_begun else state
     suggested = _suggested(record)
     if suggested is not None:
         return f"Recommended action: {text.plan_text(suggested)}"

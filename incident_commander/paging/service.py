@@ -18,7 +18,7 @@ from .delivery.publishing import publish
 from .health import NAME, notification_rows, oldest_page_at
 from .links import Links
 from .on_call.roster import REFRESH_SECONDS
-from .routes.reloading import Reloader
+from .routes.reloading import Reloader, difference_from_leader
 from .routes.routing import RouteCriteria, Routing, first_channels
 from .trial import SUBJECT, Tested, send_test
 
@@ -26,7 +26,7 @@ RESTART_SECONDS = 5.0
 SCHEDULES_WAIT_SECONDS = 2.0
 """How long to wait for the on-call calendars at startup. After this time, paging uses the stored copies."""
 STALLED_SECONDS = 30.0
-"""The time without progress after which paging is reported as stalled.
+"""The time without progress after which paging is reported as stalled, and the leader resigns.
 
 The loops that queue and deliver notifications normally poll several times within this period.
 """
@@ -61,13 +61,17 @@ class Notifications:
         self.links = Links(database.seal, api or page.removesuffix("/ops"))
         self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds)
         self.courier: Courier = Courier(database, routing, page, self.links, self.watcher.wake, together)
-        self._reloader = Reloader(database, routing, routes_file) if routes_file else None
+        self._reloader = Reloader(database, routing, routes_file)
         self._running_since: float | None = None
 
     @property
     def routes_problem(self) -> str:
         """The reason why the routes file's current content is not in use, or an empty string if it is in use."""
-        return self._reloader.problem if self._reloader else ""
+        return self._reloader.problem
+
+    async def routes_difference(self) -> str:
+        """Describe how this worker's routes differ from the leader's. Return an empty string if they do not."""
+        return await difference_from_leader(self._database, self.routing) if self._running_since is None else ""
 
     async def run(self) -> None:
         """Watch incidents and send messages until cancelled. Restart after an error, without losing stored messages."""
@@ -101,8 +105,7 @@ class Notifications:
 
     async def reload(self, leads: Callable[[], bool]) -> None:
         """Reload the routes file whenever it changes, until cancelled. Every worker runs this."""
-        if self._reloader is not None:
-            await self._reloader.run(leads)
+        await self._reloader.run(leads)
 
     async def state(self) -> tuple[HealthRow, ...]:
         """Return health rows that show whether pages are delivered, who would be notified, and whether the routes file
@@ -111,10 +114,11 @@ class Notifications:
         async with self._database.read(urgent=True) as unit:
             waiting = await unit.outbox.waiting()
         rows = notification_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled())
-        if not self.routes_problem:
-            return rows
-        detail = f"the changed file is invalid, so the previous routes still apply: {self.routes_problem}"
-        return (*rows, HealthRow(name="routes", state="degraded", detail=detail))
+        if self.routes_problem:
+            detail = f"the changed file is invalid, so the previous routes still apply: {self.routes_problem}"
+        else:
+            detail = await self.routes_difference()
+        return (*rows, HealthRow(name="routes", state="degraded", detail=detail)) if detail else rows
 
     async def oldest_page_seconds(self) -> float:
         """Return the age of the oldest urgent message that has not been delivered, or 0 if there is none."""
@@ -176,6 +180,13 @@ class Notifications:
             await unit.outbox.add(_of_installation(subject, body, severity, channels, self._database.now()))
         return bool(channels)
 
+    def is_stalled(self) -> bool:
+        """Return whether this process pages, and one of its loops has stopped. A failing channel stops neither."""
+        if self._running_since is None:
+            return False
+        looked_at = min(max(each.looked_at or 0, self._running_since) for each in (self.watcher, self.courier))
+        return time.monotonic() - looked_at > STALLED_SECONDS
+
     def _stalled(self) -> str:
         """Describe this process's paging problem.
 
@@ -185,9 +196,8 @@ class Notifications:
             return ""
         if failing := sorted(self.watcher.failing):
             return f"the recipients for {failing[0]} could not be determined; see the server's log"
-        looked_at = min(max(each.looked_at or 0, self._running_since) for each in (self.watcher, self.courier))
-        if (seconds := time.monotonic() - looked_at) > STALLED_SECONDS:
-            return f"paging has made no progress for {seconds:.0f} s; see the server's log"
+        if self.is_stalled():
+            return f"paging has made no progress for more than {STALLED_SECONDS:g} s; see the server's log"
         return ""
 
 

@@ -26,13 +26,13 @@ from sqlalchemy.exc import (
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
-from ..domain.base import IncidentId, utc_now
+from ..domain.base import IncidentId, JsonObject, utc_now
 from .accounts import StoredAccounts
 from .alerts import Alerts
 from .backlog import Backlog
 from .certificates import Certificates
 from .changes import Changes
-from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
+from .dialect import SLOW_ANSWER_SECONDS, WRITES, DatabaseUnusable, async_engine, snapshot, unusable
 from .executions import Executions
 from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
@@ -216,7 +216,8 @@ class Database:
             LedgerKeyUnusable: the ledger has events, and its key is missing or invalid.
             UnsupportedDatabase: the URL is for another kind of database.
         """
-        engines = _Engines(*(async_engine(self._url, size) for size in (1, READERS, URGENT_READERS)))
+        reading = async_engine(self._url, READERS, SLOW_ANSWER_SECONDS)
+        engines = _Engines(async_engine(self._url, 1), reading, async_engine(self._url, URGENT_READERS))
         try:
             async with AsyncSession(engines.reading) as session:
                 self._announced = (await session.execute(_NEWEST)).scalar_one()
@@ -301,19 +302,20 @@ class Database:
         """
         return self._opened()[1].seal(message)
 
-    async def try_write(self) -> None:
-        """Commit a small test change without notifying listeners. It raises the same errors as appending an event."""
+    async def try_write(self, name: str = "readiness", value: JsonObject | None = None) -> None:
+        """Commit a named value without notifying listeners. It raises the same errors as appending an event."""
         engines, key = self._opened()
         async with self._writing.held(urgent=True), AsyncSession(engines.writing) as session:
             await session.connection(execution_options={WRITES: True})
             unit = Unit(session, key)
             await unit.ledger.signed_head()
-            await unit.values.put("readiness", {"probe": secrets.token_hex(8)})
+            await unit.values.put(name, value or {"probe": secrets.token_hex(8)})
             await session.commit()
+            self.committed_at = time.monotonic()
 
     async def require_own_key(self) -> None:
         """Raise LedgerKeyUnusable if this process's key differs from the key that the ledger was written with."""
-        async with self.read() as unit:
+        async with self.read(urgent=True) as unit:
             if await unit.ledger.has_other_key():
                 raise LedgerKeyUnusable(
                     "the ledger was written with another key; give all workers the same IC_SECRET_KEY. "

@@ -5,7 +5,7 @@ SQLite is the default. Most other database-specific SQL is in the `search` and `
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, partial
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol
@@ -13,7 +13,6 @@ from typing import Protocol
 from pydantic_core import to_json
 from sqlalchemy import (
     JSON,
-    URL,
     Connection,
     Engine,
     Insert,
@@ -29,6 +28,7 @@ from sqlalchemy import (
     select,
     text,
 )
+from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
@@ -45,14 +45,22 @@ BUSY_TIMEOUT_MS = 8_000
 It is far longer than any transaction, but below Prometheus's ten-second timeout, so that Prometheus receives the error.
 """
 
-CONNECT_TIMEOUT_SECONDS = 5
-"""How long PostgreSQL may take to answer a new connection."""
+ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 30.0, 300.0
+"""How long PostgreSQL may take to answer a statement. The longer limit is for searches, reports and similar reads."""
 
 ABANDONED_MS = 20_000
 """How long a transaction may be idle before PostgreSQL assumes that the client process has hung.
 
 PostgreSQL then ends the transaction and releases its lock.
 """
+
+_PG_KEEPALIVES = {"tcp_keepalives_idle": 20, "tcp_keepalives_interval": 5, "tcp_keepalives_count": 3}
+"""The settings that make PostgreSQL end the session of a vanished client after 35 seconds, and release its locks."""
+_PG_TIMEOUTS = {"lock_timeout": BUSY_TIMEOUT_MS, "idle_in_transaction_session_timeout": ABANDONED_MS}
+_PG_SET_DEFAULTS = (
+    "SELECT set_config(name, value, false) FROM pg_settings JOIN json_each_text(%s::json) ON name = key "
+    "WHERE source <> 'client'"
+)
 
 _PG_WRITE_LOCK = 0x1C0DE
 """The arbitrary number of the advisory lock that all write transactions take on PostgreSQL."""
@@ -75,10 +83,11 @@ class _SqliteConnection(Protocol):
     def cursor(self) -> _Cursor: ...
 
 
-def async_engine(url: str, connections: int) -> AsyncEngine:
+def async_engine(url: str, connections: int, answer_seconds: float = ANSWER_SECONDS) -> AsyncEngine:
     """Create an engine whose transactions are read-only or, with the WRITES option, serialised writes.
 
-    It opens up to `connections` connections on demand, and keeps them open.
+    It opens up to `connections` connections on demand, and keeps them open. On PostgreSQL, a statement fails if it
+    gets no answer within `answer_seconds`.
 
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
@@ -98,6 +107,8 @@ def async_engine(url: str, connections: int) -> AsyncEngine:
         event.listen(engine.sync_engine, "begin", _begin_sqlite)
         event.listen(engine.sync_engine, "engine_disposed", close_threads)
         return engine
+    from .answer_limit import LimitedConnection  # PostgreSQL's driver loads slowly
+
     engine = create_async_engine(
         parsed,
         pool_size=connections,
@@ -105,8 +116,9 @@ def async_engine(url: str, connections: int) -> AsyncEngine:
         pool_timeout=BUSY_TIMEOUT_MS / 1000,
         # A restarted server has closed the connections in the pool.
         pool_pre_ping=True,
-        connect_args=_postgresql_options(parsed),
+        connect_args={"async_creator_fn": partial(LimitedConnection.open, answer_seconds)},
     )
+    event.listen(engine.sync_engine, "connect", partial(_prepare_postgresql, _PG_KEEPALIVES | _PG_TIMEOUTS))
     event.listen(engine.sync_engine, "begin", _begin_postgresql)
     return engine
 
@@ -123,7 +135,8 @@ def migration_engine(url: str) -> Engine:
         event.listen(engine, "connect", _prepare_sqlite_migration)
         event.listen(engine, "begin", lambda connection: connection.exec_driver_sql("BEGIN IMMEDIATE"))
         return engine
-    engine = create_engine(parsed, poolclass=NullPool, connect_args={"connect_timeout": CONNECT_TIMEOUT_SECONDS})
+    engine = create_engine(parsed, poolclass=NullPool)
+    event.listen(engine, "connect", partial(_prepare_postgresql, _PG_KEEPALIVES))
     event.listen(engine, "begin", _lock_postgresql)
     return engine
 
@@ -132,11 +145,11 @@ def migration_engine(url: str) -> Engine:
 def snapshot(url: str) -> Iterator[Connection]:
     """Open a blocking connection that reads one consistent snapshot for as long as needed, without blocking writers."""
     parsed = blocking_url(url)
+    engine = create_engine(parsed, poolclass=NullPool)
     if parsed.get_backend_name() == "sqlite":
-        engine = create_engine(parsed, poolclass=NullPool)
         event.listen(engine, "begin", _begin_sqlite)
     else:
-        engine = create_engine(parsed, poolclass=NullPool, connect_args={"connect_timeout": CONNECT_TIMEOUT_SECONDS})
+        event.listen(engine, "connect", partial(_prepare_postgresql, _PG_KEEPALIVES))
         event.listen(engine, "begin", _begin_postgresql)
     with engine.begin() as connection:
         yield connection
@@ -255,11 +268,10 @@ def _begin_sqlite(connection: Connection) -> None:
         connection.exec_driver_sql("BEGIN")
 
 
-def _postgresql_options(url: URL) -> dict[str, int | str]:
-    """Return the default connection options, excluding any that the URL sets."""
-    timeouts = f"-c lock_timeout={BUSY_TIMEOUT_MS} -c idle_in_transaction_session_timeout={ABANDONED_MS}"
-    options: dict[str, int | str] = {"connect_timeout": CONNECT_TIMEOUT_SECONDS, "options": timeouts}
-    return {name: value for name, value in options.items() if name not in url.query}
+def _prepare_postgresql(settings: Mapping[str, int], connection: DBAPIConnection, _record: object) -> None:
+    """Apply settings to a new session, except for those that the URL sets in its `options`."""
+    connection.cursor().execute(_PG_SET_DEFAULTS, (to_json(settings).decode(),))
+    connection.commit()
 
 
 def _begin_postgresql(connection: Connection) -> None:

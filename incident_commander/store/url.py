@@ -1,5 +1,6 @@
-"""Converts the configured database URL to the form that each driver needs."""
+"""Converts the configured database URL to the form that each driver needs, and adds the default time limits."""
 
+from collections.abc import Mapping
 from pathlib import Path
 
 from sqlalchemy import URL, make_url
@@ -11,6 +12,18 @@ from .upkeep.private_files import private_file
 _SQLITE = ("sqlite", "sqlite+pysqlite", "sqlite+aiosqlite")
 _POSTGRESQL = ("postgresql", "postgres", "postgresql+psycopg", "postgres+psycopg")
 _REMEDY = "use postgresql://USER:PASSWORD@HOST:PORT/DATABASE, or sqlite:////PATH/TO/FILE"
+
+_LIMITS = {
+    "connect_timeout": "5",
+    "keepalives_idle": "5",
+    "keepalives_interval": "2",
+    "keepalives_count": "3",
+    "tcp_user_timeout": "10000",
+}
+"""The default libpq options of every PostgreSQL connection. Times are in seconds, but the last is in milliseconds.
+
+With these, a connection whose peer has vanished fails after about 10 seconds. Linux would wait for 15 minutes or more.
+"""
 
 
 class UnsupportedDatabase(Exception):
@@ -38,13 +51,13 @@ def blocking_url(written: str) -> URL:
     return _read(written)
 
 
-def workflow_url(written: str) -> str:
+def workflow_url(written: str, *, with_limits: bool = False) -> str:
     """Return the workflow database's URL in the form that the workflow engine needs, including the password.
 
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
     """
-    url = _read(written)
+    url = _read(written, _LIMITS if with_limits else {})
     return url.set(drivername=url.get_backend_name()).render_as_string(hide_password=False)
 
 
@@ -71,7 +84,7 @@ def make_folder(written: str) -> None:
         private_file(file)
 
 
-def _read(written: str) -> URL:
+def _read(written: str, limits: Mapping[str, str] = _LIMITS) -> URL:
     try:
         url = make_url(written.strip())
     except (ArgumentError, ValueError) as error:
@@ -86,5 +99,5 @@ def _read(written: str) -> URL:
     if url.drivername in _POSTGRESQL:
         if not url.database:
             raise UnsupportedDatabase(f"the database URL names no database on the server; {_REMEDY}")
-        return url.set(drivername="postgresql+psycopg")
+        return url.set(drivername="postgresql+psycopg", query={**limits, **url.query})
     raise UnsupportedDatabase(f"the database URL starts with {url.drivername!r}, which is not supported; {_REMEDY}")

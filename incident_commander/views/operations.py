@@ -173,7 +173,7 @@ class Operations:
             record,
             answer,
             (record and record.comparison) or await compare_run(self.company, run, incident),
-            record is not None and self._certificate_holds(record),
+            record is not None and await asyncio.to_thread(self._certificate_holds, record),
             (wall_end - run.started_at).total_seconds(),
             LedgerState(events=ledger.events, valid=ledger.valid),
         )

@@ -54,6 +54,7 @@ async def test_a_locked_database_makes_senders_try_again(tmp_path: Path, monkeyp
             await asyncio.to_thread(other.execute, "BEGIN IMMEDIATE")
             assert (await client.post("/api/v2/alerts", json=[{"labels": {"alertname": "A"}}])).status_code == 503
             assert (await client.get("/health/ready")).status_code == 503
+            assert (await client.get("/health")).json()["status"] == "degraded"
             assert (await client.get("/health/live")).status_code == 200
             assert "\nic_ready 0.0\n" in (await client.get("/metrics")).text
         assert await post(serving, {"alertname": "A"})

@@ -12,11 +12,15 @@ import sqlite3
 import time
 from collections.abc import Callable
 from email.utils import parsedate_to_datetime
+from functools import partial
 from pathlib import Path
+
+from sqlalchemy import make_url
 
 from ...store.migrations import downgrade
 from ..process_group import wait_until
 from .installation import Installation, Worker
+from .proxy import Proxy
 from .servers import NotInstalled, redis
 
 Inject = Callable[[], float]
@@ -82,6 +86,20 @@ def _kill_postgresql(site: Installation) -> Inject:
         server.kill()
         _endure(site, ready=False)
         server.start()
+        return time.monotonic()
+
+    return inject
+
+
+def _connections_vanish(site: Installation, *, acknowledged: bool = False) -> Inject:
+    url = make_url(site.use_postgresql().url)
+    proxy = site.stack.enter_context(contextlib.closing(Proxy(url.port or 0)))
+    site.settings["IC_DATABASE_URL"] = url.set(port=proxy.port).render_as_string(hide_password=False)
+    site.start()
+    site.start()
+
+    def inject() -> float:
+        proxy.drop_connections(acknowledged=acknowledged)
         return time.monotonic()
 
     return inject
@@ -188,13 +206,23 @@ FAULTS: dict[str, Callable[[Installation], Inject]] = {
     "freeze-worker": _freeze_worker,
     "rolling-restart": _rolling_restart,
     "kill-postgresql": _kill_postgresql,
+    "connections-vanish": _connections_vanish,
+    "proxy-hangs": partial(_connections_vanish, acknowledged=True),
     "kill-redis": _kill_redis,
     "disk-full": _disk_full,
     "database-locked": _database_locked,
     "clock-jumps": _clock_jumps,
     "upgrade": _upgrade,
 }
-ABRUPT = ("kill-server", "kill-worker", "freeze-worker", "kill-postgresql", "upgrade")
+ABRUPT = (
+    "kill-server",
+    "kill-worker",
+    "freeze-worker",
+    "kill-postgresql",
+    "connections-vanish",
+    "proxy-hangs",
+    "upgrade",
+)
 """The faults that can cause a notification to be sent twice.
 
 These faults can occur after a notification has been sent but before it has been recorded.

@@ -23,6 +23,8 @@ from ...operating.keys import database_of
 from ...operating.preflight import ignored_settings, port_problem
 from ...store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
 from ...store.database import has_events
+from ...store.upkeep.outage import brief
+from ...store.upkeep.workflow_database import check_workflow_file, workflow_problem
 from ...store.url import sqlite_file
 
 NODE_SECONDS = 30.0
@@ -37,6 +39,7 @@ def machine_rows(settings: Settings) -> tuple[HealthRow, ...]:
         _port(settings),
         _data(settings.data_dir),
         _database(settings),
+        *_workflow_database(settings),
         *_ledger_key(settings),
         _voters(settings),
         _operator_token(settings),
@@ -90,8 +93,7 @@ def _data(directory: Path) -> HealthRow:
 
 def _database(settings: Settings) -> HealthRow:
     try:
-        for url in (settings.resolved_database_url(), settings.resolved_workflow_database_url()):
-            check_database(url)
+        check_database(settings.resolved_database_url())
     except (UnsupportedDatabase, DatabaseUnusable) as error:
         return HealthRow(name="database", state="down", detail=str(error))
     shown = shown_url(settings.resolved_database_url())
@@ -99,6 +101,20 @@ def _database(settings: Settings) -> HealthRow:
     if (file := sqlite_file(settings.resolved_database_url())) and not os.path.exists(file):
         return HealthRow.untested("database", f"{shown} will be created at the first start{version}")
     return HealthRow(name="database", state="ok", detail=shown + version)
+
+
+def _workflow_database(settings: Settings) -> tuple[HealthRow, ...]:
+    """Return a row if the workflow engine has a database of its own, and cannot use it."""
+    url = settings.resolved_workflow_database_url()
+    try:
+        if url != settings.resolved_database_url():
+            (check_workflow_file if sqlite_file(url) else check_database)(url)
+        return ()
+    except UnsupportedDatabase as error:
+        detail = f"IC_WORKFLOW_DATABASE_URL: {error}"
+    except (DatabaseUnusable, sqlite3.Error) as error:
+        detail = workflow_problem(url, brief(error.__cause__ or error))
+    return (HealthRow(name="workflow engine", state="down", detail=detail),)
 
 
 def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:

@@ -14,12 +14,14 @@ from ...domain.settings import Settings
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ...onboarding.saved import NOTHING_SAVED, Saved
+from ...operating.leadership import SILENT, leader_status
 from ...paging.channels import BadChannel
 from ...paging.channels.channel import Channel
 from ...paging.channels.message import Message
 from ...paging.channels.probes import Probed
 from ...paging.health import NAME, notification_rows
 from ...paging.on_call.overrides import load_overrides
+from ...paging.routes.reloading import difference_from_leader
 from ...paging.routes.routing import Routing
 from ...paging.routes.routing_file import RoutingError
 from ...paging.silences import silences
@@ -47,7 +49,10 @@ def notifications(
     except (BadChannel, RoutingError) as error:
         return (HealthRow(name=NAME, state="down", detail=str(error)),)
 
-    first, *others = notification_rows(routing, asyncio.run(stored_state(settings, routing)).waiting)
+    stored = asyncio.run(stored_state(settings, routing))
+    first, *others = notification_rows(routing, stored.waiting)
+    if stored.routes_difference:
+        others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
     if not test or not routing.channels:
         return (first, *others)
     return (*asyncio.run(_tested(first, routing.channels, deliver=test == "deliver")), *others)
@@ -88,10 +93,11 @@ async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver:
 
 
 class Stored(NamedTuple):
-    """The messages in the outbox, and the active and scheduled silences."""
+    """The messages in the outbox, the active and scheduled silences, and how the routes differ from the leader's."""
 
     waiting: Mapping[int, Notification] = {}
     silences: Sequence[Silence] = ()
+    routes_difference: str = ""
 
 
 async def stored_state(settings: Settings, routing: Routing) -> Stored:
@@ -107,7 +113,10 @@ async def stored_state(settings: Settings, routing: Routing) -> Stored:
         try:
             if routing.on_call is not None:
                 await load_overrides(database, routing.on_call)
+            leader = await leader_status(database)
+            is_led = leader is not None and database.now() - leader.at <= SILENT
+            difference = await difference_from_leader(database, routing) if is_led else ""
             async with database.read() as unit:
-                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()))
+                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()), difference)
         except SQLAlchemyError:  # an older schema, which the next start migrates
             return Stored()

@@ -60,10 +60,10 @@ class Watcher:
         self._queued = queued
         self._pause_seconds = pause_seconds
         self._changed = asyncio.Event()
+        self.looked_at: float | None = None
         self._reset()
 
     def _reset(self) -> None:
-        self.looked_at: float | None = None
         self.failing: set[IncidentId] = set()
         self._histories = Histories()
         self._severities: dict[IncidentId, Severity] = {}

@@ -31,11 +31,14 @@ class _Recorded(Value):
 class Reloader:
     """Keeps a worker's routing in sync with the last valid version of the routes file.
 
+    Args:
+        path: The routes file. If it is None, the leader only records that it has no routes file.
+
     Attributes:
         problem: Why the file's current content is not in use, or empty if it is in use.
     """
 
-    def __init__(self, database: Database, routing: Routing, path: Path) -> None:
+    def __init__(self, database: Database, routing: Routing, path: Path | None) -> None:
         self._database = database
         self._routing = routing
         self._path = path
@@ -58,32 +61,33 @@ class Reloader:
         before, self._seen = self._seen, await asyncio.to_thread(self._content)
         if self._seen == before != self._used:
             self._used, self._is_recorded = before, False
-            self.problem = await self._reload()
+            self.problem = await self._reload(self._path) if self._path else ""
         if record and not self._is_recorded and self._used is not None:
             await self._record()
-            self._is_recorded = True
+        self._is_recorded = record and self._used is not None  # another leader may record different routes
 
     def _content(self) -> bytes:
         try:
-            return self._path.read_bytes()
+            return self._path.read_bytes() if self._path else b""
         except OSError as error:
             return str(error).encode()  # loading it then reports the reason
 
-    async def _reload(self) -> str:
+    async def _reload(self, path: Path) -> str:
         try:
-            file = await asyncio.to_thread(load_routing, self._path)
+            file = await asyncio.to_thread(load_routing, path)
             if file != self._routing.file:
                 await self._routing.replace(file)
-                log.info("file=<%s> | the routes were reloaded", self._path)
+                log.info("file=<%s> | the routes were reloaded", path)
         except (RoutingError, BadChannel) as error:
             log.error("reason=<%s> | the changed routes file is invalid, the previous routes still apply", error)
             return str(error)
         return ""
 
     async def _record(self) -> None:
-        now = _Recorded(entries=self._entries(self._routing.file), problem=self.problem)
+        now = _Recorded(entries=_entries(self._database, self._routing.file), problem=self.problem)
         async with self._database.write() as unit:
             before = _Recorded.model_validate(await unit.values.get(_RECORDED) or {})
+            await unit.values.put(_RECORDED, now.model_dump(mode="json"))
             if now == before:
                 return
             if now.entries != before.entries or not now.problem:
@@ -91,19 +95,32 @@ class Reloader:
                 await append(unit, INSTALLATION, "routes.loaded", PAGER, changes)
             if now.problem:
                 await append(unit, INSTALLATION, "routes.refused", PAGER, {"reason": now.problem})
-            await unit.values.put(_RECORDED, now.model_dump(mode="json"))
 
-    def _entries(self, file: RoutingFile | None) -> dict[str, str]:
-        """Return a digest of each entry in the routes file.
 
-        The digests are computed with a secret key, because the entries contain secrets.
-        """
-        if file is None:
-            return {}
-        entries: dict[str, object] = {f"route {number}": each for number, each in enumerate(file.routes, 1)}
-        for kind, named in (("person", file.people), ("channel", file.channels), ("schedule", file.schedules)):
-            entries |= {f"{kind} {name}": each for name, each in named.items()}
-        return {name: self._database.seal(f"routes {each!r}".encode())[:16] for name, each in entries.items()}
+async def difference_from_leader(database: Database, routing: Routing) -> str:
+    """Describe how these routes differ from those that the leader recorded. Return an empty string if they do not."""
+    async with database.read() as unit:
+        recorded = await unit.values.get(_RECORDED)
+    own = _entries(database, routing.file)
+    if recorded is None or (leaders := _Recorded.model_validate(recorded).entries) == own:
+        return ""
+    return (
+        f"The routes file here differs from the leader's ({_changes(leaders, own)}). Pages follow the leader's routes, "
+        "so a change of leader could change who is paged. Give every worker the same file."
+    )
+
+
+def _entries(database: Database, file: RoutingFile | None) -> dict[str, str]:
+    """Return a digest of each entry in the routes file.
+
+    The digests are computed with a secret key, because the entries contain secrets.
+    """
+    if file is None:
+        return {}
+    entries: dict[str, object] = {f"route {number}": each for number, each in enumerate(file.routes, 1)}
+    for kind, named in (("person", file.people), ("channel", file.channels), ("schedule", file.schedules)):
+        entries |= {f"{kind} {name}": each for name, each in named.items()}
+    return {name: database.seal(f"routes {each!r}".encode())[:16] for name, each in entries.items()}
 
 
 def _changes(before: Mapping[str, str], now: Mapping[str, str]) -> str:

@@ -6,13 +6,16 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from typing import ParamSpec
 
 from dbos import DBOS, DBOSClient, SetWorkflowID
+from sqlalchemy.exc import DBAPIError
 
 from ...store.dialect import ABANDONED_MS
 from ...store.upkeep.outage import brief, is_outage
+from ...store.upkeep.workflow_database import check_workflow_file
+from ...store.url import make_folder
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -21,11 +24,23 @@ Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
 The caller restarts these workflows from its own queue instead.
 """
 
+CHECK_SECONDS = 4.0
+"""How often the engine's database is tested, and checked for workflows that no worker is running."""
+ANSWER_SECONDS = 15.0
+"""How long that check may take before the engine counts as failed."""
+HISTORY = timedelta(days=1)
+"""How long the records of finished workflows are kept, which is only for debugging.
+
+The ledger decides whether a stage runs, so a workflow that is started again skips the stages that have finished.
+"""
+
 _NAME = "incident-commander"
 _FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
 """The states of a workflow that ended without completing its work."""
 _STOP_SECONDS = 5.0
 _THREADS = 64
+_LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
+"""The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
 
 _log = logging.getLogger(__name__)
 
@@ -38,27 +53,42 @@ class Engine:
         self.launched = False
         self._tasks: dict[asyncio.Task[object], str | None] = {}
         self._idle: set[str] = set()
+        self._failure: Exception | None = None
+        self._has_failed = False
         self._loop: asyncio.AbstractEventLoop | None = None
 
     @contextlib.asynccontextmanager
     async def running(self, executor_id: str, version: str, postponed: Postponed) -> AsyncIterator[None]:
         """Launch the engine in this event loop and resume unfinished workflows. Cancel running workflows on exit."""
-        DBOS(
-            config={
-                "name": _NAME,
-                "system_database_url": self.url,
-                "application_version": version,
-                "executor_id": executor_id,
-                "log_level": "WARNING",
-                "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
-            }
-        )
+
+        def launch() -> DBOS:
+            make_folder(self.url)
+            if self._has_failed:  # DBOS itself would launch on a partly damaged file
+                check_workflow_file(self.url)
+            dbos = DBOS(
+                config={
+                    "name": _NAME,
+                    "system_database_url": self.url,
+                    "application_version": version,
+                    "executor_id": executor_id,
+                    "log_level": "WARNING",
+                    "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
+                }
+            )
+            DBOS.launch()
+            return dbos
+
         self._loop = asyncio.get_running_loop()
         try:
-            DBOS.launch()
-            self.launched = True
+            dbos = await self._loop.run_in_executor(_LAUNCHER, launch)
+            # DBOS has no public way to resume workflows in the event loop of a thread that did not launch it.
+            dbos._background_event_loop.set_main_loop()
+            self.launched, self._failure, self._has_failed = True, None, False
             await _take_over(executor_id, version, postponed)
             yield
+        except Exception:
+            self._has_failed = True
+            raise
         finally:
             self.halt()
             if self._tasks:
@@ -98,7 +128,11 @@ class Engine:
 
         # In a task and context of its own: a practice environment resumed within a step posts its alerts as part of
         # that step, where no workflow can be started.
-        return await asyncio.create_task(start(), context=Context())
+        try:
+            return await asyncio.create_task(start(), context=Context())
+        except DBAPIError as error:
+            self._failure = error
+            raise
 
     async def send(self, workflow: str, message: str, topic: str) -> None:
         """Store a message for a workflow, regardless of which worker is running the workflow."""
@@ -124,12 +158,23 @@ class Engine:
         try:
             yield
         except Exception as error:
-            if not is_outage(error):
+            if isinstance(error, DBAPIError):
+                self._failure = error
+            elif not is_outage(error):
                 raise
             _log.warning("workflow=<%s>, error=<%s> | paused until the database works", self._tasks[task], brief(error))
             raise asyncio.CancelledError from error
         finally:
             del self._tasks[task]
+
+    async def watch(self) -> None:
+        """Resume idle workflows until the engine's database fails or stops answering, and then raise that error."""
+        while self._failure is None:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                await DBOS.delete_workflows_async(["probe"])  # deletes nothing, but fails like any other write
+                await self.resume_idle()
+            await asyncio.sleep(CHECK_SECONDS)
+        raise self._failure
 
     async def resume_idle(self) -> None:
         """Resume the pending workflows that were idle during both this call and the previous call.
@@ -142,10 +187,11 @@ class Engine:
             await DBOS.resume_workflows_async(sorted(stuck))
         self._idle = idle - stuck
 
-    async def forget(self, before: datetime) -> None:
-        """Delete the records of the completed workflows that began before the given time."""
+    async def forget(self) -> None:
+        """Delete the records of the finished workflows that began more than HISTORY ago."""
+        finished, before = ["SUCCESS", *_FAILED_STATES], datetime.now(UTC) - HISTORY
         while old := await DBOS.list_workflows_async(
-            status="SUCCESS", end_time=before.isoformat(), limit=200, load_input=False, load_output=False
+            status=finished, end_time=before.isoformat(), limit=200, load_input=False, load_output=False
         ):
             await DBOS.delete_workflows_async([each.workflow_id for each in old])
 
@@ -171,10 +217,12 @@ async def _take_over(executor_id: str, version: str, postponed: Postponed) -> No
 
 
 async def _destroy() -> None:
-    """Stop the engine, and give the event loop a new default executor, because the engine replaces it with its own."""
+    """Stop the engine, and give the event loop a new default executor, because the engine replaces it with its own.
+
+    If the engine does not stop in time, it finishes stopping in the background, so that it cannot delay a handover.
+    """
     loop, threads = asyncio.get_running_loop(), ThreadPoolExecutor(_THREADS)
     loop.set_default_executor(threads)
-    try:
-        await asyncio.to_thread(DBOS.destroy)
-    finally:
-        loop.set_default_executor(threads)
+    stopping = loop.run_in_executor(_LAUNCHER, DBOS.destroy)
+    stopping.add_done_callback(lambda _: loop.set_default_executor(threads))
+    await asyncio.wait([stopping], timeout=_STOP_SECONDS)

@@ -8,7 +8,7 @@ import asyncio
 from psycopg import AsyncConnection
 from psycopg.conninfo import make_conninfo
 
-from ..dialect import ABANDONED_MS, CONNECT_TIMEOUT_SECONDS
+from ..dialect import ABANDONED_MS
 from ..url import blocking_url
 
 PING_SECONDS = 2.0
@@ -28,7 +28,7 @@ class SessionLock:
     def __init__(self, url: str) -> None:
         parsed = blocking_url(url)
         _, options = parsed.get_dialect()().create_connect_args(parsed)
-        self._address = make_conninfo(**{"connect_timeout": CONNECT_TIMEOUT_SECONDS, **options})
+        self._address = make_conninfo(**options)
         self._connection: AsyncConnection | None = None
 
     async def acquire(self) -> bool:

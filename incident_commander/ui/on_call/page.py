@@ -47,6 +47,10 @@ def on_call() -> rx.Component:
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
         rx.cond(OnCallState.routes_problem != "", _refused()),
         rx.cond(
+            OnCallState.routes_difference != "",
+            rx.el.div(rx.el.p(OnCallState.routes_difference), class_name="on-call-problems", role="alert"),
+        ),
+        rx.cond(
             OnCallState.ready,
             rx.el.div(rx.cond(OnCallState.has_routes_file, _with_file(), _without_file()), data_ready=""),
             placeholder(8),

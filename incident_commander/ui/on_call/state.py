@@ -54,6 +54,7 @@ class OnCallState(OperatorState):
     trouble: str = ""
     has_routes_file: bool = False
     routes_problem: str = ""
+    routes_difference: str = ""
     schedules: list[ScheduleCard] = []
     people: list[RecipientRow] = []
     channels: list[RecipientRow] = []
@@ -135,6 +136,7 @@ class OnCallState(OperatorState):
             "trouble": "",
             "has_routes_file": found.has_routes_file,
             "routes_problem": found.routes_problem,
+            "routes_difference": found.routes_difference,
             "schedules": [card_of(each) for each in found.schedules],
             "people": [recipient_row(each) for each in found.people],
             "channels": [recipient_row(each) for each in found.channels],

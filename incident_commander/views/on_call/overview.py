@@ -81,11 +81,13 @@ class OnCallOverview(Value):
 
     Attributes:
         routes_problem: Why the last change to the routes file was rejected. It is empty if the change was accepted.
+        routes_difference: How this worker's routes differ from the leader's. It is empty if they are the same.
         changes: The overrides that were added or removed, newest first.
     """
 
     has_routes_file: bool = False
     routes_problem: str = ""
+    routes_difference: str = ""
     schedules: tuple[ScheduleOverview, ...] = ()
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
@@ -94,9 +96,9 @@ class OnCallOverview(Value):
 
 async def overview(database: Database, notifications: Notifications, server: str, now: datetime) -> OnCallOverview:
     """Return the on-call overview as of `now`. `server` is the URL of the API, which is used to build calendar URLs."""
-    routing = notifications.routing
+    routing, difference = notifications.routing, await notifications.routes_difference()
     if routing.file is None or routing.on_call is None:
-        return OnCallOverview(routes_problem=notifications.routes_problem)
+        return OnCallOverview(routes_problem=notifications.routes_problem, routes_difference=difference)
     keys = await subscription_keys(database)
     async with database.read() as unit:
         events = await unit.ledger.newest_of(INSTALLATION, ("override.set", "override.removed"), MOST_CHANGES)
@@ -110,6 +112,7 @@ async def overview(database: Database, notifications: Notifications, server: str
     return OnCallOverview(
         has_routes_file=True,
         routes_problem=notifications.routes_problem,
+        routes_difference=difference,
         schedules=tuple(_schedule(on_call, name, url(schedule=name), now) for name in on_call.schedules),
         people=tuple(_recipient(routing, name, url(person=name) if file.schedules else "") for name in file.people),
         channels=tuple(_recipient(routing, name, "") for name in file.channels),

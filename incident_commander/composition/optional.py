@@ -1,0 +1,98 @@
+"""Starts the parts that intake and paging do not need: investigations, tracing and the exports to AWS."""
+
+import asyncio
+import secrets
+from collections.abc import Callable
+from functools import partial
+
+from ..operating import retention
+from ..operating.jobs import Job, every, in_background
+from ..operating.optional_parts import keep_running
+from ..operating.traces import tracing
+from ..store.upkeep.workflow_database import workflow_problem
+from .commander import Commander
+
+_NO_INVESTIGATIONS = "Alerts are still accepted and paged, but incidents are not investigated."
+
+
+class Investigations:
+    """Loads the voters' keys on every worker, and runs the workflow engine with its jobs on the leader.
+
+    Args:
+        installation: The installation's ID, which is stored with each workflow.
+        take_up_seconds: How often missing workflows are started.
+    """
+
+    def __init__(self, commander: Commander, installation: str, take_up_seconds: float) -> None:
+        self._commander, self._installation, self._take_up_seconds = commander, installation, take_up_seconds
+        self._problems = commander.leadership.problems
+        self._has_keys, self._has_started = asyncio.Event(), asyncio.Event()
+
+    async def load_keys(self) -> None:
+        """Load the voters' keys, and retry until that succeeds. The keys may be in a remote service."""
+
+        async def load(started: Callable[[], None]) -> None:
+            await asyncio.to_thread(self._commander.voters.public_keys)
+            started()
+
+        explain = f"The voters' keys cannot be loaded ({{}}). {_NO_INVESTIGATIONS}".format
+        await keep_running("voters", load, explain, self._problems)
+        self._has_keys.set()
+
+    async def run(self) -> None:
+        """Investigate incidents until cancelled. If the engine fails, stop it and launch it again."""
+        await self._has_keys.wait()
+        url = self._commander.lifecycle.engine.url
+        await keep_running(
+            "workflow engine",
+            self._run,
+            lambda why: f"{workflow_problem(url, why)} {_NO_INVESTIGATIONS}",
+            self._problems,
+        )
+
+    async def settled(self) -> None:
+        """Wait until this worker's share of the investigations has started, or a part has been reported as down."""
+        done = self._has_started if self._commander.leadership.leads else self._has_keys
+        while not done.is_set() and not self._problems:  # noqa: ASYNC110 - the problems have no event
+            await asyncio.sleep(0.01)
+
+    async def _run(self, started: Callable[[], None]) -> None:
+        commander, lifecycle, follow_up = self._commander, self._commander.lifecycle, self._commander.follow_up
+        jobs: list[Job] = [
+            every(self._take_up_seconds, lifecycle.take_up),
+            partial(follow_up.fill, lifecycle.queue),
+            partial(lifecycle.queue.run, follow_up.follow),
+            lambda: follow_up.watch(commander.sources),
+            every(retention.EVERY_SECONDS, lifecycle.engine.forget),
+        ]
+        if commander.model_queue is not None:
+            jobs.append(commander.model_queue.run)
+        follow_up.open()  # its first check covers all incidents, including those that arrived in the meantime
+        try:
+            executor_id = f"{self._installation}-{secrets.token_hex(4)}"
+            async with lifecycle.running(lifecycle.engine.url, executor_id), in_background(*jobs):
+                started()
+                self._has_started.set()
+                await lifecycle.engine.watch()
+        finally:
+            follow_up.close()
+
+
+async def run_tracing(commander: Commander) -> None:
+    """Export the traces of investigations until cancelled, if an endpoint is configured."""
+
+    async def trace(started: Callable[[], None]) -> None:
+        async with tracing(commander.settings) as commander.lifecycle.tracer:
+            started()
+            await asyncio.Future[None]()
+
+    explain = "Traces are not exported ({}). Check IC_OTLP_ENDPOINT and the OTEL_ variables.".format
+    await keep_running("tracing", trace, explain, commander.leadership.problems)
+
+
+async def run_exports(commander: Commander) -> None:
+    """Run the leader's exports to AWS until cancelled."""
+    from ..operating.exports import exporting  # the AWS client loads slowly
+
+    async with exporting(commander.settings, commander.operations, commander.exports):
+        await asyncio.Future[None]()

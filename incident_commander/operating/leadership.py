@@ -1,0 +1,89 @@
+"""Checks that the leader is doing its work, and lets the other workers report on the leader."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from datetime import timedelta
+
+from ..domain.base import UtcDatetime, Value
+from ..domain.health import HealthRow
+from ..paging.service import STALLED_SECONDS
+from ..store import Database
+
+REPORT_SECONDS = 3.0
+"""How often the leader stores its status. This also tests that it can write."""
+SILENT = timedelta(seconds=12)
+"""The age of the leader's status at which the other workers report that there is no working leader."""
+WATCH_SECONDS = 1.0
+
+_STATUS = "leader"
+
+
+class Stalled(Exception):
+    """The leader has stopped making progress, and must give up its lock."""
+
+
+class Status(Value):
+    """When the leader last reported, and which of its optional parts were down."""
+
+    at: UtcDatetime
+    problems: tuple[HealthRow, ...] = ()
+
+
+class Leadership:
+    """This worker's role in the installation.
+
+    Attributes:
+        leads: Whether this worker is the leader.
+        problems: A health row for each optional part of this worker that is down.
+    """
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._has_stalled = False
+        self.leads = False
+        self.problems: dict[str, HealthRow] = {}
+
+    async def require_eligible(self) -> None:
+        """Raise an error if this worker has the wrong key, or if it stalled as the leader and still cannot write."""
+        await self._database.require_own_key()
+        if self._has_stalled:
+            await self._database.try_write()
+            self._has_stalled = False
+
+    async def report(self) -> None:
+        """Store the leader's status for the other workers."""
+        status = Status(at=self._database.now(), problems=tuple(self.problems.values()))
+        await self._database.try_write(_STATUS, status.model_dump(mode="json"))
+
+    async def watch(self, paging_stalled: Callable[[], bool]) -> None:
+        """Raise Stalled as soon as the leader's writes or its paging have stalled."""
+        database, began = self._database, time.monotonic()
+        while not self._has_stalled:
+            await asyncio.sleep(WATCH_SECONDS)
+            recent = time.monotonic() - STALLED_SECONDS
+            if database.file is None:
+                self._has_stalled = max(began, database.committed_at) < recent or paging_stalled()
+            else:  # if this worker cannot write to a SQLite file, no other worker can
+                self._has_stalled = database.failed_at < recent and paging_stalled()
+        raise Stalled(f"the leader could not write to the database or run its paging loop for {STALLED_SECONDS:g} s")
+
+    async def rows(self) -> tuple[HealthRow, ...]:
+        """Return a health row for each problem of this worker's optional parts, and for each problem of the leader."""
+        status = None if self.leads else await leader_status(self._database)
+        if status is None:
+            return tuple(self.problems.values())
+        if self._database.now() - status.at <= SILENT:
+            return tuple(({row.name: row for row in status.problems} | self.problems).values())
+        detail = (
+            f"No leader has reported since {status.at:%d %b %H:%M:%S} UTC, so nobody is being paged. If no worker "
+            "takes over within a minute, read the workers' logs, and restart any worker that does not respond."
+        )
+        return (HealthRow(name="leader", state="down", detail=detail), *self.problems.values())
+
+
+async def leader_status(database: Database) -> Status | None:
+    """Return the status that a leader stored last, or None if no leader has stored one."""
+    async with database.read(urgent=True) as unit:
+        stored = await unit.values.get(_STATUS)
+    return Status.model_validate(stored) if stored else None

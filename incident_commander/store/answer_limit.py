@@ -1,0 +1,48 @@
+"""Limits how long the server process waits for PostgreSQL to answer.
+
+TCP keepalives detect a peer that has vanished. They cannot detect a proxy that acknowledges packets but no longer
+forwards them, and the driver has no time limit of its own for that case.
+"""
+
+import asyncio
+import contextlib
+import logging
+import socket
+from typing import Any, Self, TypeVar
+
+from psycopg import AsyncConnection, OperationalError
+from psycopg.abc import PQGen
+
+T = TypeVar("T")
+
+PING_SECONDS = 8.0
+"""How long the pool waits when it tests a connection before using it."""
+
+_log = logging.getLogger(__name__)
+
+
+class LimitedConnection(AsyncConnection):
+    """A connection that fails like a lost connection if a statement gets no answer in time."""
+
+    _answer_seconds = PING_SECONDS
+
+    @classmethod
+    async def open(cls, answer_seconds: float, *args: Any, **options: Any) -> Self:  # noqa: ANN401 - the driver's
+        """Connect like `connect`, with a time limit for each statement."""
+        connection = await cls.connect(*args, **options)
+        connection._answer_seconds = answer_seconds
+        return connection
+
+    async def wait(self, gen: PQGen[T], *args: Any, **options: Any) -> T:  # noqa: ANN401 - the driver's
+        """Wait for the server. The driver does all its waiting in this method."""
+        seconds = PING_SECONDS if self.autocommit else self._answer_seconds  # only the pool's test uses autocommit
+        timer = asyncio.get_running_loop().call_later(seconds, self._disconnect, seconds)
+        try:
+            return await super().wait(gen, *args, **options)
+        finally:
+            timer.cancel()
+
+    def _disconnect(self, seconds: float) -> None:
+        _log.warning("seconds=<%g> | PostgreSQL did not answer, closing the connection", seconds)
+        with contextlib.suppress(OSError, OperationalError), socket.socket(fileno=socket.dup(self.fileno())) as copy:
+            copy.shutdown(socket.SHUT_RDWR)  # fails only if the connection has already ended

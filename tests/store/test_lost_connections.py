@@ -1,0 +1,61 @@
+"""Connections to PostgreSQL have time limits, and are replaced when they stop answering."""
+
+import contextlib
+
+import pytest
+from sqlalchemy import make_url, text
+from sqlalchemy.exc import OperationalError
+
+from incident_commander.bench.chaos.proxy import Proxy
+from incident_commander.store.dialect import async_engine, migration_engine, snapshot
+from incident_commander.store.upkeep.outage import is_outage
+from incident_commander.store.upkeep.session_lock import SessionLock
+from incident_commander.store.url import workflow_url
+
+from .databases import Home, opened
+
+
+@pytest.fixture
+def proxied(postgres):
+    url = make_url(postgres.database())
+    with contextlib.closing(Proxy(url.port)) as proxy:
+        yield proxy, url.set(port=proxy.port).render_as_string(hide_password=False)
+
+
+async def test_every_kind_of_connection_has_limits_and_the_url_overrides_them(postgres):
+    url = postgres.database() + "?keepalives_idle=77&options=-c%20lock_timeout%3D3s"
+    pool, lock = async_engine(url, 1), SessionLock(url)
+    async with pool.connect() as pooled:
+        await lock.acquire()
+        with migration_engine(url).connect() as migrating, snapshot(url) as reading:
+            others = (pooled.sync_connection, migrating, reading)
+            found = [each.connection.driver_connection.info.get_parameters() for each in others]
+        found += (lock._connected().info.get_parameters(), make_url(workflow_url(url, with_limits=True)).query)
+        names = ("lock_timeout", "idle_in_transaction_session_timeout", "tcp_keepalives_idle")
+        settings = [await pooled.scalar(text(f"SHOW {name}")) for name in names]
+        await lock.release()
+    await pool.dispose()
+    limits = {(each["connect_timeout"], each["tcp_user_timeout"], each["keepalives_idle"]) for each in found}
+    assert (limits, settings) == ({("5", "10000", "77")}, ["3s", "20s", "20"])
+
+
+@pytest.mark.parametrize("acknowledged", [False, True])
+async def test_a_write_succeeds_after_the_open_connections_vanished(proxied, tmp_path, monkeypatch, acknowledged):
+    proxy, url = proxied
+    if acknowledged:
+        monkeypatch.setattr("incident_commander.store.answer_limit.PING_SECONDS", 1)
+    async with opened(Home(url + ("" if acknowledged else "?tcp_user_timeout=1000"), tmp_path / "key")) as database:
+        await database.try_write()
+        proxy.drop_connections(acknowledged=acknowledged)
+        await database.try_write("after", {"written": True})
+        async with database.read(urgent=True) as unit:
+            assert await unit.values.get("after") == {"written": True}
+
+
+async def test_a_statement_that_gets_no_answer_fails_as_an_outage(postgres):
+    pool = async_engine(postgres.database(), 1, answer_seconds=1)
+    with pytest.raises(OperationalError) as failed:
+        async with pool.connect() as connection:
+            await connection.execute(text("SELECT pg_sleep(60)"))
+    await pool.dispose()
+    assert is_outage(failed.value)
