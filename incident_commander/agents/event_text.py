@@ -145,6 +145,14 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText("Incident opened", _string(payload, "title", "reason"), "mark")
         case "incident.status_changed":
             return _status_changed(event, reason)
+        case "incident.handed_over":
+            return EventText(
+                f"{event.actor} handed the incident over to {_string(payload, 'to')}",
+                _string(payload, "reason"),
+                "mark",
+            )
+        case "incident.taken" if "scope" in payload:
+            return EventText(f"Acknowledged by {by} for their own team", reason, "mark")
         case "incident.taken":
             return EventText(f"Acknowledged by {by}", reason, "mark")
         case "incident.released" if event.actor == PAGER:

@@ -12,6 +12,7 @@ from ..domain.incident import Incident
 from ..domain.texts.messages import some_of
 from ..paging.decisions.due_pages import PagingPlan
 from ..paging.decisions.histories import standing
+from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, share_in
 from ..paging.incident_text import page_of
 from ..paging.links import PATH, BadLink
 from ..paging.service import Notifications
@@ -36,6 +37,7 @@ h1 {{ font-size: 1.5rem; line-height: 1.25; }}
 h2 {{ font-size: 1.125rem; }}
 button {{ width: 100%; padding: 1rem; border: 0; border-radius: .5rem; font: inherit; }}
 button {{ background: #1d4ed8; color: #fff; font-weight: 600; }}
+button.secondary {{ background: none; color: inherit; border: 1px solid; }}
 a {{ display: inline-block; padding: .75rem 0; }}
 </style>
 <main><p>Incident Commander</p><h1>{heading}</h1>{content}</main>
@@ -49,7 +51,9 @@ def acknowledge_router(database: Database, notifications: Notifications) -> APIR
     """
     router = APIRouter(tags=["on call"], default_response_class=HTMLResponse)
 
-    async def answer(incident_id: IncidentId, token: str, *, confirms: bool, seen: int | None = None) -> HTMLResponse:
+    async def answer(
+        incident_id: IncidentId, token: str, *, confirms: bool, seen: int | None = None, all_teams: bool = False
+    ) -> HTMLResponse:
         routing, link = notifications.routing, _link(page_of(notifications.page, incident_id))
         try:
             person = notifications.links.person(
@@ -60,14 +64,14 @@ def acknowledge_router(database: Database, notifications: Notifications) -> APIR
             return _page("This link cannot be used", f"<p>{escape(str(error))}</p>{link}", 403)
         except UnknownIncident:
             return _page("This incident no longer exists", "", 404)
+        responder = Responder.person(routing, person)
         if confirms:
             with suppress(NotPossible):  # it has ended, which the page says
-                reason = "acknowledged with the link in a message"
-                await take(
-                    database, incident_id, person, person, reason, seen=newest if seen is None else min(seen, newest)
-                )
+                reason, seen = "acknowledged with the link in a message", newest if seen is None else min(seen, newest)
+                share = WHOLE_INCIDENT if all_teams else share_in(paging, responder)
+                await take(database, incident_id, person, person, reason, seen=seen, share=share)
             incident, paging, newest = await standing(database, routing, incident_id)
-        heading, state = _state(incident, paging, person, newest, confirmed=confirms)
+        heading, state = _state(incident, share_in(paging, responder), person, newest, confirmed=confirms)
         return _page(heading, f"{_about(incident, paging)}{state}{link}")
 
     @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
@@ -79,28 +83,38 @@ def acknowledge_router(database: Database, notifications: Notifications) -> APIR
         incident_id: IncidentKey,
         token: str,
         seen: Annotated[int | None, Query(ge=0, description="The ledger's last event when the page was shown.")] = None,
+        all_teams: Annotated[bool, Query(description="Whether to stop the pages of other teams too.")] = False,
     ) -> HTMLResponse:
-        return await answer(IncidentId(incident_id), token, confirms=True, seen=seen)
+        return await answer(IncidentId(incident_id), token, confirms=True, seen=seen, all_teams=all_teams)
 
     return router
 
 
-def _state(incident: Incident, paging: PagingPlan, person: str, newest: int, *, confirmed: bool) -> tuple[str, str]:
+def _state(incident: Incident, share: Share, person: str, newest: int, *, confirmed: bool) -> tuple[str, str]:
     """Return the page's heading and the HTML that shows the person's options."""
     if incident.ended_at is not None:
         return f"This incident is {incident.status}", "<p>There is nothing to acknowledge.</p>"
-    if paging.holder == person:
-        return (
-            "You have acknowledged this incident",
-            "<p>It will not be escalated further unless it gets worse or recurs.</p>",
+    others, for_whom = "", "this incident"
+    if share.others:
+        for_whom = "for your team"
+        others = (
+            f"<p>Other teams are being paged for {escape(some_of(share.others, MOST_ALERTS))}.</p>"
+            f'<form method="post" action="?seen={newest}&amp;all_teams=true">'
+            '<button class="secondary">Acknowledge for all teams</button></form>'
         )
-    button = f"{'Take over' if paging.holder else 'Acknowledge'} as {escape(person)}"
-    form = f'<form method="post" action="?seen={newest}"><button>{button}</button></form>'
-    if paging.holder:
-        return f"{escape(paging.holder)} has acknowledged this incident", form
+    if share.holder == person:
+        effect = "Your team will not be paged again" if others else "It will not be escalated further"
+        return f"You have acknowledged {for_whom}", f"<p>{effect} unless it gets worse or recurs.</p>{others}"
+    button = f"{'Take over' if share.holder else 'Acknowledge'} as {escape(person)}"
+    form = f'<form method="post" action="?seen={newest}"><button>{button}</button></form>{others}'
+    if share.holder:
+        return f"{escape(share.holder)} has acknowledged {for_whom}", form
     if confirmed:
         return "The incident has changed", f"<p>A new alert arrived while this page was open. Confirm again.</p>{form}"
-    return "Acknowledge this incident?", f"<p>Acknowledging the incident stops further escalation.</p>{form}"
+    effect = (
+        "This stops your team's escalation only." if others else "Acknowledging the incident stops further escalation."
+    )
+    return f"Acknowledge {for_whom}?", f"<p>{effect}</p>{form}"
 
 
 def _about(incident: Incident, paging: PagingPlan) -> str:

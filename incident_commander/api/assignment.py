@@ -1,13 +1,15 @@
-"""Routes to assign an incident to a person and to unassign it."""
+"""Routes to assign an incident to a person, to hand it over and to unassign it."""
 
 from typing import Annotated
 
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from ..access import reason_of
+from ..access import Operator, reason_of
+from ..access.form_fields import filled
 from ..domain.base import IncidentId
-from ..response.assignment import release, take
+from ..paging.decisions.teams import Responder, Share, share_of
+from ..response.assignment import hand_over, release, take
 from ..response.people.assignees import UnknownPerson
 from .body import body_of, read_as
 from .incidents import IncidentKey
@@ -39,27 +41,61 @@ class ReleaseAsked(BaseModel):
     )
 
 
-class TakeAsked(ReleaseAsked):
+class _ShareAsked(ReleaseAsked):
+    all_teams: bool | None = Field(
+        default=None,
+        description="If several teams are being paged: `true` for all of them, or `false` for only the chains that "
+        "paged you. By default, a request with a token applies to all services that its role covers.",
+    )
+
+
+class HandOverAsked(_ShareAsked):
+    """A request to hand an incident over to another person."""
+
+    to: Annotated[str, AfterValidator(_name), AfterValidator(filled)] = Field(
+        max_length=LONGEST_NAME, description="The person who is paged."
+    )
+
+
+class TakeAsked(_ShareAsked):
     """A request to assign an incident to a person."""
 
     by: Annotated[str, AfterValidator(_name)] = Field(
         default="",
         max_length=LONGEST_NAME,
-        description="The person to assign the incident to. If empty, it is assigned to you.",
+        description="The person to assign the incident to. They are notified. If empty, it is assigned to you.",
     )
 
 
 class Taken(BaseModel):
-    """The person that an incident is assigned to. The name is empty if the incident is unassigned."""
+    """The person that an incident is assigned to. The name is empty if the incident is unassigned.
+
+    `still_paging` lists the services for which other teams are still being paged.
+    """
 
     incident_id: str
     taken_by: str
+    still_paging: list[str] = Field(default=[], exclude_if=lambda services: not services)
 
 
 def taking_router(services: ApiServices) -> APIRouter:
-    """Create the routes `POST /api/incidents/{incident_id}/take` and `/release`."""
+    """Create the routes `POST /api/incidents/{incident_id}/take`, `/hand-over` and `/release`."""
     router = APIRouter(tags=["incidents"])
     missing: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
+
+    database, routing = services.database, services.routing
+
+    async def person(field: str, name: str, incident_id: IncidentId, operator: Operator) -> str:
+        try:
+            return await services.operations.assignees.find(name, incident_id, operator.name)
+        except UnknownPerson as error:
+            raise Refused(422, field, name, str(error), "correct the name, or invite this person first") from error
+
+    async def share(incident_id: IncidentId, operator: Operator, all_teams: bool | None) -> Share:
+        within = None if all_teams else operator.rights.within("respond")
+        is_personal = operator.has_account if all_teams is None else not all_teams
+        responder = Responder(operator.name, routing.channels_of(operator.name) if is_personal else (), within)
+        return await share_of(database, routing, incident_id, responder)
 
     @router.post(
         "/api/incidents/{incident_id}/take",
@@ -68,15 +104,27 @@ def taking_router(services: ApiServices) -> APIRouter:
         openapi_extra=body_of(TakeAsked),
     )
     async def take_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
-        asked = await read_as(TakeAsked, request)
-        try:
-            by = await services.operations.assignees.find(
-                asked.by or operator.name, IncidentId(incident_id), operator.name
-            )
-        except UnknownPerson as error:
-            raise Refused(422, "by", asked.by, str(error), "correct the name, or invite this person first") from error
-        await take(services.database, IncidentId(incident_id), by, operator.name, asked.reason)
-        return Taken(incident_id=incident_id, taken_by=by)
+        asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
+        by = await person("by", asked.by or operator.name, key, operator)
+        own = await share(key, operator, asked.all_teams)
+        await take(database, key, by, operator.name, asked.reason, share=own)
+        return Taken(incident_id=incident_id, taken_by=by, still_paging=list(own.others))
+
+    @router.post(
+        "/api/incidents/{incident_id}/hand-over",
+        responses={
+            **GUARDED,
+            **missing,
+            409: {"model": Problem, "description": "It has ended, or the person cannot be paged."},
+        },
+        summary="Page somebody else; escalation continues until somebody acknowledges",
+        openapi_extra=body_of(HandOverAsked),
+    )
+    async def hand_over_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
+        asked, key = await read_as(HandOverAsked, request), IncidentId(incident_id)
+        to, own = await person("to", asked.to, key, operator), await share(key, operator, asked.all_teams)
+        await hand_over(database, routing, key, to, operator.name, asked.reason, share=own)
+        return Taken(incident_id=incident_id, taken_by="")
 
     @router.post(
         "/api/incidents/{incident_id}/release",
@@ -86,7 +134,7 @@ def taking_router(services: ApiServices) -> APIRouter:
     )
     async def release_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked = await read_as(ReleaseAsked, request)
-        await release(services.database, IncidentId(incident_id), operator.name, asked.reason)
+        await release(database, IncidentId(incident_id), operator.name, asked.reason)
         return Taken(incident_id=incident_id, taken_by="")
 
     return router

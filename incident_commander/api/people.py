@@ -5,12 +5,21 @@ from datetime import UTC, datetime
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Request
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..domain.manual import Order, Silence
-from ..paging.silences import IncidentSilenceAsked, SilenceAsked, end_silence, set_silence, silence_incident, silences
+from ..paging.silenced import silence_warning
+from ..paging.silences import (
+    BadPattern,
+    IncidentSilenceAsked,
+    SilenceAsked,
+    end_silence,
+    set_silence,
+    silence_incident,
+    silences,
+)
 from ..response.people import edits, requests
 from ..response.people.hints import hint
 from ..response.stage_context import load_record
@@ -18,7 +27,7 @@ from ..store import Database
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
 from .operators import GUARDED, Acting
-from .problems import Problem
+from .problems import Problem, Refused
 from .services import ApiServices
 
 _INCIDENT = "/api/incidents/{incident_id}"
@@ -30,9 +39,10 @@ REFUSALS: dict[int | str, dict[str, object]] = {
 
 
 class Silences(BaseModel):
-    """The active and scheduled silences."""
+    """The active and scheduled silences. `warnings` explains, by id, why a silence may not cover what was meant."""
 
     silences: list[Silence]
+    warnings: dict[str, str] = Field(default={}, exclude_if=lambda found: not found)
 
 
 class Postmortem(BaseModel):
@@ -78,11 +88,17 @@ def people_router(services: ApiServices) -> APIRouter:
     async def listed(request: Request) -> Silences:
         async with database.read() as unit:
             found = await silences(unit, datetime.now(UTC))
-        return Silences(silences=[each for each in found if request.user.rights.has("read", each.services)])
+        found = [each for each in found if request.user.rights.has("read", each.services)]
+        return Silences(silences=found, warnings={each.id: text for each in found if (text := silence_warning(each))})
 
     @router.post("/api/silences", summary="Silence alerts until a given time", openapi_extra=body_of(SilenceAsked))
     async def silence(request: Request, operator: Acting) -> Silence:
-        return await set_silence(database, operator.name, await read_as(SilenceAsked, request))
+        asked = await read_as(SilenceAsked, request)
+        try:
+            return await set_silence(database, operator.name, asked, is_limited=not operator.rights.has("respond"))
+        except BadPattern as error:
+            subject = asked.draft().subject
+            raise Refused(422, "body", subject, "the silence would have no effect", str(error)) from error
 
     @router.post(
         f"{_INCIDENT}/silence",

@@ -11,6 +11,7 @@ from ..ingest.sources import Endpoint
 from ..ingest.webhooks.sender_file import Sender
 from ..paging.channels import Slack
 from ..paging.on_call.overrides import Overrides
+from ..paging.routes.routing import Routing
 from ..paging.service import Notifications
 from ..response.manual import ManualControl
 from ..response.people.assistance import Assistance
@@ -76,3 +77,8 @@ class ApiServices:
     notifications: Notifications | None = None
     senders: tuple[Sender, ...] = ()
     plugin_endpoints: tuple[Endpoint, ...] = ()
+
+    @property
+    def routing(self) -> Routing:
+        """The current routes, people and channels."""
+        return self.notifications.routing if self.notifications else Routing(())

@@ -12,8 +12,9 @@ from ..access import BadReason, reason_of
 from ..access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from ..actions.catalogue import OutOfBounds
 from ..paging.channels import SlackRefused
+from ..paging.decisions.teams import Responder
 from ..response.approvals import NotAwaiting, NotPermitted
-from ..response.assignment import take
+from ..response.assignment import acknowledge
 from ..response.manual import NotPossible
 from ..response.slack.message import NotOurs, Press, announcement, press_of, told
 from ..response.slack.threads import SlackEvent, TooManyQuestions
@@ -177,9 +178,12 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
 async def _apply(services: ApiServices, press: Press) -> str:
     reason = reason_of(press.reason, required=press.pressed in ("deny", "close"))
     if press.pressed == "take":
-        await take(services.database, press.incident_id, press.by, press.by, reason)
+        routing = services.routing
+        channels = routing.channels_of(press.user_id, press.by.removesuffix(f" (Slack {press.user_id})"))
+        share = await acknowledge(services.database, routing, press.incident_id, Responder(press.by, channels), reason)
         async with services.database.read() as unit:
-            return f"Acknowledged by {press.by}: {(await unit.incidents.get(press.incident_id)).title}"
+            title = (await unit.incidents.get(press.incident_id)).title
+        return f"Acknowledged by {press.by}{' for their own team' if share.others else ''}: {title}"
     if press.pressed == "close":
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"

@@ -61,6 +61,8 @@ def explain_command(
     alert = _alert(labels, settings, began_at)
     condition, periods = explain(alert, routing, asyncio.run(stored_state(settings, routing)).silences, began_at)
     typer.echo(_read_as(condition, began_at))
+    for warning in routing.file.warnings if routing.file else ():
+        typer.echo(f"Warning: {warning}")
     if condition.severity == "low":
         typer.echo("Nobody is notified, because its severity is low.")
         return
@@ -122,6 +124,8 @@ def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str
     else:
         number = next(number for number, each in enumerate(routing.file.routes, 1) if each is period.route)
         yield f"{start}Route {number} matches ({period.route.conditions or 'it has no conditions'})."
+    if period.waits_until is not None:
+        yield f"  Nobody is on call, so this alert waits for the next shift ({clock(period.waits_until)})."
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
         after = f"after {text.duration((at - period.began_at).total_seconds())}" if at > period.began_at else "at once"
         yield from (f"  {clock(at)}  {after:<16}  {due.channel}" for _, due in pages)

@@ -67,4 +67,10 @@ def _pagerduty_webhooks(settings: Settings, operations: Operations) -> PagerDuty
     if not settings.pagerduty_webhook_secrets:
         return None
     keys = partial(alert_keys, settings.pagerduty_api_url, settings.pagerduty_api_token)
-    return PagerDutyWebhooks(operations.database, operations.manual, settings.pagerduty_webhook_secrets, keys)
+    return PagerDutyWebhooks(
+        operations.database,
+        operations.manual,
+        settings.pagerduty_webhook_secrets,
+        keys,
+        operations.notifications.routing,
+    )

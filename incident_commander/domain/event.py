@@ -15,6 +15,7 @@ EventKind = Literal[
     "incident.status_changed",
     "incident.taken",
     "incident.released",
+    "incident.handed_over",
     "incident.noted",
     "incident.edited",
     "incident.snoozed",

@@ -6,6 +6,7 @@ from typing import Literal
 from .alert import Severity, is_worse
 from .base import IncidentId, UtcDatetime, Value
 from .incident import Incident
+from .matchers import Matchers, parse_matchers
 from .plan import ApprovalAnswer, Plan
 
 CLOSED_BY = "closed by"
@@ -33,15 +34,23 @@ class Silence(Value):
 
     This is the payload of `silence.set` and `silence.ended`.
 
-    An alert is silenced if it matches all of the non-empty fields among `alert`, `service` and `environment`. A silence
-    with an `incident` covers only that incident, and only until the incident becomes more severe or spreads to other
-    services.
+    An alert is silenced if it matches all `matchers` and all of the non-empty fields among `alert`, `service` and
+    `environment`. A silence with an `incident` covers only that incident, and only until the incident becomes more
+    severe or spreads to other services.
+
+    Attributes:
+        patterns: Whether `alert`, `service` and `environment` are read like the patterns of a route. It is false in
+            silences that an earlier version stored, which match only these exact names.
+        within: The only service that the silence can cover, if its author's role is limited to certain services.
     """
 
     id: str
     alert: str = ""
     service: str = ""
     environment: str = ""
+    matchers: Matchers = ()
+    patterns: bool = False
+    within: str = ""
     starts_at: UtcDatetime
     ends_at: UtcDatetime
     by: str
@@ -51,7 +60,7 @@ class Silence(Value):
     @property
     def services(self) -> tuple[str, ...]:
         """The services that a person must have access to in order to see or end this silence."""
-        return self.incident.services if self.incident else (self.service,)
+        return self.incident.services if self.incident else (silenced_service(self.service, self.matchers),)
 
     @property
     def subject(self) -> str:
@@ -62,6 +71,7 @@ class Silence(Value):
             self.alert or "All alerts",
             self.service and f"of {self.service}",
             self.environment and f"in {self.environment}",
+            self.matchers and f"with {', '.join(self.matchers)}",
         )
         return " ".join(part for part in parts if part)
 
@@ -71,7 +81,7 @@ class Silence(Value):
         return own is None or (own.id == incident.id and not is_worse(incident.severity, own.severity))
 
     def matches(self, alert: str, service: str, environment: str) -> bool:
-        """Return whether this silence matches an alert's name, service and environment, ignoring case."""
+        """Return whether a silence without `patterns` matches an alert's exact names, ignoring case."""
         if self.incident:
             return service.lower() in map(str.lower, self.incident.services)
         pairs = ((self.alert, alert), (self.service, service), (self.environment, environment))
@@ -80,6 +90,12 @@ class Silence(Value):
     def holds(self, now: datetime) -> bool:
         """Return whether this silence is active at the time `now`."""
         return self.starts_at <= now < self.ends_at
+
+
+def silenced_service(service: str, matchers: tuple[str, ...]) -> str:
+    """Return the service that a silence names in its field or in a matcher, or an empty string if it names none."""
+    named = (each.value for each in parse_matchers(matchers) if (each.label, each.operator) == ("service", "="))
+    return service or next(named, "")
 
 
 class Hint(Value):

@@ -35,6 +35,7 @@ class Escalation(Value):
             is firing.
         alerts: The most recent alerts that started the escalation, as (name, service) pairs.
         pages: The pages of the current pass through the escalation chain.
+        earlier_channels: The channels that were paged earlier in this escalation, and are no longer in `pages`.
     """
 
     started_at: UtcDatetime
@@ -44,6 +45,12 @@ class Escalation(Value):
     remaining: Severity | None = None
     alerts: tuple[tuple[str, str], ...] = ()
     pages: tuple[QueuedPage, ...] = ()
+    earlier_channels: tuple[str, ...] = ()
+
+    @property
+    def channels(self) -> tuple[str, ...]:
+        """All channels that this escalation has paged."""
+        return tuple(dict.fromkeys((*self.earlier_channels, *(each.channel for each in self.pages))))
 
 
 class IncidentEscalations(Value):
@@ -73,6 +80,7 @@ class NotifiedState(Value):
         returns: How often the incident recurred after it was reported as ended.
         channels: The names of all channels that were notified.
         acknowledged: The sequence number of the last `incident.taken` event that was forwarded to PagerDuty.
+        assigned: The sequence number of the last handover or assignment about which the new holder was notified.
         paged: The incident's escalations. None if an earlier version of Incident Commander stored this state.
     """
 
@@ -87,6 +95,7 @@ class NotifiedState(Value):
     returns: int = 0
     channels: tuple[str, ...] = ()
     acknowledged: int = 0
+    assigned: int = 0
     paged: IncidentEscalations | None = None
 
 

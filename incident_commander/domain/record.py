@@ -8,7 +8,9 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
 - `incident.taken` and `incident.released`: `{by, before, reason}`. `by` is the new assignee, or the previous assignee
   if the incident was released. If present, `seen` is the last event that the person was shown, and `silences` lists the
-  active silences.
+  active silences. `scope` is the part of the incident that was acknowledged, if it is not the whole, and `assigned`
+  says that somebody else acknowledged in the assignee's name.
+- `incident.handed_over`: `{to, before, reason}`, plus `scope`.
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, where an empty string restores the generated text; hints and orders: see
   `manual.py`; `incident.edited` also has `detected_at` if the edited field is `start`;

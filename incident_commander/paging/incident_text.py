@@ -7,10 +7,11 @@ from urllib.parse import quote
 
 from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
 from ..domain.attempts import attempts
+from ..domain.event import PAGER, Event
 from ..domain.findings import Defect, Diagnosis
 from ..domain.notification import Phase
 from ..domain.plan import Plan
-from ..domain.record import IncidentRecord, impact_now
+from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, place_text
 from ..domain.texts.fault_texts import cause_words, fault_text
@@ -67,6 +68,8 @@ def subject_of(
         state = "now part of another incident"
     elif change == "back":
         state = f"back, {state}" if state else "back"
+    elif change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
+        state = f"{text.words(change)} to {one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
     elif change == "untaken":
         state = "not acknowledged"
     elif change in ("cause", "service") and phase_of(record) not in ENDED:
@@ -87,6 +90,7 @@ def body_of(
         paged_for: The alert that the recipient is paged for. Its text and its links come first.
     """
     lines = (
+        assignment_line(record),
         _alert_text(record, _own_first(alerts, paged_for)),
         _part_of(record, paged_for),
         _since(record, now),
@@ -241,6 +245,29 @@ def done_line(record: IncidentRecord) -> str:
 def _ending(record: IncidentRecord) -> str:
     """Describe why an incident ended, for incidents that the agents did not fix."""
     return f"Closed: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
+
+
+def assignment_line(record: IncidentRecord) -> str:
+    """Describe a handover that is not acknowledged yet, or an acknowledgement for one team or in another's name."""
+    if (event := _last_assignment(record)) is None:
+        return ""
+    actor, person = (one_line(str(name), 60) for name in (event.actor, event.payload.get("to") or event.payload["by"]))
+    reason = f" Reason: {text.full_stop(one_line(str(event.payload['reason'])))}" if event.payload.get("reason") else ""
+    if event.kind == "incident.handed_over":
+        return f"{actor} handed this incident over to {person}, who has not acknowledged it yet.{reason}"
+    if event.kind == "incident.taken" and "scope" in event.payload and not record.incident.taken_by:
+        return f"{person} has acknowledged for their own team only."
+    if event.payload.get("assigned") and record.incident.taken_by:
+        return f"{actor} acknowledged this incident on behalf of {person}, so it is not being escalated.{reason}"
+    return ""
+
+
+def _last_assignment(record: IncidentRecord) -> Event | None:
+    """Return the last acknowledgement, release or handover by a person since the incident was last opened."""
+    since = max((each.sequence for each in record.events if reopens(each)), default=0)
+    events = record.of_kind("incident.taken", "incident.released", "incident.handed_over")
+    own = [each for each in events if each.actor != PAGER and each.sequence > since]
+    return own[-1] if own and record.incident.ended_at is None else None
 
 
 def needed_line(record: IncidentRecord) -> str:

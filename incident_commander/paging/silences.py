@@ -10,29 +10,69 @@ from pydantic import model_validator
 from ..access.form_fields import Ahead, Line, Reason
 from ..domain.base import IncidentId, UtcDatetime, Value
 from ..domain.event import INSTALLATION
-from ..domain.manual import Silence, SilencedIncident
+from ..domain.manual import Silence, SilencedIncident, silenced_service
+from ..domain.matchers import Matchers, parse_matchers
 from ..store import Database, Unit
 from ..store.incident_list import Moment
 from ..store.manual_changes import NotPossible, append, unfinished
+from .matching import mistakes
+from .silenced import covered_alerts, silence_matchers, silenced_incidents
 
 MOST_SILENCES = 200
 _NAME = "silences"
 
 
-class SilenceAsked(Value):
-    """The alerts to silence. The silence starts immediately or, for a maintenance window, at `starts_at`."""
+class BadPattern(ValueError):
+    """A pattern of a new silence cannot match what its author meant. The message says what to write instead."""
+
+
+class SilencedAlerts(Value):
+    """The conditions of a silence. `*` and `?` are wildcards in `alert`, `service` and `environment`.
+
+    Attributes:
+        service: A service, or the machine of alerts that have no service.
+        matchers: Conditions on labels in Alertmanager's syntax, such as `team="data"`.
+    """
 
     alert: Line = ""
     service: Line = ""
     environment: Line = ""
+    matchers: Matchers = ()
+
+    @model_validator(mode="after")
+    def _is_specific(self) -> Self:
+        named = any(each.strip("*?") for each in (self.alert, self.service, self.environment))
+        if not named and not any(each.is_positive for each in parse_matchers(self.matchers)):
+            raise ValueError(
+                "name an alert, a service or an environment, "
+                'or add a matcher that requires a label, such as team="data"'
+            )
+        return self
+
+    def draft(self) -> Silence:
+        """Return an unsaved silence with these conditions."""
+        now, fields = datetime.now(UTC), self.model_dump(include=set(SilencedAlerts.model_fields))
+        return Silence(id="", starts_at=now, ends_at=now, by="", reason="", patterns=True, **fields)
+
+    def mistakes(self) -> list[str]:
+        """Return a sentence for each pattern that probably cannot match. An alert's name may contain any character."""
+        matchers = (each for each in silence_matchers(self.draft()) if each.patterns != (self.alert,))
+        return [f"{mistake}." for each in matchers for mistake in mistakes(each)]
+
+
+class SilenceAsked(SilencedAlerts):
+    """The alerts to silence. The silence starts immediately or, for a maintenance window, at `starts_at`.
+
+    `*` and `?` are wildcards in `alert`, `service` and `environment`. `matchers` are conditions on labels in
+    Alertmanager's syntax, such as `team="data"`.
+    """
+
     starts_at: UtcDatetime | None = None
     ends_at: Ahead
     reason: Reason
 
     @model_validator(mode="after")
     def _is_bounded(self) -> Self:
-        if not (self.alert or self.service or self.environment):
-            raise ValueError("name an alert, a service or an environment")
         if self.starts_at and self.starts_at >= self.ends_at:
             raise ValueError("it must start before it ends")
         return self
@@ -51,15 +91,39 @@ async def silences(unit: Unit, now: datetime) -> list[Silence]:
     return [each for each in stored if each.ends_at > now]
 
 
-async def moment(unit: Unit, now: datetime) -> Moment:
-    """Return the given time together with the silences that are active at that time."""
-    return Moment(now, [each for each in await silences(unit, now) if each.holds(now)])
+async def active_silences(unit: Unit, now: datetime) -> list[Silence]:
+    """Return the silences that are active at the given time."""
+    return [each for each in await silences(unit, now) if each.holds(now)]
 
 
-async def set_silence(database: Database, by: str, asked: SilenceAsked) -> Silence:
-    """Silence alerts. Raises NotPossible if there are too many silences."""
+async def moment(unit: Unit, now: datetime, incident_id: IncidentId | None = None) -> Moment:
+    """Return the given time together with the incidents that are silenced then. With an id, check only that one."""
+    return Moment(now, await silenced_incidents(unit, await active_silences(unit, now), incident_id))
+
+
+async def is_silenced(unit: Unit, incident_id: IncidentId, now: datetime) -> bool:
+    """Return whether all firing alerts of a real incident are silenced. If none is firing, all alerts are checked."""
+    return incident_id in (await moment(unit, now, incident_id)).silenced
+
+
+async def set_silence(database: Database, by: str, asked: SilenceAsked, *, is_limited: bool = False) -> Silence:
+    """Silence alerts.
+
+    Args:
+        is_limited: Whether the author's role covers only some services. The silence then covers only the alerts of
+            the service that it names, which the caller must have checked.
+
+    Raises:
+        BadPattern: A pattern looks like a mistake, and the silence covers no firing alert.
+        NotPossible: There are too many silences.
+    """
+    if problems := asked.mistakes():
+        async with database.read() as unit:
+            if not await covered_alerts(unit, asked.draft()):
+                raise BadPattern(" ".join(problems))
+    within = silenced_service(asked.service, asked.matchers) if is_limited else ""
     async with database.write() as unit:
-        return await _add(unit, by, asked.model_dump(exclude_none=True))
+        return await _add(unit, by, asked.model_dump(exclude_none=True) | {"patterns": True, "within": within})
 
 
 async def silence_incident(

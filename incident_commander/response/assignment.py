@@ -1,16 +1,19 @@
-"""Records who has acknowledged an incident.
+"""Records who has acknowledged an incident, and to whom it is handed over.
 
-An acknowledgement stops the escalation of the alerts that the person saw.
+An acknowledgement stops the escalation of the alerts that the person saw. A handover pages the new holder.
 """
 
 from collections.abc import Sequence
 
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import PAGER, Event, EventKind, NewEvent
+from ..domain.incident import Incident
 from ..domain.reason_codes import CodedReason
-from ..paging.silences import moment
-from ..store import Database
-from .manual import NotPossible
+from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, share_of
+from ..paging.routes.routing import Routing
+from ..paging.silences import active_silences
+from ..store import Database, Unit
+from ..store.manual_changes import NotPossible, unfinished
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
 """The kinds of events that count as a change to an incident.
@@ -28,75 +31,120 @@ async def take(
     reason: str = "",
     *,
     seen: int | None = None,
+    share: Share = WHOLE_INCIDENT,
     via_pagerduty: bool = False,
 ) -> None:
     """Record that a person has acknowledged an incident, replacing the previous assignee.
 
     Args:
-        by: The new assignee.
+        by: The new assignee. They are notified if they are not the operator.
         operator: The person who makes the change.
         seen: The sequence number of the newest ledger event when the person viewed the incident. If None, the current
             newest event is assumed.
+        share: The part of the incident that is acknowledged.
 
     Raises:
         UnknownIncident: There is no incident with this id.
         NotPossible: The incident has ended.
     """
-    await _hand_over(database, incident_id, "incident.taken", by, operator, reason, seen, via_pagerduty=via_pagerduty)
+    async with database.write(urgent=True) as unit:
+        incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
+        holder = share.holder if share.scope else incident.taken_by
+        if holder == by and (incident.ended_at is not None or _is_all_seen(events)):
+            return
+        if incident.status in ("resolved", "closed"):
+            raise NotPossible(f"incident {incident_id!r} is {incident.status}, so it cannot be acknowledged")
+        payload: JsonObject = {"by": by, "reason": reason, **_scope(share)}
+        payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
+        if seen is not None:
+            payload["seen"] = seen
+        if by != operator and not via_pagerduty:
+            payload["assigned"] = True
+        if silences := [each for each in await active_silences(unit, database.now()) if each.applies_to(incident)]:
+            payload["silences"] = [each.model_dump(mode="json") for each in silences]
+        await _record(database, unit, incident, events, "incident.taken", operator, payload, "" if share.others else by)
+
+
+async def acknowledge(
+    database: Database, routing: Routing, incident_id: IncidentId, responder: Responder, reason: str = ""
+) -> Share:
+    """Acknowledge a responder's own part of an incident, and return that part. Raises the same errors as `take`."""
+    share = await share_of(database, routing, incident_id, responder)
+    await take(database, incident_id, responder.name, responder.name, reason, share=share)
+    return share
+
+
+async def hand_over(
+    database: Database,
+    routing: Routing,
+    incident_id: IncidentId,
+    to: str,
+    operator: str,
+    reason: str = "",
+    *,
+    share: Share = WHOLE_INCIDENT,
+) -> None:
+    """Record that an incident is handed over. The new holder is paged, and it escalates until somebody acknowledges.
+
+    Raises:
+        UnknownIncident: There is no incident with this id.
+        NotPossible: The incident has ended or belongs to a practice run, or the new holder cannot be paged.
+    """
+    if routing.file is not None and routing.file.people and routing.person(to) is None:
+        raise NotPossible(f"{to} cannot be paged, because the routes file has no such person; ask them to take over")
+    async with database.write(urgent=True) as unit:
+        incident, events = await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id)
+        payload: JsonObject = {"to": to, "reason": reason, **_scope(share)}
+        await _record(database, unit, incident, events, "incident.handed_over", operator, payload, "")
 
 
 async def release(
     database: Database, incident_id: IncidentId, operator: str, reason: str = "", *, via_pagerduty: bool = False
 ) -> None:
-    """Record that an incident is unassigned.
+    """Withdraw an acknowledgement or a handover. If the operator made one for their own team, only that is withdrawn.
 
     Raises:
         UnknownIncident: There is no incident with this id.
     """
-    await _hand_over(database, incident_id, "incident.released", "", operator, reason, via_pagerduty=via_pagerduty)
-
-
-async def _hand_over(
-    database: Database,
-    incident_id: IncidentId,
-    kind: EventKind,
-    to: str,
-    operator: str,
-    reason: str,
-    seen: int | None = None,
-    *,
-    via_pagerduty: bool,
-) -> None:
     async with database.write(urgent=True) as unit:
-        incident = await unit.incidents.get(incident_id)
-        events = await unit.ledger.of_incident(incident_id)
-        before = incident.taken_by
-        if before == to and (not to or incident.ended_at is not None or _is_all_seen(events)):
-            return
-        if to and incident.status in ("resolved", "closed"):
-            raise NotPossible(f"incident {incident_id!r} is {incident.status}, so it cannot be acknowledged")
-        # A simulated clock is not read here; it has not moved since the last event.
-        now = events[-1].occurred_at if incident.clock == "simulated" and events else database.now()
-        await unit.incidents.update(incident.updated({"taken_by": to}))
-        payload: JsonObject = {"by": to or before, "before": before, "reason": reason}
-        payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
-        if seen is not None:
-            payload["seen"] = seen
-        silences = [each for each in (await moment(unit, database.now())).silences if each.applies_to(incident)]
-        if to and silences:
-            payload["silences"] = [each.model_dump(mode="json") for each in silences]
-        times = sum(event.kind == kind for event in events)
-        await unit.ledger.append(
-            NewEvent(
-                key=f"{incident_id}/{kind}/{times + 1}",
-                incident_id=incident_id,
-                kind=kind,
-                actor=operator,
-                clock=incident.clock,
-                occurred_at=now,
-                payload=payload,
-            )
+        incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
+        is_shared = any(
+            each.kind == "incident.handed_over" or (each.kind == "incident.taken" and "scope" in each.payload)
+            for each in events
         )
+        if incident.taken_by or is_shared:
+            payload: JsonObject = {"by": incident.taken_by or operator, "reason": reason}
+            payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
+            await _record(database, unit, incident, events, "incident.released", operator, payload, "")
+
+
+async def _record(
+    database: Database,
+    unit: Unit,
+    incident: Incident,
+    events: Sequence[Event],
+    kind: EventKind,
+    operator: str,
+    payload: JsonObject,
+    taken_by: str,
+) -> None:
+    await unit.incidents.update(incident.updated({"taken_by": taken_by}))
+    await unit.ledger.append(
+        NewEvent(
+            key=f"{incident.id}/{kind}/{sum(event.kind == kind for event in events) + 1}",
+            incident_id=incident.id,
+            kind=kind,
+            actor=operator,
+            clock=incident.clock,
+            # A simulated clock is not read here; it has not moved since the last event.
+            occurred_at=events[-1].occurred_at if incident.clock == "simulated" and events else database.now(),
+            payload={**payload, "before": incident.taken_by},
+        )
+    )
+
+
+def _scope(share: Share) -> JsonObject:
+    return {} if share.scope is None else {"scope": share.scope.model_dump(mode="json")}
 
 
 def _is_all_seen(events: Sequence[Event]) -> bool:

@@ -54,7 +54,7 @@ class Expiry:
             for key, (holder, until) in self._held.items()
             if holders.get(key) == holder and now < until <= now + AFTER_ACKNOWLEDGEMENT
         }
-        waiting, histories = [key for key in holders if key not in self._held], Histories()
+        waiting, histories = [key for key in holders if key not in self._held], Histories(self._routing)
         for start in range(0, len(waiting), INCIDENTS_PER_TRANSACTION):
             batch = waiting[start : start + INCIDENTS_PER_TRANSACTION]
             # A long history is read before the write lock is taken.
@@ -100,10 +100,10 @@ class Expiry:
         paging = page(incident, history, known, self._routing, histories.silences(now), now)
         if paging.is_unanswered or (known is not None and known.channels and not incident.taken_by):
             return now + LOOK_AGAIN_AFTER
-        if history.acknowledgement is None:
+        if not (acknowledgements := history.responsibility.acknowledgements):
             return None
         shortest = min((each.alert.expires_at or now) - each.alert.received_at for each in alerts)
-        until = history.acknowledgement.at + min(shortest, AFTER_ACKNOWLEDGEMENT)
+        until = acknowledgements[-1].at + min(shortest, AFTER_ACKNOWLEDGEMENT)
         return until if until > now else None
 
 

@@ -10,7 +10,7 @@ from ..domain.base import IncidentId, UtcDatetime, Value
 from ..domain.incident import Incident
 from ..domain.policy import Notice
 from ..domain.ports import Environment
-from ..paging.silences import moment
+from ..paging.silences import is_silenced
 from ..store import Database, Unit
 
 
@@ -38,10 +38,9 @@ async def conditions_of(
     unit: Unit, incident: Incident, environment: Environment, configuration: str, now: datetime
 ) -> Conditions:
     """Return an incident's conditions at the given time."""
-    silences = await moment(unit, now)
     return Conditions(
         severity=incident.severity,
-        silenced=await unit.incident_list.is_silenced(incident.id, silences),
+        silenced=await is_silenced(unit, incident.id, now),
         notices=environment.policy.notices(now),
         configuration=configuration,
     )

@@ -28,7 +28,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import ONLY_A_TEST
 from ..domain.texts.fault_texts import hypothesis_phrase
-from ..paging.silences import moment as silences_at
+from ..paging.silences import is_silenced
 from ..store import Database
 from .actions import act, roll_back
 from .agent_runs import ask, note_votes
@@ -419,8 +419,7 @@ class Stages:
         if order := context.record.waiting_order(context.began_at):
             return f"{order.by} ordered a different action.", ""
         async with self.database.read() as unit:
-            now = await silences_at(unit, context.began_at)
-            silenced = await unit.incident_list.is_silenced(context.incident.id, now)
+            silenced = await is_silenced(unit, context.incident.id, context.began_at)
         return ("The alerts are silenced, so the agents take no action.", "silenced") if silenced else None
 
     async def _is_over(self, context: StageContext) -> bool:

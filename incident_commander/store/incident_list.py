@@ -5,12 +5,22 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Literal, get_args
 
-from sqlalchemy import ColumnElement, Select, and_, case, exists, false, func, or_, select, true
+from sqlalchemy import (
+    BindParameter,
+    ColumnElement,
+    Select,
+    bindparam,
+    case,
+    false,
+    func,
+    or_,
+    select,
+    true,
+)
 
 from ..domain.alert import SEVERITIES, URGENT
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
-from ..domain.manual import Silence
 from .repository import Repository
 from .search.finding import matching, matching_few
 from .sqlite import SCANS
@@ -21,7 +31,6 @@ GROUPS: tuple[Group, ...] = get_args(Group)
 Sorting = Literal["urgent", "newest", "oldest"]
 
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
-_ALERT = IncidentRow.metadata.tables["alerts"].c
 _OPEN = _INCIDENT.ended_at.is_(None)
 _SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
 _ASKS = _INCIDENT.status == "awaiting_approval"
@@ -50,10 +59,10 @@ class Filters:
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """A point in time, and the silences that are active then. Both are needed to assign an incident to a group."""
+    """A point in time, and the incidents whose alerts are all silenced then. Both decide an incident's group."""
 
     now: datetime
-    silences: Sequence[Silence] = ()
+    silenced: frozenset[IncidentId] = frozenset()
 
 
 class IncidentList(Repository):
@@ -109,16 +118,6 @@ class IncidentList(Repository):
         group: Group = (await self._session.execute(query)).scalar_one()
         return group
 
-    async def is_silenced(self, incident_id: IncidentId, moment: Moment) -> bool:
-        """Return whether all firing alerts of a real incident are silenced.
-
-        If none is firing, all its alerts are checked.
-        """
-        if not moment.silences:
-            return False
-        query = select(_INCIDENT.id).where(_INCIDENT.id == incident_id, _silenced(moment.silences))
-        return (await self._session.execute(query)).first() is not None
-
     def _ended(self, filters: Filters) -> list[ColumnElement[bool]]:
         return [~_OPEN, *_filtered(filters), *matching(self._dialect, filters.text)]
 
@@ -142,7 +141,7 @@ def _options(filters: Filters) -> dict[str, bool]:
 def _group(moment: Moment) -> ColumnElement[Group]:
     return case(
         (~_OPEN, "over"),
-        (or_(_INCIDENT.snoozed_until > moment.now, _silenced(moment.silences)), "quiet"),
+        (or_(_INCIDENT.snoozed_until > moment.now, _INCIDENT.id.in_(_literals(moment.silenced))), "quiet"),
         (_ASKS, "needs_you"),
         (_INCIDENT.taken_by != "", "taken"),
         (_INCIDENT.status == "escalated", case((_INCIDENT.severity == "low", "low"), else_="needs_you")),
@@ -150,28 +149,9 @@ def _group(moment: Moment) -> ColumnElement[Group]:
     )
 
 
-def _silenced(silences: Sequence[Silence]) -> ColumnElement[bool]:
-    if not silences:
-        return false()
-    alerts = exists().where(_ALERT.incident_id == _INCIDENT.id)
-    firing, heard = alerts.where(_ALERT.status == "firing"), ~or_(*map(_matches, silences))
-    # Between its last alert and its end an incident must not be announced as new.
-    return and_(_INCIDENT.practice_run.is_(None), ~firing.where(heard), or_(firing, alerts & ~alerts.where(heard)))
-
-
-def _matches(silence: Silence) -> ColumnElement[bool]:
-    if whole := silence.incident:
-        return and_(
-            _INCIDENT.id == whole.id,
-            _INCIDENT.severity.in_(SEVERITIES[SEVERITIES.index(whole.severity) :]),
-            func.coalesce(_ALERT.service, "").in_(whole.services),
-        )
-    pairs = (
-        (_ALERT.name, silence.alert),
-        (func.coalesce(_ALERT.service, ""), silence.service),
-        (_INCIDENT.environment, silence.environment.lower()),
-    )
-    return and_(*(func.lower(column) == func.lower(wanted) for column, wanted in pairs if wanted))
+def _literals(incidents: frozenset[IncidentId]) -> BindParameter[list[IncidentId]]:
+    """Return the ids as part of the statement, because a statement can have only a limited number of parameters."""
+    return bindparam(None, sorted(incidents), expanding=True, literal_execute=True)
 
 
 def _few(filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, case, func, or_, select, union
 
-from ..domain.alert import Severity
+from ..domain.alert import Alert, Severity
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
 from ..domain.incident import Incident
@@ -40,6 +40,15 @@ class Fact(NamedTuple):
     actor: str
     at: datetime
     payload: JsonObject
+
+
+class CurrentAlert(NamedTuple):
+    """Identifies an alert of an incident. `row` is its row in the database, and `severity` is the incident's."""
+
+    row: int
+    incident_id: IncidentId
+    severity: Severity
+    is_firing: bool
 
 
 class PagingFacts(Repository):
@@ -98,6 +107,27 @@ class PagingFacts(Repository):
             or_(_INCIDENT.ended_at.is_not(None), _INCIDENT.taken_by != "", ~notified.exists()),
         )
         return {row[0]: row[1] for row in await self._session.execute(query)}
+
+    async def current_alerts(self, incident_id: IncidentId | None = None) -> list[CurrentAlert]:
+        """Return the firing alerts of one real incident, or of all that are open. Each incident's first alert is first.
+
+        For an incident without a firing alert, all its alerts are returned.
+        """
+        others = _ALERT.id.table.alias().c
+        firing = select(others.id).where(others.incident_id == _INCIDENT.id, others.status == "firing").exists()
+        query = select(_ALERT.id, _INCIDENT.id, _INCIDENT.severity, _ALERT.status == "firing").where(
+            _INCIDENT.ended_at.is_(None) if incident_id is None else _INCIDENT.id == incident_id,
+            _REAL,
+            _ALERT.incident_id == _INCIDENT.id,
+            or_(_ALERT.status == "firing", ~firing),
+        )
+        place = func.row_number().over(partition_by=_INCIDENT.id, order_by=_ALERT.id)
+        return [CurrentAlert(*row) for row in await self._session.execute(query.order_by(place))]
+
+    async def alerts(self, rows: Collection[int]) -> dict[int, Alert]:
+        """Return the alerts in the given rows."""
+        found = await self._session.execute(select(_ALERT.id, _ALERT.document).where(_ALERT.id.in_(list(rows))))
+        return {row: Alert.model_validate_json(document) for row, document in found}
 
     async def _facts(self, *conditions: ColumnElement[bool]) -> list[Fact]:
         facts: list[Fact] = []

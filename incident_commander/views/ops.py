@@ -134,6 +134,7 @@ class SilenceRow(Value):
     period: str
     by: str
     reason: str
+    warning: str = ""
 
 
 class OpsView(Value):

@@ -1,10 +1,13 @@
-"""A handover stops the escalation, so it needs somebody who exists."""
+"""An incident can be assigned only to somebody who exists, and roles limit what is acknowledged and silenced."""
+
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from incident_commander.paging.silences import moment
 from incident_commander.ui.ops.commands import carry_out
 
-from ..api.served import assert_refused
+from ..api.served import assert_refused, webhook
 from .team import team_in
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -46,3 +49,48 @@ async def test_without_accounts_any_name_is_accepted_and_a_later_handover_can_be
     await carry_out(team.commander.operations, "Grace", {"incident": incident, **done.undo})
     async with team.commander.database.read() as unit:
         assert (await unit.incidents.get(incident)).taken_by == "Nobody Atall"
+
+
+async def test_a_handover_needs_a_person_who_can_be_paged(team):
+    incident = await team.incident("checkout")
+    path = f"/api/incidents/{incident}/hand-over"
+    assert "cannot be paged" in (await team.operator.post(path, json={"to": "Grace"})).text
+    assert (await team.operator.post(path, json={"to": " "})).status_code == 422
+    assert (await team.operator.post(path, json={"to": "benedikt"})).json()["taken_by"] == ""
+    async with team.commander.database.read() as unit:
+        assert (await unit.ledger.of_incident(incident))[-1].kind == "incident.handed_over"
+
+
+async def test_a_limited_role_acknowledges_for_its_own_services_unless_it_chooses_all_teams(team):
+    incident, other = await team.incident("checkout"), await team.incident("search")
+    merged = await team.operator.post(f"/api/incidents/{incident}/merge", json={"incident_id": other, "reason": "same"})
+    merged.raise_for_status()
+    grace = await team.member("responder:checkout")
+    for body, still_paging, taken_by in (({}, ["search"], ""), ({"all_teams": True}, None, "Grace")):
+        assert (await grace.post(f"/api/incidents/{incident}/take", json=body)).json().get(
+            "still_paging"
+        ) == still_paging
+        async with team.commander.database.read() as unit:
+            assert (await unit.incidents.get(incident)).taken_by == taken_by
+
+
+async def test_a_limited_role_can_silence_only_its_own_services(team):
+    own, _ = await team.incident("checkout"), await team.incident("pay-api")
+    machine = webhook({"alertname": "NodeDown", "job": "node", "instance": "db-3:9100"})
+    (await team.visitor().post("/api/alerts/alertmanager", json=machine)).raise_for_status()
+    grace = await team.member("responder:checkout, responder:pay-*, responder:db-3")
+    period = {"ends_at": (datetime.now(UTC) + timedelta(hours=1)).isoformat(), "reason": "work"}
+    for conditions, status in (
+        ({"matchers": ["severity=critical"]}, 403),
+        ({"matchers": ['service=~"checkout|pay-api"']}, 403),
+        ({"service": "pay-api", "matchers": ["service=checkout"]}, 403),
+        ({"service": "*"}, 403),
+        ({"matchers": 7}, 403),
+        ({"service": "pay-*"}, 200),
+        ({"service": "db-3"}, 200),
+        ({"matchers": ["service=checkout", "severity=critical"]}, 200),
+    ):
+        assert (await grace.post("/api/silences", json=conditions | period)).status_code == status, conditions
+    async with team.commander.database.read() as unit:
+        assert (await moment(unit, datetime.now(UTC))).silenced == {own}
+    assert_refused(await team.operator.post("/api/silences", json={"service": "a|b"} | period), 422, "body")

@@ -34,6 +34,22 @@ def do(page, buttons, fields, said, choose=""):
     page.wait_for_function("document.activeElement !== document.body")
 
 
+def test_the_silence_form_shows_the_firing_alerts_that_it_would_cover(server, viewer, axe):
+    incident, name = opened(server)
+    page = viewer.open(f"/ops/incidents/{incident}?tab=evidence")
+    sign_in(page)
+    page.locator("li.alert").get_by_role("button", name="Silence").click()
+    dialog = page.locator("dialog[open]")
+    preview = dialog.get_by_role("status", name="Alerts that the silence covers")
+    expect(preview).to_contain_text(f"covers 1 firing alert:{name}")
+    for matchers, shown in (("team", "is not a matcher"), ("team=nobody", "covers none"), ("team!=nobody", name)):
+        dialog.get_by_label("Labels").fill(matchers)
+        expect(preview).to_contain_text(shown)
+    assert axe(page) == []
+    do(page, [], {"Reason": "work"}, 'with team!="nobody": silenced')
+    expect(page.locator("#incident .status")).to_contain_text("Silenced")
+
+
 def test_from_the_search_to_the_postmortem(server, viewer, axe):
     _, name = opened(server)
     page = viewer.open("/ops")
@@ -49,7 +65,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(state).to_have_text("Acknowledged by Ada Lovelace")
 
     do(page, ["More", "Hand over"], {"To": "Grace"}, "Handed over to Grace")
-    expect(state).to_have_text("Acknowledged by Grace")
+    expect(page.locator("main")).to_contain_text("to Grace, who has not acknowledged it yet")
     press(page, "Undo")
     expect(state).to_have_text("Acknowledged by Ada Lovelace")
     do(page, ["Add note"], {"Note": "<b>the provider</b> is down"}, "to the timeline")

@@ -7,6 +7,7 @@ from typer.testing import CliRunner
 
 from incident_commander.actions.policy_file import load_policy
 from incident_commander.cli import command_line
+from incident_commander.paging.matching import RouteCriteria
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.telemetry.topology_file import TopologyFile
 
@@ -28,7 +29,11 @@ def test_options_save_connections_that_survive_a_restore(run, tmp_path, monkeypa
 
     assert {rule.decision for rule in load_policy(tmp_path / "policy.toml").rules} == {"needs_approval"}
     odd, checkout, _, others = load_routing(tmp_path / "routes.toml").routes
-    assert (odd.covers("high", (ODD,), (), None), checkout.services, others.is_for_all) == (True, ("checkout",), True)
+    assert (odd.covers(RouteCriteria("high", (ODD,)), None), checkout.services, others.is_for_all) == (
+        True,
+        ("checkout",),
+        True,
+    )
     topology = asyncio.run(TopologyFile(tmp_path / "topology.toml").topology())
     assert (topology.calls, topology.services[-1].kind) == ((("checkout", "orders-db"),), "database")
 

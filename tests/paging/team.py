@@ -12,12 +12,13 @@ from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import Fingerprint
 from incident_commander.ingest import Intake, merge, split
 from incident_commander.paging.channels import Channel, Message, channels_of
+from incident_commander.paging.decisions.teams import Responder, share_of
 from incident_commander.paging.on_call.roster import OnCall
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.paging.service import Notifications
 from incident_commander.paging.silences import SilenceAsked, set_silence
-from incident_commander.response.assignment import release, take
+from incident_commander.response.assignment import acknowledge, hand_over, release, take
 from incident_commander.response.manual import ManualControl
 from incident_commander.store import Database
 from incident_commander.store.manual_changes import append
@@ -120,8 +121,19 @@ class Team:
         await take(self.database, (await self.incident(key)).id, by, by)
         return await self.settle()
 
-    async def release(self, key):
-        await release(self.database, (await self.incident(key)).id, "ana")
+    async def acknowledge_for_team(self, key, by):
+        routing = self.notifications.routing
+        await acknowledge(self.database, routing, (await self.incident(key)).id, Responder.person(routing, by))
+        return await self.settle()
+
+    async def hand_over(self, key, to, by):
+        routing, incident = self.notifications.routing, (await self.incident(key)).id
+        share = await share_of(self.database, routing, incident, Responder.person(routing, by))
+        await hand_over(self.database, routing, incident, to, by, share=share)
+        return await self.settle()
+
+    async def release(self, key, by="manager"):
+        await release(self.database, (await self.incident(key)).id, by)
         return await self.settle()
 
     async def close(self, key, **how):

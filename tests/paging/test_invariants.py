@@ -25,7 +25,11 @@ ROUTES = """
 people.eva.notify = "json://eva.example"
 people.finn.notify = "json://finn.example"
 people.gus.notify = "json://gus.example"
+people.hana.notify = "json://hana.example"
+people.zoe.notify = "json://zoe.example"
+people.ivo.notify = "json://ivo.example"
 routes = [
+  { matchers = 'team=~"da.*"', notify = "hana", then = "ivo", take_within_minutes = 5 },
   { services = "batch", notify = [] },
   { services = "db", hours = "Mon-Sun 12:20-13:00 UTC", notify = [] },
   { services = "db", notify = "dba", then = "eva", take_within_minutes = 5 },
@@ -34,7 +38,17 @@ routes = [
 ]
 """
 RANK = {"low": 0, "medium": 1, "high": 2, "critical": 3}
-SERVICES = {"A": "shop", "B": "shop", "C": "db", "D": "db", "E": "batch"}
+SERVICES = {"A": "shop", "B": "shop", "C": "db", "D": "db", "E": "batch", "F": "shop"}
+LABELS = {"F": {"alertname": "A", "team": "data"}}
+"""F differs from A only in a label."""
+SILENCES = {
+    "shop": "ABF",
+    "db": "CD",
+    'team="data"': "F",
+    'alertname=~"A|C"': "ACF",
+    'service="shop",team!="data"': "AB",
+}
+"""The services and matchers that are silenced, each with the alerts that it covers."""
 keys = st.sampled_from(sorted(SERVICES))
 severities = st.sampled_from(["critical", "high", "medium", "critical", "high", "low"])
 
@@ -105,6 +119,7 @@ class Paging(RuleBasedStateMachine):
         self.team = self.runner.run(self.stack.enter_async_context(team(folder, ROUTES, kind=WatchedTeam)))
         self.firing = {}
         self.silences = []
+        self.handed_over = set()
 
     def teardown(self):
         self.runner.run(self.stack.aclose())
@@ -123,12 +138,14 @@ class Paging(RuleBasedStateMachine):
         """Who is paged for an alert on its own, in order."""
         severity, now = severity or self.firing[key].severity, self.team.now
         is_quiet = not at_any_hour and now.hour == 12 and now.minute >= 20
+        if key == "F":
+            return ("hana", "ivo")
         if SERVICES[key] != "shop":
             return ("dba", "eva") if SERVICES[key] == "db" and not is_quiet else ()
         return ("finn", "gus") if severity == "medium" else ("ana", "ben", "cy")
 
     def is_silenced(self, key):
-        return any(service == SERVICES[key] and until > self.team.now for service, until in self.silences)
+        return any(key in SILENCES[what] and until > self.team.now for what, until in self.silences)
 
     def is_closed(self, key):
         return (self.firing[key].closed_until or self.team.now) > self.team.now
@@ -158,17 +175,40 @@ class Paging(RuleBasedStateMachine):
         )
         self.firing[key] = Firing(severity, incident, acknowledged=is_covered and not was_escalating)
 
+    def alerts_with(self, key):
+        return [name for name, alert in self.firing.items() if alert.incident == self.firing[key].incident]
+
+    def heard(self, key):
+        """The alerts of this one's incident that are neither muted nor silenced."""
+        alerts = self.alerts_with(key)
+        return [name for name in alerts if self.chain(name) and not self.is_silenced(name) and not self.is_closed(name)]
+
+    def acknowledged(self, key):
+        """Note that the whole incident of an alert was acknowledged."""
+        alerts, heard = self.alerts_with(key), self.heard(key)
+        for name in alerts:
+            self.firing[name].seen = name in (heard or alerts)
+            self.firing[name].acknowledged = self.firing[name].seen or self.is_covered(name, heard)
+
     def some_open(self, data):
         """An alert that fires in an open incident; None if there is none."""
         found = [key for key in sorted(self.firing) if self.incident(key).ended_at is None]
         return data.draw(st.sampled_from(found)) if found else None
 
-    @initialize(minute=st.sampled_from([0, 25]), first=severities, second=severities, grouped=st.booleans())
-    def two_teams_have_alerts(self, minute, first, second, grouped):
+    @initialize(
+        minute=st.sampled_from([0, 25]),
+        first=severities,
+        second=severities,
+        third=st.none() | severities,
+        grouped=st.booleans(),
+    )
+    def two_teams_have_alerts(self, minute, first, second, third, grouped):
         """Most rules matter only once something fires, so every run starts there, within or before quiet hours."""
         self.team.clock.at += timedelta(minutes=minute)
         self.fire("A", first)
         self.fire("C", second)
+        if third:
+            self.fire("F", third)
         if grouped:
             self.regroup("A", "C")
 
@@ -189,7 +229,7 @@ class Paging(RuleBasedStateMachine):
 
     @rule(key=keys, severity=severities)
     def fire(self, key, severity):
-        self.run(self.team.fire(key, severity, SERVICES[key]))
+        self.run(self.team.fire(key, severity, SERVICES[key], **LABELS.get(key, {})))
         before = self.firing.get(key)
         if before is None or before.severity != severity:
             self.arrives(key, severity)
@@ -208,19 +248,17 @@ class Paging(RuleBasedStateMachine):
     def act(self, data, action):
         if (key := self.some_open(data)) is None or (action == "release" and not self.incident(key).taken_by):
             return
-        is_repeated = action == "acknowledge" and self.incident(key).taken_by
-        self.run(getattr(self.team, action)(key))
-        if is_repeated:  # acknowledging one's own incident again changes nothing
+        holder = self.incident(key).taken_by if action == "acknowledge" else ""
+        self.run(self.team.acknowledge(key, holder) if holder else getattr(self.team, action)(key))
+        if holder:  # acknowledging one's own incident again changes nothing
             return
-        alerts = {name: alert for name, alert in self.firing.items() if alert.incident == self.firing[key].incident}
-        heard = [
-            name for name in alerts if self.chain(name) and not self.is_silenced(name) and not self.is_closed(name)
-        ]
-        for name, alert in alerts.items():
-            alert.seen = action == "acknowledge" and name in (heard or alerts)
-            alert.acknowledged = alert.seen or (action == "acknowledge" and self.is_covered(name, heard))
+        if action == "acknowledge":
+            self.acknowledged(key)
+            return
+        for name in self.alerts_with(key):
+            self.firing[name].seen = self.firing[name].acknowledged = False
             if action == "close":
-                alert.closed_until = self.team.now + CLOSING_SILENCES
+                self.firing[name].closed_until = self.team.now + CLOSING_SILENCES
 
     @precondition(lambda self: len(self.firing) > 1)
     @rule(data=st.data())
@@ -237,10 +275,45 @@ class Paging(RuleBasedStateMachine):
             if self.incident(key).id != alert.incident:
                 self.arrives(key, alert.severity, was_escalating=was_escalating)
 
-    @rule(service=st.sampled_from(["shop", "db"]), minutes=st.sampled_from([2, 30]))
-    def silence(self, service, minutes):
-        self.run(self.team.silence(minutes, service=service))
-        self.silences.append((service, self.team.now + timedelta(minutes=minutes)))
+    @precondition(lambda self: self.needing_attention())
+    @rule(data=st.data())
+    def a_paged_person_acknowledges_for_their_team(self, data):
+        key = data.draw(st.sampled_from(sorted(self.needing_attention())))
+        heard = self.heard(key)
+        own = [name for name in heard if self.chain(name) == self.chain(key)]
+        others = [name for name in heard if name not in own and self.firing[name].severity != "low"]
+        if self.incident(key).ended_at is not None or self.firing[key].incident in self.handed_over:
+            return
+        self.run(self.team.acknowledge_for_team(key, self.chain(key)[0]))
+        if not others:
+            self.acknowledged(key)
+        for name in self.alerts_with(key):
+            self.firing[name].seen |= name in own
+            self.firing[name].acknowledged |= self.is_covered(name, own)
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), restarts=st.booleans(), waits=st.integers(0, 2))
+    def hand_over_to_somebody_who_answers_late(self, data, restarts, waits):
+        if (key := self.some_open(data)) is None:
+            return
+        incident, before = self.firing[key].incident, len(self.team.attempts)
+        self.run(self.team.hand_over(key, "zoe", "manager"))
+        assert sum(each.to == "zoe" and incident in each.incidents for each in self.team.attempts[before:]) == 1
+        self.handed_over.add(incident)
+        for name in self.alerts_with(key):
+            self.firing[name].seen = self.firing[name].acknowledged = False
+        if restarts:
+            self.restart()
+        for _ in range(waits):
+            self.time_passes(WAIT.seconds)
+            self.an_urgent_alert_is_being_escalated_unless_it_is_acknowledged_muted_or_silenced()
+        self.run(self.team.acknowledge_for_team(key, "zoe"))
+        self.acknowledged(key)
+
+    @rule(what=st.sampled_from(sorted(SILENCES)), minutes=st.sampled_from([2, 30]))
+    def silence(self, what, minutes):
+        self.run(self.team.silence(minutes, **({"matchers": (what,)} if "=" in what else {"service": what})))
+        self.silences.append((what, self.team.now + timedelta(minutes=minutes)))
 
     @rule(seconds=st.sampled_from([20, 290, 300, 300, 700, 2400, 4 * 3600]))
     def time_passes(self, seconds):
@@ -259,7 +332,7 @@ class Paging(RuleBasedStateMachine):
     def grouping_never_removes_a_page(self):
         for key, alert in self.needing_attention().items():
             paged = {steps[0].person for (of, *_), steps in self.team.log.escalations.items() if of == alert.incident}
-            assert self.chain(key)[0] in paged, f"{key} fires, and its first person was never paged"
+            assert {self.chain(key)[0], "zoe"} & paged, f"{key} fires, and its first person was never paged"
 
     @invariant()
     def an_urgent_alert_is_being_escalated_unless_it_is_acknowledged_muted_or_silenced(self):
@@ -271,7 +344,7 @@ class Paging(RuleBasedStateMachine):
                     step.delivered_at or step.queued_at
                     for (of, *_), steps in self.team.log.escalations.items()
                     for step in steps.values()
-                    if of == alert.incident and step.person in self.chain(key)
+                    if of == alert.incident and step.person in (*self.chain(key), "zoe")
                 )
                 assert self.team.now - last < WAIT, f"{key} fires, and nobody has been paged since {last}"
 
@@ -280,6 +353,8 @@ class Paging(RuleBasedStateMachine):
         new, self.team.log.new = self.team.log.new, []
         for incident, steps, number in new:
             step = steps[number]
+            if steps[0].person == "zoe":  # test_teams.py checks the order after a handover
+                continue
             alerts = [key for key, alert in self.firing.items() if alert.incident == incident]
             causes = [key for key in alerts if step.person in self.chain(key) and not self.is_silenced(key)]
             assert causes, f"{step.person} was paged for nothing"

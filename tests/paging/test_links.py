@@ -2,11 +2,13 @@
 
 import re
 from datetime import timedelta
+from html import unescape
 
 import httpx
 import pytest
 
 from incident_commander.api import ApiServices, build_api
+from incident_commander.paging.routes.routing_file import load_routing
 
 from ..api.acting import ACTING, authenticator
 from ..api.operations import MockedOperations
@@ -38,7 +40,7 @@ def link_of(shop, person):
 
 async def confirm(shop, link, shown):
     (action,) = re.findall(r'action="([^"]*)"', shown.text)
-    return await shop.client.post(link + action, headers=FORM)
+    return await shop.client.post(link + unescape(action), headers=FORM)
 
 
 async def test_opening_the_link_changes_nothing_and_confirming_acknowledges_as_its_person(shop):
@@ -121,3 +123,19 @@ async def test_health_and_metrics_report_the_age_of_the_oldest_undelivered_page(
     await shop.wait(45)
     assert (await shop.client.get("/health")).json()["oldest_undelivered_page_seconds"] == 45
     assert "\nic_oldest_undelivered_page_seconds 45.0\n" in (await shop.client.get("/metrics")).text
+
+
+async def test_a_paged_person_chooses_between_their_own_team_and_all_teams(shop):
+    shop.file.write_text(
+        shop.file.read_text().replace("[[routes]]", '[[routes]]\nlabels.team = "db"\nnotify = "dba"\n[[routes]]')
+    )
+    await shop.notifications.routing.replace(load_routing(shop.file))
+    await shop.fire("Errors")
+    await shop.fire("Locks", team="db")
+    link = link_of(shop, "ana")
+    own, _ = re.findall(r'action="([^"]*)"', (await shop.client.get(link)).text)
+    confirmed = await shop.client.post(link + own, headers=FORM)
+    assert "You have acknowledged for your team" in confirmed.text
+    assert await shop.wait(600) == ["dba: CRITICAL, not acknowledged"]
+    assert "You have acknowledged this incident" in (await confirm(shop, link, confirmed)).text
+    assert (await shop.wait(600), (await shop.incident("Errors")).taken_by) == ([], "ana")

@@ -79,7 +79,9 @@ class Linked:
 
     async def post(self, body: bytes, secret: bytes = b"secret") -> httpx.Response:
         keys = partial(alert_keys, self.server.url, SecretStr("token"))
-        webhooks = PagerDutyWebhooks(self.database, self.manual, [SecretStr(""), SecretStr("secret")], keys)
+        webhooks = PagerDutyWebhooks(
+            self.database, self.manual, [SecretStr(""), SecretStr("secret")], keys, Routing(())
+        )
         app = FastAPI()
         map_errors(app)
         app.include_router(pagerduty_webhook_router(Mock(pagerduty_webhooks=webhooks)))

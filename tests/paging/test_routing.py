@@ -81,7 +81,7 @@ async def read(folder: Path, there: Site) -> Recipients:
         (RouteCriteria("medium", ("checkout",)), FRIDAY_NOON, ("chat",)),
         (RouteCriteria("high", ("pay-cards",)), FRIDAY_NOON, ("chat", "ben")),
         (RouteCriteria("high", ("pay-cards",)), FRIDAY_NOON + timedelta(days=1), ("chat",)),
-        (RouteCriteria("critical", ("checkout",), ("prod", "staging-2")), FRIDAY_NOON, ()),
+        (RouteCriteria("critical", ("checkout",), ("eu-1", "staging-2")), FRIDAY_NOON, ()),
     ],
 )
 def test_the_first_route_that_covers_an_incident_counts(

@@ -6,6 +6,7 @@ import pytest
 
 from incident_commander.access import Operator
 from incident_commander.access.rights import Rights
+from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.silences import moment
 from incident_commander.response.manual import ManualControl, NotPossible
 from incident_commander.ui.ops.bulk.commands import MOST_INCIDENTS, carry_out_all
@@ -23,7 +24,10 @@ async def operations(tmp_path):
                 fields = {"title": f"Title {name}", "services": (service,), "taken_by": "Grace" * (name == "held")}
                 await unit.incidents.add(incident(name, status="escalated", **fields))
                 await unit.alerts.save(alert(name).updated({"service": service}), name)
-        yield SimpleNamespace(database=database, manual=ManualControl(database, answer=None))
+        notifications = SimpleNamespace(routing=Routing(()))
+        yield SimpleNamespace(
+            database=database, notifications=notifications, manual=ManualControl(database, answer=None)
+        )
 
 
 async def groups(operations):

@@ -166,5 +166,5 @@ async def _fields(request: Request) -> Fields:
         "other": body.get("to" if "fingerprint" in named else "incident_id"),
         "class": body.get("scope") == "class" or None,
         "turn": "on" if body.get("on") is True else "off",
-        **{name: body.get(name) for name in ("plan", "target", "service")},
+        **{name: body.get(name) for name in ("plan", "target", "service", "matchers")},
     }

@@ -11,9 +11,10 @@ from ...domain.notification import Delivery, EscalationStep, Notification, Notif
 from ...domain.record import IncidentRecord
 from ...store import Unit
 from ..incident_text import body_of, line_of, page_of, phase_of, subject_of
-from ..routes.routing import Routing
+from ..routes.routing import Routing, first_channels
 from .due_pages import PagingPlan
 from .history import Condition, History
+from .responsibility import Assignment
 from .updates import ASKS, ENDED, Change, UpdateDecision, ends_quietly, is_urgent
 
 JUST_PAGED = timedelta(minutes=1)
@@ -25,7 +26,8 @@ NEWEST_EVENTS = 100
 _KINDS: tuple[EventKind, ...] = (
     "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
     "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
-    "action.unknown", "rollback.received", "order.accepted",
+    "action.unknown", "rollback.received", "order.accepted", "incident.taken", "incident.released",
+    "incident.handed_over",
 )  # fmt: skip
 """The events that the text of a message depends on."""
 
@@ -58,8 +60,13 @@ def envelopes(
     history: History,
     routing: Routing,
     now: datetime,
+    assignment: Assignment | None = None,
 ) -> list[Envelope]:
-    """Return the envelopes for the pages that are due, most severe first, and for the update if there is one."""
+    """Return the envelopes for the pages that are due, most severe first, and for the update if there is one.
+
+    Args:
+        assignment: An assignment about which the new holder has not been notified yet.
+    """
     pages: dict[tuple[str, Change], Envelope] = {}
     of_channel: dict[str, Envelope] = {}
     for due in paging.due:
@@ -67,11 +74,19 @@ def envelopes(
             change = due.change
             if change == "new" and update.change in ("back", "worse"):
                 change = update.change
-            urgent = due.condition.severity in URGENT or change == "untaken"
+            urgent = due.condition.severity in URGENT or change in ("untaken", "handed_over")
             new = Envelope(change, due.condition.severity, urgent, condition=due.condition, round=due.round)
             of_channel[due.channel] = pages.setdefault((due.page.route, due.change), new)
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
+    if assignment is not None and update.known is not None:
+        holder = routing.person(assignment.to)
+        if names := [
+            name for name in (first_channels([holder]) if holder else routing.always) if name not in of_channel
+        ]:
+            change = "handed_over" if assignment.is_handover else "assigned"
+            found.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
+            of_channel |= dict.fromkeys(names, found[-1])
     if update.change is None or update.known is None:
         return found
     others = [name for name in _updated(paging, update.known, before, routing) if name not in of_channel]
@@ -131,7 +146,7 @@ def _updated(paging: PagingPlan, known: NotifiedState, before: NotifiedState | N
 def _pager_resets(
     paging: PagingPlan, before: NotifiedState | None, history: History, routing: Routing, now: datetime
 ) -> list[Envelope]:
-    if before is None or before.phase in ENDED or not history.attended or paging.holder:
+    if before is None or before.phase in ENDED or not history.responsibility.attended or paging.holder:
         return []
     again = [due.channel for due in paging.due if due.page.started_at == now and due.channel in before.channels]
     pagers: dict[str, list[EscalationStep]] = {name: [] for name in again if routing.channels[name].keeps_incidents}

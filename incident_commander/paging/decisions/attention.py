@@ -8,7 +8,9 @@ from ...domain.alert import SEVERITIES, URGENT, is_worse
 from ...domain.manual import Silence
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
-from .history import Acknowledgement, Condition, Episode, History
+from ..silenced import covers
+from .history import Condition, Episode, History
+from .responsibility import Acknowledgement, Assignment
 
 
 @dataclass(slots=True)
@@ -20,12 +22,16 @@ class RouteAlerts:
             recently ended episodes are included.
         active: The episodes that are firing and not silenced.
         unseen: The active episodes that no acknowledgement covers.
+        holder: The person who last acknowledged any of the active episodes.
+        handover: The handover of these alerts, if nobody has acknowledged it yet.
     """
 
     route: Route
     episodes: list[Episode] = field(default_factory=list)
     active: list[Episode] = field(default_factory=list)
     unseen: list[Episode] = field(default_factory=list)
+    holder: str = ""
+    handover: Assignment | None = None
 
     @property
     def lead(self) -> Episode:
@@ -49,24 +55,53 @@ def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: R
             snoozed.active = []
 
 
-def seen_episodes(history: History, routing: Routing) -> set[Episode]:
-    """Return the episodes (periods of firing) that the incident's acknowledgement applies to.
+def apply_responsibility(routes: Mapping[str, RouteAlerts], history: History, routing: Routing) -> None:
+    """Set each route's unseen episodes, its holder and its handover."""
+    for routed in routes.values():
+        routed.unseen = list(routed.active)
+    for acknowledgement in history.responsibility.acknowledgements:
+        own = {
+            key: [each for each in routed.episodes if _applies(acknowledgement, key, each.condition, routing)]
+            for key, routed in routes.items()
+        }
+        seen = _seen_episodes(acknowledgement, (each for episodes in own.values() for each in episodes), routing)
+        for key, routed in routes.items():
+            covered = _covered_episodes(own[key], seen)
+            routed.unseen = [each for each in routed.unseen if each not in covered]
+            if not covered.isdisjoint(routed.active):
+                routed.holder = acknowledgement.by
+    for handover in history.responsibility.handovers:
+        for key, routed in routes.items():
+            if any(not handover.scope or handover.scope.includes(key, e.condition.service) for e in routed.unseen):
+                routed.handover = handover
+
+
+def _applies(acknowledgement: Acknowledgement, route: str, condition: Condition, routing: Routing) -> bool:
+    """Return whether alerts that now follow the route with this key are in the part that was acknowledged."""
+    if any(each.includes(route, condition.service) for each in acknowledgement.handed_over):
+        return False
+    scope = acknowledgement.scope
+    return scope is None or scope.includes(
+        routing.route_for(condition.criteria, acknowledgement.at).key, condition.service
+    )
+
+
+def _seen_episodes(by: Acknowledgement, episodes: Iterable[Episode], routing: Routing) -> set[Episode]:
+    """Return the episodes (periods of firing) that an acknowledgement applies to.
 
     Episodes that were silenced or muted at the time of the acknowledgement are included only if the incident had no
     other episodes.
     """
-    if (by := history.acknowledgement) is None:
-        return set()
 
     def is_heard(condition: Condition) -> bool:
         is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
         return not is_muted and not is_silenced(condition, by.silences, by.at)
 
-    firing = {each for each in (*history.firing.values(), *history.ended) if each.began <= by.seen}
+    firing = {each for each in episodes if each.began <= by.seen < (each.ended or by.seen + 1)}
     return {each for each in firing if is_heard(each.condition)} or firing
 
 
-def covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
+def _covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
     """Return the episodes of a route that an acknowledgement covers.
 
     An episode is covered if it is in `seen`. It is also covered if it began while another covered episode of the same
@@ -83,32 +118,33 @@ def covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Epi
     return covered
 
 
-def holder_of(acknowledgement: Acknowledgement | None, routes: Iterable[RouteAlerts]) -> str:
-    """Return the person whose acknowledgement still applies, or an empty string if there is none.
+def holder_of(acknowledgements: Sequence[Acknowledgement], routes: Iterable[RouteAlerts]) -> str:
+    """Return the last person whose acknowledgement still applies, or an empty string if there is none.
 
     A new alert cancels the acknowledgement only if it pages someone or is more severe than the acknowledged alerts.
     """
     routes = list(routes)
-    covered = [each.lead.condition.severity for each in routes if not each.unseen]
-    if acknowledgement is None or not covered:
-        return ""
+    covered = [each for each in routes if not each.unseen]
     for each in routes:
-        is_higher = all(is_worse(each.lead.condition.severity, severity) for severity in covered)
+        is_higher = all(is_worse(each.lead.condition.severity, other.lead.condition.severity) for other in covered)
         if each.unseen and (is_higher or wakes_somebody(each)):
             return ""
-    return acknowledgement.by
+    holders = {each.holder for each in covered}
+    return next((each.by for each in reversed(acknowledgements) if each.by in holders), "")
 
 
 def wakes_somebody(routed: RouteAlerts) -> bool:
     """Return whether a route pages someone for its alerts, as opposed to only informing them."""
     severity = routed.lead.condition.severity
-    return bool(routed.route.then and severity != "low") or bool(routed.route.notify and severity in URGENT)
+    return bool((routed.route.then or routed.handover) and severity != "low") or bool(
+        routed.route.notify and severity in URGENT
+    )
 
 
 def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
     """Return whether a condition's alerts are suppressed by a silence or because their incident was closed."""
     closed = condition.silenced_until is not None and condition.silenced_until > now
-    return closed or any(each.matches(condition.name, condition.service, condition.environment) for each in silences)
+    return closed or any(covers(each, condition.criteria) for each in silences)
 
 
 def rank(episode: Episode) -> tuple[int, int]:

@@ -1,7 +1,7 @@
 """Turns the paging decisions about an incident into messages in the outbox and changes to the incident."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from ...domain.alert import SEVERITIES
@@ -18,7 +18,8 @@ from ..routes.routing import Routing
 from .addressing import Envelope, envelopes, written
 from .due_pages import PagingPlan, page
 from .history import History
-from .updates import ENDED, UpdateDecision, decide
+from .responsibility import Assignment
+from .updates import ENDED, UpdateDecision, current_state, decide
 
 
 @dataclass(slots=True)
@@ -72,7 +73,11 @@ async def prepare(
         told = (routing.channels.get(name) for name in (before.channels if before else ()))
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
         update = decide(before, incident, history, paging.active, now, at_once=bool(paging.due), in_pager=in_pager)
-    addressed = envelopes(paging, update, before, history, routing, now)
+    if (assignment := _unannounced(history, before)) is not None:
+        # The new holder is notified even if nobody else is, for example because the severity is low.
+        known = update.known or current_state(None, incident, history, paging.active)
+        update = replace(update, known=known.updated({"assigned": assignment.sequence}))
+    addressed = envelopes(paging, update, before, history, routing, now, assignment)
     title = await _title(unit, incident, history)
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     found = Dispatch(incident, paging, before, _known(update, paging, addressed, routing), title, deadline)
@@ -100,6 +105,11 @@ async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> li
             else:
                 publish(unit, notification, now)
     return outdated
+
+
+def _unannounced(history: History, known: NotifiedState | None) -> Assignment | None:
+    assignment = history.responsibility.assignment
+    return assignment if assignment and assignment.sequence > (known.assigned if known else 0) else None
 
 
 def _known(

@@ -11,12 +11,11 @@ from ...domain.notification import Escalation, EscalationStep, IncidentEscalatio
 from ..routes.routing import Chain, Routing, first_channels
 from .attention import (
     RouteAlerts,
+    apply_responsibility,
     apply_snooze,
-    covered_episodes,
     holder_of,
     is_silenced,
     rank,
-    seen_episodes,
     wakes_somebody,
 )
 from .escalation import ChainProgress, ChannelToPage, walk
@@ -53,6 +52,7 @@ class PagingPlan:
     Attributes:
         paged: The state that the escalations will have after the pages in `due` have been queued.
         holder: The person whose acknowledgement applies, or empty if there is none.
+        routes: The routes that have active alerts, by key.
         active: The firing alerts that are neither silenced nor snoozed, most severe first.
         is_quiet: Whether all the incident's alerts are silenced or snoozed. In that case, updates are suppressed too.
         audience: The channels that get updates about the incident.
@@ -66,6 +66,7 @@ class PagingPlan:
     paged: IncidentEscalations
     holder: str
     due: list[DuePage] = field(default_factory=list)
+    routes: dict[str, RouteAlerts] = field(default_factory=dict)
     active: list[Episode] = field(default_factory=list)
     is_quiet: bool = False
     audience: list[str] = field(default_factory=list)
@@ -108,7 +109,10 @@ def page(
         if key not in quiet and (followed := _followed(each, routes.get(key), now))
     }
     for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
-        chain = routing.chain(routed.route, now)
+        chain = routing.chain(routed.route, now, routed.lead.condition.severity)
+        if routed.handover is not None:
+            chain = routing.handed_over(chain, routed.handover.to, routed.handover.by)
+        found.wait_until(chain.waits_until)
         if routed.unseen and routed.lead.condition.severity != "low":
             found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
         running = escalations.pop(key, None)
@@ -119,8 +123,9 @@ def page(
     if escalations != before.escalations or (known is not None and known.paged is None):
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:
-        found.holder = holder_of(history.acknowledgement, routes.values())
-        found.audience += first_channels([routing.named[found.holder]] if found.holder in routing.named else [])
+        found.routes, found.holder = routes, holder_of(history.responsibility.acknowledgements, routes.values())
+        holders = dict.fromkeys(each.holder for each in routes.values() if not each.unseen)
+        found.audience += first_channels(routing.named[name] for name in holders if name in routing.named)
     elif not history.firing:
         _without_alerts(found, incident, history, routing, silences, now)
     if incident.silenced_until is not None and history.firing:
@@ -151,10 +156,7 @@ def _routed(
         found.wait_until(incident.snoozed_until)
         apply_snooze(routes, history, routing, now)
         found.ends_snooze = any(each.active and wakes_somebody(each) for each in routes.values())
-    seen = seen_episodes(history, routing)
-    for routed in routes.values():
-        covered = covered_episodes(routed.episodes, seen)
-        routed.unseen = [each for each in routed.active if each not in covered]
+    apply_responsibility(routes, history, routing)
     found.active = sorted((each for routed in routes.values() for each in routed.active), key=rank)
     found.is_quiet = bool(history.firing) and not found.active
     quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
@@ -189,48 +191,74 @@ def _escalate(
     now: datetime,
 ) -> Escalation | None:
     """Add a route's due pages to `found`. Return the route's escalation, or None if it has not started."""
-    lead, phase = routed.lead, phase_in(incident, is_acting=history.is_acting)
-    severity = lead.condition.severity
+    severity = routed.lead.condition.severity
     if severity == "low":
         return running
-    change: Change = "new"
-    if running is not None and routed.unseen and is_worse(severity, running.severity):
-        change = "worse"
-    elif running is not None and routed.unseen and running.sequence <= history.attended:
-        change = "back"
-    is_other = running is not None and running.milder_since is not None and running.severity == severity
-    if running is not None and change == "new" and not (is_other and routed.unseen):
+    attended = max(
+        history.responsibility.attended_until(routed.route.key), routed.handover.sequence if routed.handover else 0
+    )
+    change = _reason_to_start(routed, running, attended)
+    if running is not None and change is None:
         escalation = running
     elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
         # Somebody has these alerts, and only their route has changed.
         found.audience += first_channels(chain.steps[0])
         return None
+    elif (starts_at := _later_start(incident, history, routed, chain, now)) is not None:
+        found.wait_until(starts_at)
+        return running
     else:
-        waiting, began_at = ChainProgress(now), max(lead.began_at, history.returned_at or lead.began_at)
-        delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
-        if not waiting.has_come(due_at(began_at, severity, phase, history) + delay, delay + SETTLES):
-            found.wait_until(waiting.next_at)
-            return running
         escalation = Escalation(
             started_at=now,
-            sequence=max(history.sequence, history.attended + 1),
+            sequence=max(history.sequence, attended + 1),
             severity=severity,
-            alerts=(*(running.alerts if running else ()), _identity(lead))[-ALERTS_REMEMBERED:],
+            alerts=(*(running.alerts if running else ()), _identity(routed.lead))[-ALERTS_REMEMBERED:],
+            earlier_channels=running.channels if running else (),
         )
     owed = [ChannelToPage(0, 0, name) for name in (*first_channels(chain.steps[0]), *always)]
     if routed.unseen:
-        asked_at = (history.asked_at or incident.opened_at) if phase in ASKS else None
+        asks = phase_in(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
+        asked_at = (history.asked_at or incident.opened_at) if asks else None
         walked = walk(chain, escalation.pages, now, urgent=severity in URGENT, asked_at=asked_at)
         is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
         owed = [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)]
         found.wait_until(walked.next_at)
     elif escalation.pages:
         owed = []
-    escalation = _queue(found, escalation, owed, routed, len(chain.steps), change)
+    escalation = _queue(found, escalation, owed, routed, len(chain.steps), change or "new")
     paged = {each.channel for each in escalation.pages}
     found.audience += first_channels(chain.steps[0])
     found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
     return escalation if escalation.pages else None
+
+
+def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: int) -> Change | None:
+    """Return why a route's escalation starts at its first step, or None if the running escalation continues."""
+    severity = routed.lead.condition.severity
+    if routed.handover is not None and (running is None or running.sequence <= routed.handover.sequence):
+        return "handed_over"
+    if running is None:
+        return "new"
+    if not routed.unseen:
+        return None
+    if is_worse(severity, running.severity):
+        return "worse"
+    if running.sequence <= attended:
+        return "back"
+    return "new" if running.milder_since is not None and running.severity == severity else None
+
+
+def _later_start(
+    incident: Incident, history: History, routed: RouteAlerts, chain: Chain, now: datetime
+) -> datetime | None:
+    """Return when a new escalation starts, or None if it starts now."""
+    if routed.handover is not None:
+        return None
+    lead, waiting = routed.lead, ChainProgress(now)
+    began_at = max(lead.began_at, history.returned_at or lead.began_at)
+    due = due_at(began_at, lead.condition.severity, phase_in(incident, is_acting=history.is_acting), history)
+    delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
+    return None if waiting.has_come(due + delay, delay + SETTLES) else waiting.next_at
 
 
 def _queue(
@@ -253,7 +281,11 @@ def _queue(
         found.due.append(DuePage(of, each.channel, why, routed.lead.condition, round=each.step // steps))
     pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
     current = max((each.step for each in pages), default=0) // steps
-    return escalation.updated({"pages": tuple(each for each in pages if each.step // steps == current)})
+    pages = tuple(each for each in pages if each.step // steps == current)
+    paging = {each.channel for each in pages}
+    return escalation.updated(
+        {"pages": pages, "earlier_channels": tuple(n for n in escalation.channels if n not in paging)}
+    )
 
 
 def _without_alerts(
@@ -269,8 +301,8 @@ def _without_alerts(
     is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
     found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
     found.wait_until(incident.snoozed_until if is_snoozed else None)
-    routes = {route.key: route for each in heard if (route := routing.route_for(each.criteria, now))}
-    found.audience += (name for route in routes.values() for name in first_channels(routing.chain(route, now).steps[0]))
+    chains = (routing.chain(routing.route_for(each.criteria, now), now, each.severity) for each in heard)
+    found.audience += dict.fromkeys(name for chain in chains for name in first_channels(chain.steps[0]))
 
 
 def _inherited(

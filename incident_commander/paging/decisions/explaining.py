@@ -15,6 +15,7 @@ from ...store.paging import Fact
 from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
+from ..silenced import covers
 from .due_pages import DuePage, page
 from .history import Condition, History
 
@@ -30,12 +31,14 @@ class Period:
 
     Attributes:
         silence: The silence that matches the alert, or None if none does.
+        waits_until: The start of the next shift, if the alert waits for it when the period begins.
         repeats_at: When the chain starts again, or None if it does not repeat in this period.
     """
 
     began_at: datetime
     route: Route
     silence: Silence | None
+    waits_until: datetime | None = None
     pages: list[tuple[datetime, DuePage]] = field(default_factory=list)
     repeats_at: datetime | None = None
 
@@ -54,19 +57,13 @@ def explain(
     now = began_at
 
     def conditions(at: datetime) -> tuple[Route, Silence | None, Hashable]:
-        own = (
-            each
-            for each in silences
-            if each.holds(at)
-            and not each.incident
-            and each.matches(alert.name, condition.service, condition.environment)
-        )
+        own = (each for each in silences if each.holds(at) and not each.incident and covers(each, condition.criteria))
         return routing.route_for(condition.criteria, at), next(own, None), routing.state_at(at)
 
     while now < began_at + HORIZON:
         route, silence, _ = current = conditions(now)
         if not periods or periods[-1].route is not route or periods[-1].silence != silence:
-            periods.append(Period(now, route, silence))
+            periods.append(Period(now, route, silence, routing.chain(route, now, alert.severity).waits_until))
         paging = page(incident, history, known, routing, [silence] if silence else [], now)
         if any(due.round for due in paging.due):
             periods[-1].repeats_at = now

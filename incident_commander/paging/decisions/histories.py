@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import datetime
 
 from ...domain.base import IncidentId
@@ -10,10 +11,14 @@ from ...domain.incident import Incident
 from ...domain.manual import Silence
 from ...store import Database, Unit
 from ...store.paging import Fact
+from ..matching import Matcher
 from ..routes.routing import Routing
-from ..silences import moment, silences
+from ..routes.routing_file import RoutingFile
+from ..silenced import silence_matchers
+from ..silences import active_silences, silences
+from .conditions import Conditions
 from .due_pages import PagingPlan, page
-from .history import KINDS, History
+from .history import KINDS, History, silences_in
 
 EVENTS_AT_ONCE = 1000
 """The number of events to read before yielding to other tasks on the event loop."""
@@ -27,7 +32,9 @@ class Histories:
     This is only a cache. After a restart, the same histories are rebuilt from the ledger.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, routing: Routing) -> None:
+        self._routing = routing
+        self._conditions: tuple[RoutingFile | None, Conditions] | None = None
         self._sequence: int | None = None
         self._histories: dict[IncidentId, History] = {}
         self._silences: list[Silence] = []
@@ -38,20 +45,20 @@ class Histories:
         """Read the next events, and return those that may change who is notified."""
         newest = await unit.paging.newest_sequence()
         if self._sequence is None:
-            self._silences, self._sequence = await silences(unit, now), newest
+            self._silences, self._sequence, self._conditions = await silences(unit, now), newest, None
         last = min(newest, self._sequence + EVENTS_AT_ONCE)
         if last <= self._sequence:
             return []
         facts = await unit.paging.between(self._sequence, last, (*KINDS, "silence.set", "silence.ended"))
         if any(fact.kind.startswith("silence.") for fact in facts):
-            self._silences = await silences(unit, now)
+            self._silences, self._conditions = await silences(unit, now), None
         self._sequence, self.is_behind = last, last < newest
         return [fact for fact in facts if fact.incident_id != INSTALLATION and self._add(fact)]
 
     async def of(self, unit: Unit, incident_id: IncidentId) -> History:
         """Return an incident's history, and keep it up to date from then on."""
-        if incident_id not in self._histories:
-            self._histories[incident_id] = await _read(unit, incident_id, self._sequence or 0)
+        while incident_id not in self._histories or self._is_too_coarse(self._histories[incident_id]):
+            self._histories[incident_id] = await _read(unit, incident_id, self._sequence or 0, self._in_use())
         return self._histories[incident_id]
 
     def silences(self, now: datetime) -> tuple[Silence, ...]:
@@ -68,10 +75,22 @@ class Histories:
 
     def _add(self, fact: Fact) -> bool:
         if fact.kind == "incident.opened":
-            self._histories[fact.incident_id] = History()
+            self._histories[fact.incident_id] = History(self._in_use())
         if fact.incident_id not in self._histories:
             return fact.kind != "update.published"
-        return _fold(self._histories[fact.incident_id], fact)
+        history = self._histories[fact.incident_id]
+        return _fold(history, fact) or self._is_too_coarse(history)
+
+    def _in_use(self) -> Conditions:
+        """Return the conditions for the current routes and silences."""
+        if self._conditions is None or self._conditions[0] is not self._routing.file:
+            self._conditions = self._routing.file, Conditions(_matchers(self._routing, self._silences))
+        return self._conditions[1]
+
+    def _is_too_coarse(self, history: History) -> bool:
+        """Return whether a history may have combined alerts that a new route or silence treats differently."""
+        needed = self._in_use()
+        return history.conditions is not needed and history.has_several_alerts and not history.conditions.serves(needed)
 
 
 async def standing(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[Incident, PagingPlan, int]:
@@ -82,13 +101,24 @@ async def standing(database: Database, routing: Routing, incident_id: IncidentId
             await unit.paging.newest_sequence(),
             database.now(),
         )
-        history, known = await _read(unit, incident_id, newest), await unit.outbox.known(incident_id)
-        return incident, page(incident, history, known, routing, (await moment(unit, now)).silences, now), newest
+        active = await active_silences(unit, now)
+        history = await _read(unit, incident_id, newest, Conditions(_matchers(routing, active)))
+        return incident, page(incident, history, await unit.outbox.known(incident_id), routing, active, now), newest
 
 
-async def _read(unit: Unit, incident_id: IncidentId, last: int) -> History:
-    history = History()
-    for fact in await unit.paging.of_incident(incident_id, last, KINDS):
+def _matchers(routing: Routing, silences: Iterable[Silence]) -> frozenset[Matcher]:
+    of_routes = routing.file.alert_matchers if routing.file else frozenset()
+    return of_routes.union(*map(silence_matchers, silences))
+
+
+async def _read(unit: Unit, incident_id: IncidentId, last: int, conditions: Conditions) -> History:
+    facts = await unit.paging.of_incident(incident_id, last, KINDS)
+    # An acknowledgement also depends on the silences of its time. `_fold` reports an event that cannot be read.
+    with suppress(TypeError, ValueError):
+        if earlier := [silence_matchers(each) for fact in facts for each in silences_in(fact)]:
+            conditions = Conditions(conditions.matchers.union(*earlier))
+    history = History(conditions)
+    for fact in facts:
         _fold(history, fact)
     return history
 

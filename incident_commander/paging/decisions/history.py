@@ -2,10 +2,9 @@
 them.
 """
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import NamedTuple, cast
+from typing import cast
 
 from ...domain.alert import Severity, is_worse
 from ...domain.base import Digest, Fingerprint, JsonObject
@@ -15,37 +14,18 @@ from ...domain.incident import ACKNOWLEDGER
 from ...domain.manual import Silence
 from ...domain.reason_codes import coded_reason
 from ...domain.texts.fault_texts import cause_words
-from ...ingest.identity import identify, stage_in
 from ...store.paging import Fact
-from ..routes.routing import RouteCriteria
+from .conditions import Condition as Condition
+from .conditions import Conditions
+from .responsibility import Acknowledgement, Assignment, Responsibility, Scope
 
 KINDS: tuple[EventKind, ...] = (
     "incident.opened", "incident.status_changed", "incident.taken", "incident.released", "incident.edited",
     "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
     "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
+    "incident.handed_over",
 )  # fmt: skip
 """The kinds of events that a history is built from."""
-
-
-class Condition(NamedTuple):
-    """The properties shared by alerts that are paged in the same way.
-
-    Attributes:
-        places: All names of the alerts' environment. Routes are matched against these names.
-        silenced_until: Set if a person closed the incident while the alerts were firing.
-    """
-
-    name: str
-    service: str
-    severity: Severity
-    environment: str = ""
-    places: tuple[str, ...] = ()
-    silenced_until: datetime | None = None
-
-    @property
-    def criteria(self) -> RouteCriteria:
-        """The criteria that routes are matched against."""
-        return RouteCriteria(self.severity, (self.service,) if self.service else (), self.places)
 
 
 @dataclass(slots=True, eq=False)
@@ -65,29 +45,13 @@ class Episode:
     alerts: set[Fingerprint] = field(default_factory=set)
 
 
-@dataclass(frozen=True, slots=True)
-class Acknowledgement:
-    """A person's acknowledgement.
-
-    Attributes:
-        seen: The sequence number of the last event that the person could see.
-        silences: The silences that were active at the time.
-    """
-
-    by: str
-    seen: int
-    at: datetime
-    silences: tuple[Silence, ...] = ()
-
-
 @dataclass(slots=True)
 class History:
     """An incident's paging history, built from the events that were added so far.
 
     Attributes:
         firing: The episodes that have not ended, oldest first.
-        attended: The sequence number of the last event that someone handled by acknowledging or closing the incident.
-        ended: The episodes that ended after the acknowledgement.
+        ended: The episodes that ended after an acknowledgement.
         last_firing: The conditions that were firing just before the last alert ended.
         snoozed: The conditions that were firing when the incident was last snoozed.
         asked_at: The time since which a person has been needed.
@@ -97,12 +61,12 @@ class History:
         was_announced: Whether any message about the incident is on the timeline.
     """
 
+    conditions: Conditions = field(default_factory=Conditions)
     sequence: int = 0
     firing: dict[Condition, Episode] = field(default_factory=dict)
     ended: list[Episode] = field(default_factory=list)
     last_firing: set[Condition] = field(default_factory=set)
-    acknowledgement: Acknowledgement | None = None
-    attended: int = 0
+    responsibility: Responsibility = field(default_factory=Responsibility)
     snoozed: frozenset[Condition] = frozenset()
     ended_since_snooze: bool = False
     asked_at: datetime | None = None
@@ -123,6 +87,11 @@ class History:
     _episodes: int = 0
     """The number of times that an episode has begun or ended."""
 
+    @property
+    def has_several_alerts(self) -> bool:
+        """Whether the incident has had several alerts, which other matchers might need to tell apart."""
+        return len(self._alerts) > 1
+
     def add(self, fact: Fact) -> bool:
         """Add the next event, and return whether it may change who is notified. Most alerts in a storm return False."""
         self.sequence, payload, episodes = fact.sequence, fact.payload, self._episodes
@@ -134,11 +103,17 @@ class History:
             case "incident.status_changed":
                 self._status_changed(fact)
             case "incident.taken" if fact.actor != PAGER:
-                self._acknowledge(str(payload["by"]), fact)
+                self._acknowledge(str(payload["by"]), fact, scope=_scope(fact))
+                if payload.get("assigned"):
+                    self.responsibility.assignment = Assignment(str(payload["by"]), fact.actor, fact.sequence, False)
             case "alert.acknowledged":
                 self._acknowledge(str(payload.get("by", ACKNOWLEDGER)), fact)
             case "incident.released" if fact.actor != PAGER:
-                self.acknowledgement, self.attended = None, 0
+                self.responsibility.release(fact.actor)
+            case "incident.handed_over":
+                self.responsibility.hand_over(
+                    Assignment(str(payload["to"]), fact.actor, fact.sequence, True, _scope(fact))
+                )
             case "incident.edited" if payload["field"] == "severity":
                 self._rated(cast("Severity", payload["to"]), fact)
             case "incident.snoozed":
@@ -157,13 +132,13 @@ class History:
     def _reported(self, fact: Fact) -> None:
         payload = fact.payload
         fingerprint, severity = Fingerprint(str(payload["fingerprint"])), cast("Severity", payload["severity"])
-        own, condition = self._alerts.get(fingerprint) or (severity, _condition(payload))
+        own, condition = self._alerts.get(fingerprint) or (severity, self.conditions.of(payload))
         episode = self.firing.get(condition)
         if episode is None or fingerprint not in episode.alerts or is_worse(severity, own):
             condition = condition._replace(silenced_until=None)
         if severity != own:
             condition = condition._replace(severity=severity)
-        if _object(payload, "alert").get("status", "firing") == "firing":
+        if cast("JsonObject", payload.get("alert") or {}).get("status", "firing") == "firing":
             self._fire(fingerprint, condition, fact)
         self._alerts[fingerprint] = severity, condition
 
@@ -189,7 +164,7 @@ class History:
             episode.ended = fact.sequence
             self._episodes += 1
             self.last_firing.add(episode.condition)
-            if self.acknowledgement is not None:
+            if self.responsibility.acknowledgements:
                 self.ended.append(episode)
 
     def _change_firing(self, fact: Fact, **changes: Severity | datetime | None) -> None:
@@ -199,12 +174,11 @@ class History:
                 self._fire(fingerprint, changed, fact)
                 self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
 
-    def _acknowledge(self, by: str, fact: Fact, silences: tuple[Silence, ...] = ()) -> None:
+    def _acknowledge(self, by: str, fact: Fact, silences: tuple[Silence, ...] = (), scope: Scope | None = None) -> None:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
-        silences += tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
-        self.attended = max(seen, self.acknowledgement.seen if self.acknowledgement else 0)
-        self.acknowledgement = Acknowledgement(by, self.attended, fact.at, silences)
-        self.ended = [each for each in self.ended if (each.ended or 0) > self.attended]
+        self.responsibility.acknowledge(Acknowledgement(by, seen, fact.at, (*silences, *silences_in(fact)), scope))
+        oldest = min(each.seen for each in self.responsibility.acknowledgements)
+        self.ended = [each for each in self.ended if (each.ended or 0) > oldest]
 
     def _rated(self, severity: Severity, fact: Fact) -> None:
         """Apply a manually set severity to all current alerts.
@@ -213,8 +187,9 @@ class History:
         """
         self._change_firing(fact, severity=severity)
         self._alerts = {key: (own, each._replace(severity=severity)) for key, (own, each) in self._alerts.items()}
-        if self.acknowledgement is not None and self.acknowledgement.by == fact.actor:
-            self._acknowledge(fact.actor, fact, self.acknowledgement.silences)
+        for each in self.responsibility.acknowledgements:
+            if each.by == fact.actor and not each.handed_over:
+                self._acknowledge(fact.actor, fact, each.silences, each.scope)
 
     def _status_changed(self, fact: Fact) -> None:
         before, status, code = fact.payload.get("from"), fact.payload["to"], coded_reason(fact.kind, fact.payload).code
@@ -222,8 +197,10 @@ class History:
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at
         if status in ("resolved", "closed"):
-            self.acknowledgement, self.ended, self.ended_since_snooze = None, [], True
-            self.attended = fact.sequence if self.closed_by_person else self.attended
+            self.ended, self.ended_since_snooze = [], True
+            self.responsibility.end()
+            if self.closed_by_person:
+                self.responsibility.attended[None] = fact.sequence
             if until := fact.payload.get("silenced_until"):
                 self._change_firing(fact, silenced_until=datetime.fromisoformat(str(until)))
             elif code == "merged":
@@ -248,30 +225,10 @@ def place_words(place: Location) -> str:
     return f"an unknown fault in {place.service}"
 
 
-def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the names of an alert's environment, which are matched against a route's `environments`.
-
-    If the alert is from production, names that suggest another stage are omitted, such as the namespace
-    `staging-uploads`.
-    """
-    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
-    if stage_in(scope.get("environment", "")) == "production":
-        names = [name for name in names if stage_in(name) in (None, "production")]
-    return tuple(names)
+def silences_in(fact: Fact) -> tuple[Silence, ...]:
+    """Return the silences that were active when an acknowledgement was recorded. Other events have none."""
+    return tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
 
 
-def _condition(payload: JsonObject) -> Condition:
-    alert = _object(payload, "alert")
-    environment, namespace = str(alert.get("environment") or ""), str(alert.get("namespace") or "")
-    if "scope" in payload:
-        scope = cast("Mapping[str, str]", payload["scope"])
-    else:  # written by an earlier version
-        about = identify(cast("Mapping[str, str]", _object(alert, "labels")))
-        environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
-    name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
-    return Condition(name, service, severity, environment, places_of(environment, namespace, scope))
-
-
-def _object(parent: JsonObject, name: str) -> JsonObject:
-    found = parent.get(name)
-    return found if isinstance(found, dict) else {}
+def _scope(fact: Fact) -> Scope | None:
+    return Scope.model_validate(fact.payload["scope"]) if "scope" in fact.payload else None

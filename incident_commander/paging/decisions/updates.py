@@ -11,8 +11,9 @@ from ...domain.notification import NotifiedState, Phase
 from .history import Episode, History
 
 Change = Literal[
-    "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken"
-]
+    "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken",
+    "handed_over", "assigned",
+]  # fmt: skip
 """The kinds of changes that cause a notification."""
 
 PATIENCE = {
@@ -64,7 +65,7 @@ def decide(
         in_pager: Whether a paging service such as PagerDuty has a matching incident, which must be resolved when this
             incident ends.
     """
-    current = _current(known, incident, history, active)
+    current = current_state(known, incident, history, active)
     if known is None and history.was_announced:
         # An earlier version, which stored no such record, has already notified people.
         return UpdateDecision(None, current)
@@ -114,7 +115,7 @@ def phase_in(incident: Incident, *, is_acting: bool) -> Phase:
     return "needs_person" if incident.status == "escalated" else "investigating"
 
 
-def _current(
+def current_state(
     known: NotifiedState | None, incident: Incident, history: History, active: Sequence[Episode]
 ) -> NotifiedState:
     """Return the current state of an incident, as a notification would report it.

@@ -65,7 +65,7 @@ class Watcher:
 
     def _reset(self) -> None:
         self.failing: set[IncidentId] = set()
-        self._histories = Histories()
+        self._histories = Histories(self._routing)
         self._severities: dict[IncidentId, Severity] = {}
         self._waiting: dict[IncidentId, datetime] = {}
         self._deadlines: dict[IncidentId, datetime] = {}

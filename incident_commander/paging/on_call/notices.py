@@ -13,7 +13,6 @@ from ...domain.alert import SEVERITIES
 from ...domain.base import UtcDatetime, Value, utc_now
 from ...domain.incident import Incident
 from ...store import Database, Unit
-from ..decisions.history import places_of
 from ..routes.routing import RouteCriteria
 from ..schedules.model import LONGEST_TURN
 from ..schedules.wording import people_text, time_text
@@ -52,6 +51,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         return
     async with database.read() as unit:
         incidents = await unit.incidents.unfinished(practice=False)
+        alerts = {each.id: [*map(RouteCriteria.of, await unit.alerts.of_incident(each.id))] for each in incidents}
     async with database.write() as unit:
         before = await _announced(unit)
         after = _due(on_call, before, now)
@@ -59,7 +59,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         for name, new in after.items():
             old = before.get(name, _Announced())
             if old.people is not None and new.people is not None and old.people != new.people:
-                own = [each for each in incidents if _pages(notifications, name, each, now)]
+                own = [each for each in incidents if _pages(notifications, name, alerts[each.id], now)]
                 notices += _handover(on_call, name, old.people, new.people, own, now)
             if new.warned_at != old.warned_at:
                 notices.append(_gap_warning(on_call, name, now))
@@ -89,11 +89,9 @@ def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> di
     return due
 
 
-def _pages(notifications: Notifications, schedule: str, incident: Incident, now: datetime) -> bool:
-    """Return whether any of an incident's services has a route that uses the given schedule."""
-    environments = places_of(incident.environment or "", incident.namespace or "", incident.scope)
-    criteria = (RouteCriteria(incident.severity, (each,), environments) for each in incident.services or ("",))
-    routes = (notifications.routing.route_for(each, now) for each in criteria)
+def _pages(notifications: Notifications, schedule: str, alerts: Sequence[RouteCriteria], now: datetime) -> bool:
+    """Return whether any of an incident's alerts has a route that uses the given schedule."""
+    routes = (notifications.routing.route_for(each, now) for each in alerts)
     return any(schedule in (*route.notify, *route.then) for route in routes)
 
 

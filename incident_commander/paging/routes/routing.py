@@ -4,26 +4,16 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.alert import Severity
+from ...domain.alert import URGENT, Severity
 from ..channels.channel import Channel, channels_of
+from ..matching import RouteCriteria as RouteCriteria
 from ..on_call.roster import OnCall
 from .routing_file import Route, RoutingFile
 
 NOBODY = Route(notify=())
 """The route that every alert takes if there is no routes file. It notifies nobody."""
-
-
-@dataclass(frozen=True, slots=True)
-class RouteCriteria:
-    """The properties of an alert that are used to select its route.
-
-    Attributes:
-        environments: Every name for the alert's environment.
-    """
-
-    severity: Severity
-    services: tuple[str, ...] = ()
-    environments: tuple[str, ...] = ()
+LONGEST_WAIT_FOR_SHIFT = timedelta(days=7)
+"""The longest time for which a warning waits for the next shift. A longer gap is handled like an unplanned one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,11 +51,13 @@ class Chain:
             its `then`. A step is empty if it adds no recipient at this time.
         wait: The delay between the delivery of one step's notification and the start of the next step.
         rounds: The number of passes through the steps, or None to repeat them until somebody acknowledges.
+        waits_until: The start of the next shift, if the alert waits for it.
     """
 
     steps: tuple[Step, ...]
     wait: timedelta
     rounds: int | None
+    waits_until: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,24 +123,48 @@ class Routing:
     def route_for(self, criteria: RouteCriteria, now: datetime) -> Route:
         """Return the first route that matches an alert at the given time."""
         routes = self.file.routes if self.file else ()
-        matching = (
-            each for each in routes if each.covers(criteria.severity, criteria.services, criteria.environments, now)
-        )
-        return next(matching, NOBODY)
+        return next((each for each in routes if each.covers(criteria, now)), NOBODY)
 
-    def chain(self, route: Route, now: datetime) -> Chain:
-        """Return a route's escalation steps at the given time.
+    def chain(self, route: Route, now: datetime, severity: Severity = "critical") -> Chain:
+        """Return a route's escalation steps for an alert of the given severity at the given time.
 
         If nobody is on call for a schedule in the first step, the next step is notified instead. If there is no such
-        step, everybody is notified.
+        step, everybody is notified. However, if the gap is planned and the alert is not urgent, it waits for the next
+        shift.
         """
         later = [self.recipients_of(name, now) for name in route.then]
+        shifts = {} if severity in URGENT else {name: at for name in route.notify if (at := self._gap_end(name, now))}
         first: list[Recipient] = []
-        for name in route.notify:
+        for name in (each for each in route.notify if each not in shifts):
             found = self.recipients_of(name, now) or next((step for step in later if set(step) - set(first)), ())
             first += found or (each for each in self.named.values() if each.is_person)
-        steps = (tuple(dict.fromkeys(first)), *(() if set(step) <= set(first) else step for step in later))
-        return Chain(steps, route.take_within, self._rounds(route))
+        waits_until = None if any(each.is_person for each in first) else min(shifts.values(), default=None)
+        steps = (
+            tuple(dict.fromkeys(first)),
+            *(() if waits_until or set(step) <= set(first) else step for step in later),
+        )
+        return Chain(steps, route.take_within, self._rounds(route), waits_until)
+
+    def handed_over(self, chain: Chain, to: str, by: str) -> Chain:
+        """Return the chain for alerts that were handed over, which repeats until somebody acknowledges.
+
+        The new holder is paged first. The route's steps follow, and the person who handed over is paged last.
+        """
+        holder, giver = ((person,) if (person := self.person(name)) else () for name in (to, by))
+        steps = sorted((step for step in chain.steps if step and step != holder), key=lambda step: step == giver)
+        return Chain((holder, *steps), chain.wait, None)
+
+    def person(self, *names: str) -> Recipient | None:
+        """Return the person in the routes file who has one of these names, or None. Letter case is ignored."""
+        people, wanted = self.file.people if self.file else {}, {name.casefold() for name in names}
+        exact = (name for name in names if name in people)
+        alike = (name for name, each in people.items() if wanted & {alias.casefold() for alias in (name, *each.names)})
+        return self.named.get(next(exact, None) or next(alike, ""))
+
+    def channels_of(self, *names: str) -> tuple[str, ...]:
+        """Return all channels of the person who has one of these names. The result is empty if there is none."""
+        person = self.person(*names)
+        return tuple(channel for contact in person.contacts for channel in contact.channels) if person else ()
 
     def recipients(self, criteria: RouteCriteria, now: datetime) -> Recipients:
         """Return the initial channels and the escalation channels for an alert at the given time."""
@@ -162,6 +178,14 @@ class Routing:
             return self._revision or None
         on_call = tuple(self.recipients_of(name, now) for name in self.file.schedules)
         return self._revision, tuple(route.applies_at(now) for route in self.file.routes), on_call
+
+    def _gap_end(self, name: str, now: datetime) -> datetime | None:
+        """Return the start of a schedule's next shift, if the schedule is in a gap that it has on purpose."""
+        on_call = self.on_call
+        if on_call is None or name not in on_call.schedules or on_call.schedules[name].warn_of_gaps:
+            return None
+        end = None if on_call.people_of(name, now) else on_call.next_change(name, now)
+        return end if end is not None and end - now <= LONGEST_WAIT_FOR_SHIFT else None
 
     def _rounds(self, route: Route) -> int | None:
         repeat = route.repeat

@@ -2,7 +2,6 @@
 
 import json
 from datetime import datetime, timedelta
-from fnmatch import fnmatchcase
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Self
@@ -13,7 +12,9 @@ from ...domain.alert import Severity
 from ...domain.base import Value
 from ...domain.files.toml import TomlFile, explained
 from ...domain.hours import HoursList
+from ...domain.matchers import Matchers
 from ...domain.texts.toml_text import line_of, nearest
+from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria, label_matchers, mistakes
 from ..schedules.mistakes import check_people, layer_line
 from ..schedules.model import Schedule as Schedule
 
@@ -67,6 +68,8 @@ class Route(Value):
 
     Attributes:
         services: Patterns for service names, in which `*` and `?` are wildcards. `environments` uses the same syntax.
+        labels: Patterns in the same syntax for any of the alert's labels, by the label's name.
+        matchers: Conditions on labels in Alertmanager's syntax.
         notify: The names of the people, channels and schedules to notify. If it is empty, nobody is notified.
         then: The recipients to notify next, one at a time, until somebody acknowledges the incident.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
@@ -76,6 +79,8 @@ class Route(Value):
     services: Names | None = None
     environments: Names | None = None
     severities: Annotated[tuple[Severity, ...] | None, BeforeValidator(_listed)] = None
+    labels: dict[str, Annotated[Names, Field(min_length=1)]] = {}
+    matchers: Matchers = ()
     hours: HoursList | None = None
     notify: Names
     then: Names = ()
@@ -93,25 +98,47 @@ class Route(Value):
         return timedelta(minutes=self.take_within_minutes)
 
     @property
+    def mutes(self) -> bool:
+        """Whether the route notifies nobody."""
+        return not self.notify and not self.then
+
+    @cached_property
+    def alert_matchers(self) -> tuple[Matcher, ...]:
+        """The route's conditions on an alert's service, environment and labels."""
+        keys = ((SERVICES, self.services), (ENVIRONMENTS, self.environments))
+        return (
+            *(
+                Matcher(label, patterns, "strict wildcard" if self.mutes else "wildcard", mutes=self.mutes)
+                for label, patterns in keys
+                if patterns is not None
+            ),
+            *(Matcher(label, patterns, mutes=self.mutes) for label, patterns in self.labels.items()),
+            *label_matchers(self.matchers, mutes=self.mutes),
+        )
+
+    @property
     def conditions(self) -> str:
         """The route's conditions as text, such as `services: checkout, pay-*; severities: critical`."""
-        hours = self.hours and [each.written for each in self.hours]
-        named = {"services": self.services, "environments": self.environments, "severities": self.severities}
-        return "; ".join(f"{key}: {', '.join(values)}" for key, values in (*named.items(), ("hours", hours)) if values)
+        named = (
+            ("services", self.services),
+            ("environments", self.environments),
+            ("severities", self.severities),
+            *self.labels.items(),
+            ("matchers", self.matchers),
+            ("hours", self.hours and [each.written for each in self.hours]),
+        )
+        return "; ".join(f"{key}: {', '.join(values)}" for key, values in named if values)
 
     @property
     def is_for_all(self) -> bool:
         """Whether the route has no conditions and therefore matches every alert."""
-        return all(each is None for each in (self.services, self.environments, self.severities, self.hours))
+        return not self.alert_matchers and self.severities is None and self.hours is None
 
-    def covers(
-        self, severity: Severity, services: tuple[str, ...], environments: tuple[str, ...], now: datetime
-    ) -> bool:
+    def covers(self, alert: RouteCriteria, now: datetime) -> bool:
         """Return whether the route matches an alert at the given time."""
         return (
-            (self.severities is None or severity in self.severities)
-            and _any_matches(self.services, services)
-            and _any_matches(self.environments, environments)
+            (self.severities is None or alert.severity in self.severities)
+            and all(each.matches(alert) for each in self.alert_matchers)
             and self.applies_at(now)
         )
 
@@ -127,6 +154,21 @@ class RoutingFile(Value):
     channels: dict[str, Urls] = {}
     schedules: dict[str, Schedule] = {}
     routes: tuple[Route, ...] = Field(min_length=1)
+
+    @cached_property
+    def alert_matchers(self) -> frozenset[Matcher]:
+        """The conditions of all routes on an alert's service, environment and labels."""
+        return frozenset(each for route in self.routes for each in route.alert_matchers)
+
+    @cached_property
+    def warnings(self) -> tuple[str, ...]:
+        """A sentence for each pattern that cannot match what its author meant, which says what to write instead."""
+        return tuple(
+            f"In route {number}, {mistake}."
+            for number, route in enumerate(self.routes, 1)
+            for matcher in route.alert_matchers
+            for mistake in mistakes(matcher)
+        )
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
@@ -160,10 +202,6 @@ def load_routing(path: Path) -> RoutingFile:
         location, said = explained(error, RoutingFile, file.content)
         line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, said)
         raise file.mistake(location, said, line) from None
-
-
-def _any_matches(patterns: tuple[str, ...] | None, names: tuple[str, ...]) -> bool:
-    return patterns is None or any(fnmatchcase(name, pattern) for name in names for pattern in patterns)
 
 
 def _line_with(text: str, said: str) -> int:

@@ -13,6 +13,8 @@ from ...domain.event import Event
 from ...domain.reason_codes import coded_reason
 from ...domain.record import reopens
 from ...domain.texts.wording import one_line
+from ...paging.decisions.teams import Responder, share_of
+from ...paging.routes.routing import Routing
 from ...store import Database
 from ...store.manual_changes import NotPossible
 from ..assignment import release, take
@@ -89,6 +91,7 @@ class PagerDutyWebhooks:
     Args:
         secrets: The signing secret of each webhook subscription.
         alert_keys: Reads the dedup keys of a PagerDuty incident, for events without an `incident_key`.
+        routing: The routes. An acknowledgement in PagerDuty stops only the chains that paged through PagerDuty.
     """
 
     def __init__(
@@ -97,7 +100,9 @@ class PagerDutyWebhooks:
         manual: ManualControl,
         secrets: Sequence[SecretStr],
         alert_keys: Callable[[str], Awaitable[Sequence[str]]],
+        routing: Routing,
     ) -> None:
+        self._routing = routing
         self._database = database
         self._manual = manual
         self._secrets = [secret.get_secret_value().encode() for secret in secrets if secret]
@@ -151,7 +156,9 @@ class PagerDutyWebhooks:
         if reopened:
             await self._manual.reopen(incident_id, by, REOPENED, via_pagerduty=True)
         if event.holder:
-            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True)
+            pagers = [name for name, channel in self._routing.channels.items() if channel.acknowledges]
+            share = await share_of(self._database, self._routing, incident_id, Responder(event.holder, pagers))
+            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True, share=share)
         else:
             reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED
             await release(self._database, incident_id, by, reason, via_pagerduty=True)

@@ -5,6 +5,8 @@ import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from datetime import UTC, datetime
 
+from pydantic import TypeAdapter
+
 from ...access import Operator, Unauthenticated
 from ...access.attempts import ClientLimit
 from ...access.identity import Identity
@@ -12,6 +14,8 @@ from ...access.rights import Forbidden, Right, Rights, lowest_role
 from ...access.rules import Rule
 from ...domain.base import Digest, IncidentId
 from ...domain.incident import Incident
+from ...domain.manual import silenced_service
+from ...domain.matchers import Matchers
 from ...domain.record import IncidentRecord
 from ...paging.silences import silences
 from ...store import Unit, UnknownIncident
@@ -22,12 +26,13 @@ RUNS_BURST, RUNS_SECONDS = 30, 10
 Fields = Mapping[str, object]
 """The objects that a request refers to, keyed by the field names of the pages' forms."""
 
+_MATCHERS = TypeAdapter[tuple[str, ...]](Matchers)
 _FOR = {
     "all": " for all services",
     "incident": " for a service of this incident",
     "both incidents": " for a service of each incident",
     "target": " for the service that the action changes",
-    "silence": " for the silenced service",
+    "silence": " for all services, or for the one service that the silence names",
     "kill switch": "; to allow actions again, approver for all services",
 }
 
@@ -91,7 +96,12 @@ class Permission:
             return somewhere and rule.over == "any"
         if not somewhere and not (right == "read" and rights.has_somewhere("browse")):
             return False
-        fields = {name: str(value) for name, value in (await read()).items() if value is not None}
+        sent = await read()
+        fields = {name: str(value) for name, value in sent.items() if value is not None}
+        if rule.over == "silence":
+            with contextlib.suppress(ValueError):  # invalid matchers name no service
+                matchers = _MATCHERS.validate_python(sent.get("matchers") or ())
+                fields["service"] = silenced_service(fields.get("service", "").strip(), matchers)
         if rule.over == "kill switch":
             return fields.get("turn") == "on"
         try:

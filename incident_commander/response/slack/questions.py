@@ -113,7 +113,10 @@ class SlackAsking:
             async with self._database.read() as unit:
                 if name in self._rejected or await unit.values.get(name) is not None:
                     continue
-                if await unit.incident_list.group_of(asked.incident_id, await moment(unit, now)) == "quiet":
+                if (
+                    await unit.incident_list.group_of(asked.incident_id, await moment(unit, now, asked.incident_id))
+                    == "quiet"
+                ):
                     continue
             await asyncio.sleep(pause_seconds)
             pause_seconds = self._pause_seconds

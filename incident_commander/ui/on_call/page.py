@@ -47,8 +47,12 @@ def on_call() -> rx.Component:
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
         rx.cond(OnCallState.routes_problem != "", _refused()),
         rx.cond(
-            OnCallState.routes_difference != "",
-            rx.el.div(rx.el.p(OnCallState.routes_difference), class_name="on-call-problems", role="alert"),
+            OnCallState.routes_warnings,
+            rx.el.div(
+                rx.foreach(OnCallState.routes_warnings, lambda warning: rx.el.p(warning)),
+                class_name="on-call-problems",
+                role="alert",
+            ),
         ),
         rx.cond(
             OnCallState.ready,

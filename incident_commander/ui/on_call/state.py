@@ -54,7 +54,7 @@ class OnCallState(OperatorState):
     trouble: str = ""
     has_routes_file: bool = False
     routes_problem: str = ""
-    routes_difference: str = ""
+    routes_warnings: list[str] = []
     schedules: list[ScheduleCard] = []
     people: list[RecipientRow] = []
     channels: list[RecipientRow] = []
@@ -136,7 +136,7 @@ class OnCallState(OperatorState):
             "trouble": "",
             "has_routes_file": found.has_routes_file,
             "routes_problem": found.routes_problem,
-            "routes_difference": found.routes_difference,
+            "routes_warnings": [each for each in (found.routes_difference, *found.routes_warnings) if each],
             "schedules": [card_of(each) for each in found.schedules],
             "people": [recipient_row(each) for each in found.people],
             "channels": [recipient_row(each) for each in found.channels],

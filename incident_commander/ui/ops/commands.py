@@ -1,7 +1,7 @@
 """Runs the incident commands that operators submit through forms, and returns the matching undo commands."""
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
@@ -15,9 +15,11 @@ from ...domain.incident import SILENCE_AFTER_RESOLVE
 from ...domain.manual import Closure
 from ...domain.plan import Argument
 from ...domain.texts import wording as text
+from ...domain.texts.messages import some_of
 from ...ingest import merge, move, split
+from ...paging.decisions.teams import Responder, share_of
 from ...paging.silences import SilenceAsked, end_silence, set_silence
-from ...response.assignment import release, take
+from ...response.assignment import hand_over, release, take
 from ...response.people import edits, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
@@ -41,8 +43,12 @@ class Done(NamedTuple):
     undo: Form | None = None
 
 
-async def carry_out(operations: Operations, by: str, fields: Mapping[str, object]) -> Done:
+async def carry_out(
+    operations: Operations, by: str, fields: Mapping[str, object], services: Collection[str] | None = None
+) -> Done:
     """Run the command that is named in the form field `do`.
+
+    `services` are those to which the person's role is limited, or None if it covers all services.
 
     Raises ValueError if a field is invalid. Exceptions from the command are propagated.
     """
@@ -50,13 +56,13 @@ async def carry_out(operations: Operations, by: str, fields: Mapping[str, object
     database, key = operations.database, IncidentId(form["incident"])
     match form["do"]:
         case "silence":
-            silence = await set_silence(database, by, _silence(form))
+            silence = await set_silence(database, by, _silence(form), is_limited=services is not None)
             said = f"{silence.subject}: silenced until {silence.ends_at:%d %b %H:%M} UTC."
             return Done(said, {"do": "end-silence", "silence": silence.id})
         case "end-silence":
             return Done(f"{(await end_silence(database, by, form['silence'])).subject}: no longer silenced.")
         case "take" | "hand-over":
-            return await _assign(operations, key, by, by if form["do"] == "take" else form["to"])
+            return await _assign(operations, key, by, services, form)
         case "note":
             await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
             return Done("Added the note to the timeline.")
@@ -147,15 +153,28 @@ async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -
     return Done(notice, {"do": "reopen", "reason": "it was closed by mistake"})
 
 
-async def _assign(operations: Operations, key: IncidentId, by: str, to: str) -> Done:
-    async with operations.database.read() as unit:
-        undo = {"do": "hand-over", "to": (await unit.incidents.get(key)).taken_by}
-    if not (name := TypeAdapter(Line).validate_python(to)):
-        await release(operations.database, key, by)
+async def _assign(
+    operations: Operations, key: IncidentId, by: str, services: Collection[str] | None, form: Form
+) -> Done:
+    """Acknowledge or hand over. With the field `restore`, which Undo sets, acknowledge in the earlier holder's name."""
+    database, routing = operations.database, operations.notifications.routing
+    responder = Responder.person(routing, by, services)
+    share = await share_of(database, routing, key, Responder() if form["all_teams"] else responder)
+    undo = {"do": "hand-over", "to": share.holder, "restore": "yes", "reason": ""}
+    if not (name := by if form["do"] == "take" else TypeAdapter(Line).validate_python(form["to"])):
+        await release(database, key, by)
         return Done("Removed the acknowledgement.", undo)
-    name = await operations.assignees.find(name, key, by)
-    await take(operations.database, key, name, by)
-    return Done("Acknowledged." if name == by else f"Handed over to {name}.", undo)
+    name, reason = await operations.assignees.find(name, key, by), reason_of(form["reason"], required=False)
+    if name != by and not form["restore"]:
+        await hand_over(database, routing, key, name, by, reason, share=share)
+        paged = "They are being paged." if routing.person(name) else "They cannot be paged personally, so tell them."
+        return Done(f"Handed over to {name}. {paged}", undo)
+    await take(database, key, name, by, reason, share=share)
+    if share.others:
+        return Done(
+            f"Acknowledged for your team. Other teams are still being paged for {some_of(share.others, 3)}.", undo
+        )
+    return Done("Acknowledged." if name == by else f"Returned the incident to {name}.", undo)
 
 
 async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
@@ -192,7 +211,7 @@ def _silence(form: Form) -> SilenceAsked:
     )
     period = {"starts_at": start, "ends_at": end or _after(form["lasts"], start or datetime.now(UTC))}
     return SilenceAsked.model_validate(
-        {name: form[name] for name in ("alert", "service", "environment", "reason")} | period
+        {name: form[name] for name in ("alert", "service", "environment", "matchers", "reason")} | period
     )
 
 

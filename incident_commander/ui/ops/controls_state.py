@@ -11,11 +11,12 @@ from ...domain.base import Digest, IncidentId
 from ...domain.operator import WORLDS
 from ...domain.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from ...domain.traits import World
-from ...response.assignment import take
+from ...paging.decisions.teams import Responder
+from ...response.assignment import acknowledge
 from ...response.pending_approval import PendingApproval
 from ...views.operations import Operations
 from ...views.operator import change_text
-from ..operator import TOAST, OperatorState, act
+from ..operator import CALLER, TOAST, OperatorState, act
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 ARGUMENT = "argument:"
@@ -57,7 +58,8 @@ class ControlState(OperatorState):
             await _request(self, operations, incident, plan)
             await operations.approvals.answer(incident, plan, "denied", by, reason)
             if _field(form, "take"):
-                await take(operations.database, incident, by, by)
+                routing, services = operations.notifications.routing, CALLER.get().rights.within("respond")
+                await acknowledge(operations.database, routing, incident, Responder.person(routing, by, services))
             return f"Denied by {by}. The agents will not run this plan."
 
         await act(self, APPROVALS, work)

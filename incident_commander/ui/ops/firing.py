@@ -108,7 +108,7 @@ def _alert(row: AlertRow) -> rx.Component:
         rx.cond(
             IS_OPEN,
             rx.el.div(
-                opener("Silence", "silence", "quiet-button", alert=row.name, **place),
+                opener("Silence", "silence", "quiet-button", alert=row.name, matchers="", **place),
                 picker_opener("Move", "move", "quiet-button", row.fingerprint, shown=row.name),
                 class_name="buttons",
             ),

@@ -28,6 +28,7 @@ from .commands import DURATIONS
 from .ordering import action_fields, no_actions
 from .people_state import PeopleState
 from .picker import choices, picker_opener, search_field
+from .silence_preview import look_again, silence_preview
 from .state import LiveState
 
 IS_REAL = LiveState.about.kind == "real"
@@ -73,6 +74,7 @@ def menu() -> rx.Component:
             (head.taken_by != "") & (head.taken_by != OperatorState.operator),
             command(label("hand", "Take over"), "take", ""),
         ),
+        rx.cond(head.taken_by == "", command(label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes")),
         opener(label("user-round-plus", "Hand over"), "hand-over", ""),
         rx.cond(
             about.snoozed != "",
@@ -117,7 +119,11 @@ def dialogs() -> rx.Component:
             "hand-over",
             "Hand over",
             field("To", "to", max_length=64),
-            _help("Leave the name empty to remove the acknowledgement."),
+            field("Message (optional)", "reason", max_length=300),
+            _help(
+                "The person is paged immediately, and the incident escalates until somebody acknowledges it. "
+                "Leave the name empty to remove the acknowledgement."
+            ),
         ),
         command_dialog(
             "edit",
@@ -204,9 +210,12 @@ def silence() -> rx.Component:
     return command_dialog(
         "silence",
         "Silence",
-        field("Alert", "alert", wide=False, placeholder="all"),
-        field("Service", "service", wide=False, placeholder="all"),
-        field("Environment", "environment", wide=False, placeholder="all"),
+        *(
+            field(name.capitalize(), name, wide=False, placeholder="all", on_change=look_again(), on_focus=look_again())
+            for name in ("alert", "service", "environment")
+        ),
+        field("Labels", "matchers", placeholder='team="data", instance=~"db-.*"', on_change=look_again()),
+        silence_preview(),
         _lasts(),
         expandable(
             "Maintenance window",

@@ -16,7 +16,7 @@ def silences() -> rx.Component:
     nothing = empty(
         "Nothing is silenced. To silence an incident, select it on ",
         rx.el.a("the Operations page", href="/ops"),
-        ". To silence an alert or a service, or to plan maintenance, create a new silence.",
+        ". To silence an alert, a service or a label, or to plan maintenance, create a new silence.",
     )
     return panel(
         "Silences and maintenance windows",
@@ -36,4 +36,5 @@ def _silence(row: SilenceRow) -> rx.Component:
             class_name="row-line",
         ),
         rx.el.p(rx.el.span(row.period), rx.el.span(row.by, ": ", row.reason), class_name="row-meta"),
+        rx.cond(row.warning != "", rx.el.p(row.warning, class_name="problem")),
     )

@@ -82,12 +82,14 @@ class OnCallOverview(Value):
     Attributes:
         routes_problem: Why the last change to the routes file was rejected. It is empty if the change was accepted.
         routes_difference: How this worker's routes differ from the leader's. It is empty if they are the same.
+        routes_warnings: The patterns in the routes that probably cannot match, with what to write instead.
         changes: The overrides that were added or removed, newest first.
     """
 
     has_routes_file: bool = False
     routes_problem: str = ""
     routes_difference: str = ""
+    routes_warnings: tuple[str, ...] = ()
     schedules: tuple[ScheduleOverview, ...] = ()
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
@@ -113,6 +115,7 @@ async def overview(database: Database, notifications: Notifications, server: str
         has_routes_file=True,
         routes_problem=notifications.routes_problem,
         routes_difference=difference,
+        routes_warnings=routing.file.warnings,
         schedules=tuple(_schedule(on_call, name, url(schedule=name), now) for name in on_call.schedules),
         people=tuple(_recipient(routing, name, url(person=name) if file.schedules else "") for name in file.people),
         channels=tuple(_recipient(routing, name, "") for name in file.channels),

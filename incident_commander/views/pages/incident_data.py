@@ -70,7 +70,7 @@ class IncidentData:
             record = IncidentRecord(
                 await unit.incidents.get(key), events_within(await unit.ledger.of_incident(key), within)
             )
-            group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC)))
+            group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC), key))
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
             checked, counts = await last_check(unit, key), await unit.alerts.counts_by_rule(key)
         live = await environments.environment(None) if record.incident.traits.own_monitoring else None

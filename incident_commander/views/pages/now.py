@@ -9,7 +9,7 @@ from ...domain.texts.messages import some_of
 from ...domain.texts.stored_reasons import current_wording
 from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
-from ...paging.incident_text import cause_line, defect_to_fix, done_line, manual_fix, next_step
+from ...paging.incident_text import assignment_line, cause_line, defect_to_fix, done_line, manual_fix, next_step
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
 from .address import incident_href
 from .inaction import Obstacle, obstacle
@@ -137,7 +137,7 @@ def _ending(record: IncidentRecord) -> str:
 def _needed(data: IncidentData) -> str:
     incident = data.record.incident
     if incident.ended_at is None:
-        return text.full_stop(next_step(data.record))
+        return f"{assignment_line(data.record)} {text.full_stop(next_step(data.record))}".lstrip()
     if incident.silenced_until and firing_count(data.counts):
         return "Check that the alerts stop firing. If the problem continues, reopen the incident."
     if incident.status == "escalated":

@@ -9,6 +9,7 @@ from ...backtest.folder import UnknownBacktest
 from ...domain.base import IncidentId
 from ...domain.event import AgentRun
 from ...domain.manual import Silence
+from ...paging.silenced import silence_warning
 from ...paging.silences import moment, silences
 from ...replay.recording import UnreadableRecording
 from ...response.people.action_items import action_items
@@ -203,4 +204,5 @@ def _silence_row(silence: Silence, now: datetime) -> SilenceRow:
         period=f"{silence.starts_at:%d %b %H:%M} to {silence.ends_at:%d %b %H:%M} UTC",
         by=silence.by,
         reason=silence.reason,
+        warning=silence_warning(silence),
     )

@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.domain.manual import Silence
+from incident_commander.paging.silenced import silenced_incidents
 from incident_commander.paging.silences import IncidentSilenceAsked, silence_incident
 from incident_commander.response.assignment import take
 from incident_commander.store import Database
@@ -49,6 +50,7 @@ async def database(home):
                 "name": name,
                 "service": service,
                 "labels": {"team": "post"},
+                "environment": "production",
                 "severity": "high",
             }
             await unit.alerts.save(story.alert().updated(fields), "bad")
@@ -58,7 +60,9 @@ async def database(home):
 
 async def listed(database, query="", silences=()):
     async with database.read() as unit:
-        return await incident_list(unit, Address.of("/ops", dict(parse_qsl(query))), Moment(NOW, silences))
+        return await incident_list(
+            unit, Address.of("/ops", dict(parse_qsl(query))), Moment(NOW, await silenced_incidents(unit, silences))
+        )
 
 
 async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
@@ -98,7 +102,9 @@ async def test_an_incident_is_silenced_only_if_all_its_firing_alerts_are(databas
         ([{"environment": "staging"}], "needs_you"),
         ([{"environment": "production"}], "quiet"),
     ):
-        silences = [Silence(id="s", starts_at=NOW, ends_at=NOW, by="Ada", reason="work", **each) for each in matchers]
+        silences = [
+            Silence(id=str(each), starts_at=NOW, ends_at=NOW, by="Ada", reason="work", **each) for each in matchers
+        ]
         assert [row.group for row in (await listed(database, "service=mailer", silences))[2]] == [group]
 
 

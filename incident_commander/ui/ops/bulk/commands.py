@@ -12,8 +12,9 @@ from ....domain.base import IncidentId
 from ....domain.incident import Incident
 from ....domain.manual import Closure
 from ....domain.texts.wording import counted
+from ....paging.decisions.teams import Responder
 from ....paging.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
-from ....response.assignment import release, take
+from ....response import assignment
 from ....store import UnknownIncident
 from ....store.manual_changes import NotPossible
 from ....views.operations import Operations
@@ -69,7 +70,7 @@ async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[s
     ids = form["incidents"].split(maxsplit=MOST_INCIDENTS)
     if not 0 < len(ids) <= MOST_INCIDENTS:
         raise ValueError(f"Select between 1 and {MOST_INCIDENTS} incidents.")
-    command, changed, failures = _command(operations, who.name, form), list[Incident](), list[str]()
+    command, changed, failures = _command(operations, who, form), list[Incident](), list[str]()
     for key in dict.fromkeys(ids):
         name = key[:40]
         try:
@@ -95,18 +96,20 @@ async def _readable(operations: Operations, who: Operator, key: str) -> Incident
     return incident
 
 
-def _command(operations: Operations, by: str, form: Form) -> _Command:
-    database, manual = operations.database, operations.manual
+def _command(operations: Operations, who: Operator, form: Form) -> _Command:
+    database, manual, routing, by = operations.database, operations.manual, operations.notifications.routing, who.name
 
     async def acknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has already acknowledged it")
-        await take(database, incident.id, by, by)
+        await assignment.acknowledge(
+            database, routing, incident.id, Responder.person(routing, by, who.rights.within("respond"))
+        )
 
     async def unacknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has taken it over")
-        await release(database, incident.id, by)
+        await assignment.release(database, incident.id, by)
 
     async def unsilence(incident: Incident) -> None:
         async with database.read() as unit:

@@ -1,0 +1,89 @@
+"""Reduces alerts to conditions, so that thousands of alerts that are paged in the same way are evaluated only once."""
+
+from collections import defaultdict
+from collections.abc import Hashable, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import lru_cache
+from typing import NamedTuple, cast
+
+from ...domain.alert import Severity
+from ...domain.base import JsonObject
+from ...ingest.identity import identify
+from ..matching import ENVIRONMENTS, FORMER_SERVICE, SERVICES, Matcher, RouteCriteria, places_of
+
+
+@dataclass(frozen=True, slots=True)
+class Labels:
+    """The labels of one alert, which stand for those of all alerts that the matchers in use cannot tell apart.
+
+    Attributes:
+        matched: What the matchers make of the labels. Only this field is compared.
+    """
+
+    values: Mapping[str, str] = field(default_factory=dict, compare=False)
+    matched: Hashable = None
+
+
+class Condition(NamedTuple):
+    """The properties shared by alerts that are paged in the same way.
+
+    Attributes:
+        places: All names of the alerts' environment. Routes are matched against these names.
+        silenced_until: Set if a person closed the incident while the alerts were firing.
+    """
+
+    name: str
+    service: str
+    severity: Severity
+    environment: str = ""
+    places: tuple[str, ...] = ()
+    silenced_until: datetime | None = None
+    labels: Labels = Labels()
+
+    @property
+    def criteria(self) -> RouteCriteria:
+        """The criteria that routes and silences are matched against."""
+        services = (self.service,) if self.service else ()
+        return RouteCriteria(self.severity, services, self.places, self.name, self.labels.values, self.environment)
+
+
+class Conditions:
+    """Creates conditions that are just specific enough for a set of matchers.
+
+    Two alerts get the same condition only if each of these matchers treats them alike.
+    """
+
+    def __init__(self, matchers: frozenset[Matcher] = frozenset()) -> None:
+        # A condition has its service and its environment anyway.
+        self.matchers = frozenset(each for each in matchers if each.label not in (SERVICES, ENVIRONMENTS))
+        self._by_label: defaultdict[str, list[Matcher]] = defaultdict(list)
+        for each in self.matchers:
+            self._by_label[each.label].append(each)
+        self._holding = lru_cache(maxsize=4096)(self._evaluate)
+
+    def serves(self, other: "Conditions") -> bool:
+        """Return whether these conditions are at least as specific as the other ones."""
+        return self.matchers >= other.matchers
+
+    def of(self, payload: JsonObject) -> Condition:
+        """Return the condition of the alert in an event's payload."""
+        alert = cast("JsonObject", payload.get("alert") or {})
+        labels = cast("Mapping[str, str]", alert.get("labels") or {})
+        environment, namespace = str(alert.get("environment") or ""), str(alert.get("namespace") or "")
+        if "scope" in payload:
+            scope = cast("Mapping[str, str]", payload["scope"])
+        else:  # written by an earlier version
+            about = identify(labels)
+            environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
+        name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
+        places = places_of(environment, namespace, scope)
+        condition = Condition(name, service, severity, environment, places, labels=Labels(labels))
+        return condition._replace(labels=Labels(labels, self._matched(condition.criteria)))
+
+    def _matched(self, alert: RouteCriteria) -> Hashable:
+        holding = (self._holding(label, alert.values(label), alert.is_from_production) for label in self._by_label)
+        return alert.labels.get(FORMER_SERVICE), alert.environment_labels, *holding
+
+    def _evaluate(self, label: str, values: tuple[str, ...], is_from_production: bool) -> tuple[bool, ...]:
+        return tuple(each.holds_for(values, is_from_production) for each in self._by_label[label])

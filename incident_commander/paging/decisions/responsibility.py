@@ -1,0 +1,122 @@
+"""Tracks who is responsible for an incident's alerts: who has acknowledged them, and to whom they were handed over."""
+
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+
+from ...domain.base import Value
+from ...domain.manual import Silence
+
+
+class Scope(Value):
+    """The part of an incident that one team is responsible for.
+
+    Attributes:
+        routes: The keys of the routes whose alerts all belong to this part.
+        services: The services whose alerts all belong to this part. They still do if the routes file is changed.
+    """
+
+    routes: tuple[str, ...] = ()
+    services: tuple[str, ...] = ()
+
+    def includes(self, route: str, service: str) -> bool:
+        """Return whether the alerts of a service that follow the route with this key belong to this part."""
+        return route in self.routes or service in self.services
+
+    def overlaps(self, other: "Scope") -> bool:
+        """Return whether the two parts have a route or a service in common."""
+        return bool({*self.routes} & {*other.routes} or {*self.services} & {*other.services})
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledgement:
+    """A person's acknowledgement.
+
+    Attributes:
+        seen: The sequence number of the last event that the person could see.
+        silences: The silences that were active at the time.
+        scope: The part of the incident that was acknowledged, or None for all of it.
+        handed_over: The parts that have since been handed over, to which the acknowledgement no longer applies.
+    """
+
+    by: str
+    seen: int
+    at: datetime
+    silences: tuple[Silence, ...] = ()
+    scope: Scope | None = None
+    handed_over: tuple[Scope, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Assignment:
+    """One person has made another responsible for an incident, or for the part of it in `scope`.
+
+    Attributes:
+        sequence: The sequence number of the event.
+        is_handover: Whether the new holder still has to acknowledge. If not, it was acknowledged in their name.
+    """
+
+    to: str
+    by: str
+    sequence: int
+    is_handover: bool
+    scope: Scope | None = None
+
+
+@dataclass(slots=True)
+class Responsibility:
+    """The acknowledgements and handovers of one incident.
+
+    Attributes:
+        acknowledgements: Those that have not been replaced or withdrawn, oldest first.
+        handovers: Those that nobody has acknowledged yet, oldest first.
+        assignment: The newest assignment, about which the new holder is notified.
+        attended: The sequence number of the last event that someone handled by acknowledging or closing the incident.
+            It is keyed by route, and the key None is for the whole incident.
+    """
+
+    acknowledgements: list[Acknowledgement] = field(default_factory=list)
+    handovers: list[Assignment] = field(default_factory=list)
+    assignment: Assignment | None = None
+    attended: dict[str | None, int] = field(default_factory=dict)
+
+    def attended_until(self, route: str) -> int:
+        """Return the sequence number of the last event that someone has handled for the route with this key."""
+        return max(self.attended.get(None, 0), self.attended.get(route, 0))
+
+    def acknowledge(self, new: Acknowledgement) -> None:
+        """Add an acknowledgement. It replaces the earlier ones for the same part of the incident."""
+        scope = new.scope
+        replaced = [each for each in self.acknowledgements if scope in (None, each.scope)]
+        new = replace(new, seen=max([new.seen, *(each.seen for each in replaced if each.scope == scope)]))
+        self.acknowledgements = [*(each for each in self.acknowledgements if each not in replaced), new]
+        self.handovers = [each for each in self.handovers if scope and not (each.scope and each.scope.overlaps(scope))]
+        self.attended |= dict.fromkeys(scope.routes if scope else (None,), new.seen)
+
+    def hand_over(self, handover: Assignment) -> None:
+        """Add a handover, which cancels the acknowledgements for its part of the incident."""
+        scope = handover.scope
+        self.acknowledgements = [
+            replace(each, handed_over=(*each.handed_over, scope))
+            for each in self.acknowledgements
+            if scope and each.scope != scope
+        ]
+        self.handovers = [*(each for each in self.handovers if scope not in (None, each.scope)), handover]
+        self.assignment = handover
+
+    def release(self, person: str) -> None:
+        """Withdraw what a person has acknowledged or handed over for their team. If there is none, withdraw all."""
+        own = [each.scope for each in self.acknowledgements if each.by == person]
+        own += (each.scope for each in self.handovers if each.by == person)
+        if not own or None in own:
+            self.end()
+            self.attended.clear()
+            return
+        self.acknowledgements = [each for each in self.acknowledgements if each.scope not in own]
+        self.handovers = [each for each in self.handovers if each.scope not in own]
+        released = {route for scope in own if scope for route in scope.routes}
+        self.attended = {route: until for route, until in self.attended.items() if route not in released}
+        self.assignment = None
+
+    def end(self) -> None:
+        """Forget all acknowledgements and handovers, because none applies if the incident recurs."""
+        self.acknowledgements, self.handovers, self.assignment = [], [], None

@@ -1,0 +1,230 @@
+"""Matches alerts against the conditions of routes, mutes and silences, which all follow the same rules."""
+
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from functools import lru_cache
+from typing import Literal
+
+from ..domain.alert import Alert, Severity
+from ..domain.matchers import LabelMatcher, expression, parse_matchers
+from ..domain.telemetry import PRODUCTION
+from ..ingest.identity import identify, identity_reading, stage_in, usual_label
+from ..ingest.labels import short_host
+from ..ingest.words.severity import severity_of
+
+FORMER_SERVICE = "former_service"
+"""The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
+
+# The names of the conditions that are not about a single label. A label's name never contains a space.
+SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
+
+_REGULAR_EXPRESSION = re.compile(r"[|^$\\]|\.[*+]|\][+{]")
+_SHORTEST_ABBREVIATION = 3
+"""The number of letters from which the start of a word, such as `sta` in `sta*`, stands for an environment."""
+
+
+@dataclass(frozen=True, slots=True)
+class RouteCriteria:
+    """The properties of an alert that routes and silences are matched against.
+
+    Attributes:
+        environments: Every name for the alert's environment, from `places_of`.
+        name: The name of the alert's rule.
+        environment: The environment that is stored with the alert.
+    """
+
+    severity: Severity
+    services: tuple[str, ...] = ()
+    environments: tuple[str, ...] = ()
+    name: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict, hash=False)
+    environment: str = ""
+
+    @classmethod
+    def of(cls, alert: Alert) -> "RouteCriteria":
+        """Return the criteria of an alert."""
+        about, services = identify(alert.labels), (alert.service,) if alert.service else ()
+        environment = alert.environment or about.environment or ""
+        places = places_of(environment, alert.namespace or about.namespace or "", about.scope)
+        return cls(alert.severity, services, places, alert.name, alert.labels, environment)
+
+    @property
+    def environment_labels(self) -> tuple[str, ...]:
+        """The alert's environment as the sender spelled it."""
+        return tuple(value for name, value in self.labels.items() if _usual_name(name) == "environment")
+
+    @property
+    def is_from_production(self) -> bool:
+        """Whether the alert says that it comes from production."""
+        return bool(self.environments) and stage_in(self.environments[0]) == PRODUCTION
+
+    @property
+    def established_services(self) -> tuple[str, ...]:
+        """The service under the name that earlier versions gave it. A better name must not widen a mute."""
+        former = self.labels.get(FORMER_SERVICE)
+        return self.services if former is None else (former,) if former else ()
+
+    def values(self, label: str) -> tuple[str, ...]:
+        """Return the values that a matcher is compared with: the label as it was sent, and as it was understood."""
+        if label == ENVIRONMENTS:
+            return (*self.environments, *self.environment_labels)
+        if label in (SERVICES, SERVICE_OR_MACHINE):
+            names = tuple(dict.fromkeys((*self.services, *self.established_services)))
+            return names or (self.values("node") if label == SERVICE_OR_MACHINE else ())
+        name = _usual_name(label)
+        if label in self.labels:
+            sent = [self.labels[label]]
+        else:
+            sent = [value for each, value in self.labels.items() if _usual_name(each) == name]
+        if name == "severity":  # a person may have changed the severity since the alert was sent
+            sent = [word for word in sent if severity_of(word) in (None, self.severity)]
+        return tuple(value for value in (*sent, *self._understood(name)) if value)
+
+    def _understood(self, name: str) -> tuple[str | None, ...]:
+        reading = identity_reading()
+        if name in ("alertname", "severity", "service"):
+            return {"alertname": (self.name,), "severity": (self.severity,), "service": self.values(SERVICES)}[name]
+        if name in ("instance", *reading.node):
+            machine = identify(self.labels).node or ""
+            return machine, short_host(machine)
+        if name == "namespace":
+            return (identify(self.labels).namespace,)
+        if name == "environment" or name in reading.environment.places:
+            return (identify(self.labels).scope.get(name),)
+        return ()
+
+
+@dataclass(frozen=True, slots=True)
+class Matcher:
+    """A condition on an alert, which holds if one of its patterns matches one of the label's values.
+
+    Attributes:
+        syntax: How the patterns are read. `strict wildcard` is for the `services` and `environments` of a mute, whose
+            patterns are not normalised, so that they never match more than they did in earlier versions.
+        negated: Whether the condition holds if no pattern matches instead.
+        mutes: Whether the matcher is part of a mute or a silence.
+    """
+
+    label: str
+    patterns: tuple[str, ...]
+    syntax: Literal["literal", "wildcard", "strict wildcard", "expression"] = "wildcard"
+    negated: bool = False
+    mutes: bool = False
+
+    def matches(self, alert: RouteCriteria) -> bool:
+        """Return whether the condition holds for an alert."""
+        if self.syntax == "strict wildcard":
+            values = alert.established_services if self.label == SERVICES else alert.environments
+        else:
+            values = alert.values(self.label)
+        return self.holds_for(values, alert.is_from_production)
+
+    def holds_for(self, values: tuple[str, ...], is_from_production: bool) -> bool:
+        """Return whether the condition holds for the values of its label."""
+        if not values and self.label not in (SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE):
+            values = ("",)  # as in Alertmanager, a missing label is empty
+        return self.negated != any(
+            self._fits(pattern, value) and not (is_from_production and self._is_for_other_stage(pattern))
+            for pattern in self.patterns
+            for value in values
+        )
+
+    def _fits(self, pattern: str, value: str) -> bool:
+        if self.syntax == "strict wildcard":
+            return fnmatchcase(value, pattern)
+        if self.syntax == "expression":
+            return expression(pattern)(value)
+        value = value.lower()
+        if value in (pattern.lower(), _normalised(self.label, pattern)):
+            return True
+        return self.syntax == "wildcard" and fnmatchcase(value, pattern.lower())
+
+    def _is_for_other_stage(self, pattern: str) -> bool:
+        """Return whether a pattern such as `dev*` is about another environment than production.
+
+        Such a pattern must not catch a production alert whose namespace is `devices`.
+        """
+        is_literal = self.syntax == "literal" or (self.syntax != "expression" and not re.search(r"[*?[]", pattern))
+        is_place = self.mutes and not is_literal and _usual_name(self.label) in ("namespace", "cluster")
+        if self.negated or not (is_place or self.label == ENVIRONMENTS):
+            return False
+        words = [pattern.lower()] if is_literal else re.findall("[a-z]+", pattern.lower())
+        stages = {
+            stage
+            for stage, spellings in identity_reading().environment.words.items()
+            for spelling in spellings
+            for word in words
+            if word == spelling
+            or (not is_literal and len(word) >= _SHORTEST_ABBREVIATION and spelling.startswith(word))
+            if self.mutes or spelling not in identity_reading().environment.ambiguous
+        }
+        return bool(stages) and PRODUCTION not in stages
+
+
+def label_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...]:
+    """Return the matchers for texts in Alertmanager's syntax. Raises ValueError for an invalid text."""
+    return tuple(
+        Matcher(label, (value,), "expression" if "~" in operator else "literal", "!" in operator, mutes)
+        for label, operator, value in parse_matchers(written)
+    )
+
+
+def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the names of an alert's environment, which are matched against a route's `environments`.
+
+    If the alert is from production, names that suggest another stage are omitted, such as the namespace
+    `staging-uploads`.
+    """
+    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
+    if stage_in(scope.get("environment", "")) == PRODUCTION:
+        names = [name for name in names if stage_in(name) in (None, PRODUCTION)]
+    return tuple(names)
+
+
+def mistakes(matcher: Matcher) -> list[str]:
+    """Return a message for each pattern that cannot match what its author meant. It says what to write instead."""
+    label = {SERVICES: "service", SERVICE_OR_MACHINE: "service", ENVIRONMENTS: "env"}.get(matcher.label, matcher.label)
+    return [f"{pattern!r} {advice}" for pattern in matcher.patterns if (advice := _advice(matcher, label, pattern))]
+
+
+def _advice(matcher: Matcher, label: str, pattern: str) -> str:
+    def instead(regular: str) -> str:
+        return f"use the matcher {LabelMatcher(label, '!~' if matcher.negated else '=~', regular)}"
+
+    as_expression = re.sub(r"(?<!\.)\*", ".*", "|".join(part.strip() for part in pattern.split(",")))
+    if matcher.syntax == "expression":
+        is_wildcard = re.search(r"(?:[-_/]|[A-Za-z]{2})\*(?:$|\|)", pattern)
+        fixed = re.sub(r"(?<=[\w/-])\*", ".*", pattern)
+        return (
+            f"is a regular expression, in which * only repeats one character; {instead(fixed)}" if is_wildcard else ""
+        )
+    if matcher.syntax == "literal":
+        is_pattern = "*" in pattern or "|" in pattern
+        return f"is compared as plain text, not as a pattern; {instead(as_expression)}" if is_pattern else ""
+    if _REGULAR_EXPRESSION.search(pattern):
+        dot = f", or write {pattern.replace('.*', '[.]*')!r} if you mean a dot" if re.search(r"\w\.\*", pattern) else ""
+        return f"looks like a regular expression, but only * and ? are wildcards here; {instead(as_expression)}{dot}"
+    if "," in pattern:
+        return f"is read as one name, not as a list; {instead(as_expression)}"
+    if pattern != pattern.strip():
+        return f"begins or ends with a space; write {pattern.strip()!r}"
+    if matcher.syntax == "strict wildcard" and (usual := _normalised(matcher.label, pattern)) != pattern:
+        other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
+        return f"mutes only alerts with exactly this spelling; write {usual!r}, or use the matcher {other}"
+    return ""
+
+
+@lru_cache(maxsize=4096)
+def _usual_name(label: str) -> str:
+    name = usual_label(label)
+    return "environment" if name in identity_reading().environment.labels else name
+
+
+@lru_cache(maxsize=4096)
+def _normalised(label: str, value: str) -> str:
+    """Return a value as alerts are stored with it, such as `production` for `Prod`, or `medium` for `warning`."""
+    name = _usual_name(label)
+    usual = stage_in(value) if name in ("environment", ENVIRONMENTS) and value.isalpha() else None
+    return usual or (severity_of(value) if name == "severity" else None) or value.lower()

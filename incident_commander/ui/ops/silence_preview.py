@@ -1,0 +1,54 @@
+"""Shows which firing alerts a new silence would cover, while its form is being filled in."""
+
+import reflex as rx
+from reflex.event import EventSpec
+
+from ...domain.matchers import LONGEST_MATCHER
+from ...views.pages.silence_preview import preview
+from ..operator import CALLER, OperatorState, sentence
+from ..services import NotRunning, running
+
+FIELDS = ("alert", "service", "environment", "matchers")
+_TYPED: rx.Var[dict[str, str]] = rx.Var(
+    "Object.fromEntries(new FormData(document.querySelector('dialog[data-dialog=\"silence\"] form')))"
+)
+"""The form's current values. A button that fills in the form does not send a change event."""
+
+
+class SilencePreviewState(OperatorState):
+    """The firing alerts that one viewer's unsaved silence would cover."""
+
+    summary: str = ""
+    covered: list[str] = []
+    _typed: dict[str, str] = {}
+
+    @rx.event(background=True)
+    async def look(self, form: dict[str, str]) -> None:
+        """Find the alerts that the form's values cover, among those that the caller may read."""
+        typed = {name: str(form.get(name) or "")[: LONGEST_MATCHER + 1] for name in FIELDS}
+        async with self:
+            self._typed = typed
+        try:
+            summary, covered = await preview(running().operations.database, typed, CALLER.get().rights.within("read"))
+        except NotRunning as error:
+            summary, covered = sentence(str(error)), []
+        async with self:
+            if self._typed == typed:  # the answer for newer values may have arrived first
+                self.summary, self.covered = summary, covered
+
+
+def look_again() -> EventSpec:
+    """Return the event that updates the preview once the person has stopped typing."""
+    return SilencePreviewState.look(_TYPED).debounce(250)  # type: ignore[misc]
+
+
+def silence_preview() -> rx.Component:
+    """Render the preview."""
+    return rx.el.div(
+        rx.el.strong(SilencePreviewState.summary),
+        rx.el.ul(rx.foreach(SilencePreviewState.covered, lambda line: rx.el.li(line))),
+        role="status",
+        aria_label="Alerts that the silence covers",
+        tab_index=0,
+        class_name="silence-preview wide",
+    )

@@ -1,0 +1,42 @@
+"""Describes which firing alerts a silence would cover."""
+
+from collections.abc import Collection, Mapping
+
+from pydantic import ValidationError
+
+from ...domain.texts import wording as text
+from ...domain.texts.messages import as_sentence
+from ...paging.silenced import covered_alerts
+from ...paging.silences import SilencedAlerts
+from ...store import Database
+
+MOST_LISTED = 6
+
+
+async def preview(
+    database: Database, typed: Mapping[str, str], within: Collection[str] | None
+) -> tuple[str, list[str]]:
+    """Return a summary, and a line for each kind of firing alert that the values of the silence form cover.
+
+    Args:
+        within: The services whose alerts the viewer may see, or None for all.
+    """
+    if not any(map(str.strip, typed.values())):
+        return "Fill in at least one field to see which alerts this silence covers.", []
+    try:
+        asked = SilencedAlerts.model_validate(typed)
+    except ValidationError as error:
+        return as_sentence(error.errors()[0]["msg"].removeprefix("Value error, ")), []
+    async with database.read() as unit:
+        counts = await covered_alerts(unit, asked.draft())
+    found = [(key, count) for key, count in counts.most_common() if within is None or key[1].lower() in within]
+    if not found:
+        return " ".join(("This silence covers none of the alerts that are firing now.", *asked.mistakes())), []
+    lines = [
+        f"{name}{service and f' on {service}'}{environment and f' in {environment}'}"
+        + (f" ({count:,})" if count > 1 else "")
+        for (name, service, environment), count in found[:MOST_LISTED]
+    ]
+    if rest := sum(count for _, count in found[MOST_LISTED:]):
+        lines.append(f"and {rest:,} more")
+    return f"This silence covers {text.counted(sum(count for _, count in found), 'firing alert')}:", lines

@@ -1,0 +1,103 @@
+"""A handover pages the new holder, and one team's acknowledgement does not stop another team's escalation."""
+
+from incident_commander.paging.decisions.teams import Responder
+from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.response.assignment import acknowledge, take
+
+from .team import team
+
+CHAIN = '[[routes]]\nnotify = "ana"\nthen = ["ben", "cy"]\ntake_within_minutes = 1\n'
+TWO_TEAMS = f'[[routes]]\nlabels.team = "db"\nnotify = "dba"\nthen = "cy"\ntake_within_minutes = 1\n{CHAIN}'
+HANDED = ["ben: CRITICAL, handed over to ben"]
+
+
+def repeated(*people):
+    return [f"{name}: CRITICAL, not acknowledged" for name in people]
+
+
+async def both_teams_are_paged(shop):
+    await shop.fire("Errors")
+    await shop.fire("Locks", service="orders-db", team="db")
+    if await shop.incident("Errors") != await shop.incident("Locks"):
+        await shop.merge("Errors", "Locks")
+
+
+async def test_a_handover_pages_the_new_holder_and_escalates_until_somebody_acknowledges(tmp_path, home):
+    async with team(tmp_path, CHAIN + "repeat = false", home=home) as shop:
+        await shop.fire("Errors")
+        await shop.acknowledge("Errors")
+        await shop.wait(3600)
+        assert await shop.hand_over("Errors", "ben", "ana") == HANDED
+        assert "ana handed this incident over to ben" in shop.attempts[-1].message.body
+        assert (await shop.incident("Errors")).taken_by == ""
+        shop.start()
+        assert await shop.wait(59) == []
+        assert [await shop.wait(60) for _ in range(3)] == [repeated("cy"), repeated("ana"), repeated("ben")]
+        assert await shop.acknowledge_for_team("Errors", "ben") == await shop.wait(3600) == []
+        assert (await shop.incident("Errors")).taken_by == "ben"
+
+
+async def test_the_next_person_is_paged_at_once_if_the_new_holder_cannot_be_reached(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Errors")
+        shop.down = {"ben"}
+        assert await shop.hand_over("Errors", "ben", "ana") == repeated("cy")
+
+
+async def test_the_new_holder_is_paged_even_for_a_low_or_silenced_incident(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Note", "low", "wiki", cluster="other")
+        assert await shop.hand_over("Note", "ben", "ana") == ["ben: LOW, handed over to ben"]
+        await shop.silence(60, service="checkout")
+        await shop.fire("Errors")
+        assert await shop.hand_over("Errors", "ben", "ana") == HANDED
+        assert await shop.wait(600) == []
+
+
+async def test_a_person_is_notified_once_when_somebody_acknowledges_in_their_name(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Errors")
+        await take(shop.database, (await shop.incident("Errors")).id, "ben", "ana", "I must leave")
+        assert await shop.settle() == ["ben: CRITICAL, assigned to ben"]
+        assert (shop.attempts[-1].message.urgent, "I must leave" in shop.attempts[-1].message.body) == (True, True)
+        shop.start()
+        assert (await shop.wait(3600), (await shop.incident("Errors")).taken_by) == ([], "ben")
+
+
+async def test_a_paged_person_acknowledges_for_their_own_team_only(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        assert await shop.acknowledge_for_team("Errors", "Ana") == []
+        assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("dba")]
+        assert (await shop.incident("Errors")).taken_by == ""
+        assert await shop.acknowledge_for_team("Locks", "cy") == await shop.wait(3600) == []
+        assert (await shop.incident("Errors")).taken_by == "cy"
+        assert await shop.release("Locks", "cy") == repeated("cy")
+        assert await shop.wait(60) == repeated("dba")
+
+
+async def test_anybody_else_acknowledges_for_the_services_of_their_role(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        arguments = shop.database, shop.notifications.routing, (await shop.incident("Errors")).id
+        assert (await acknowledge(*arguments, Responder("bot", services=("orders-db",)))).others == ("checkout",)
+        assert await shop.wait(60) == repeated("ben")
+        assert await shop.acknowledge_for_team("Errors", "manager") == await shop.wait(3600) == []
+
+
+async def test_a_team_s_acknowledgement_survives_a_change_of_its_route(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        await shop.acknowledge_for_team("Errors", "ana")
+        shop.file.write_text(shop.file.read_text().replace('["ben", "cy"]', '"ben"'))
+        await shop.notifications.routing.replace(load_routing(shop.file))
+        assert await shop.wait(60) == repeated("cy")
+
+
+async def test_a_handover_within_one_team_leaves_the_other_team_s_acknowledgement(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        await shop.acknowledge("Errors", "dba")
+        assert await shop.hand_over("Errors", "ben", "ana") == HANDED
+        assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("ana")]
+        assert await shop.acknowledge_for_team("Errors", "ben") == await shop.wait(3600) == []
