@@ -3,6 +3,8 @@
 from datetime import datetime
 from typing import Literal
 
+from pydantic import Field
+
 from .alert import Severity, is_worse
 from .base import IncidentId, UtcDatetime, Value
 from .incident import Incident
@@ -48,9 +50,9 @@ class Silence(Value):
     alert: str = ""
     service: str = ""
     environment: str = ""
-    matchers: Matchers = ()
-    patterns: bool = False
-    within: str = ""
+    matchers: Matchers = Field(default=(), exclude_if=lambda matchers: not matchers)
+    patterns: bool = Field(default=False, exclude_if=lambda patterns: not patterns)
+    within: str = Field(default="", exclude_if=lambda service: not service)
     starts_at: UtcDatetime
     ends_at: UtcDatetime
     by: str

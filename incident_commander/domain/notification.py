@@ -2,6 +2,8 @@
 
 from typing import Literal
 
+from pydantic import Field
+
 from .alert import Severity
 from .base import Digest, IncidentId, ServiceName, UtcDatetime, Value
 
@@ -45,7 +47,7 @@ class Escalation(Value):
     remaining: Severity | None = None
     alerts: tuple[tuple[str, str], ...] = ()
     pages: tuple[QueuedPage, ...] = ()
-    earlier_channels: tuple[str, ...] = ()
+    earlier_channels: tuple[str, ...] = Field(default=(), exclude_if=lambda channels: not channels)
 
     @property
     def channels(self) -> tuple[str, ...]:
@@ -95,7 +97,7 @@ class NotifiedState(Value):
     returns: int = 0
     channels: tuple[str, ...] = ()
     acknowledged: int = 0
-    assigned: int = 0
+    assigned: int = Field(default=0, exclude_if=lambda sequence: not sequence)
     paged: IncidentEscalations | None = None
 
 

@@ -1,7 +1,7 @@
 """Sets and ends silences. Silenced alerts are stored and investigated, but notify nobody and start no action."""
 
 import secrets
-from collections.abc import Iterable
+from collections.abc import Collection
 from datetime import UTC, datetime
 from typing import Self
 
@@ -19,7 +19,11 @@ from .matching import mistakes
 from .silenced import covered_alerts, silence_matchers, silenced_incidents
 
 MOST_SILENCES = 200
-_NAME = "silences"
+_NAMES = {False: "silences", True: "silences with patterns"}
+"""The keys of the stored silences, by `Silence.patterns`.
+
+An earlier version cannot read silences with patterns, and must go on paging while workers are upgraded one at a time.
+"""
 
 
 class BadPattern(ValueError):
@@ -86,9 +90,11 @@ class IncidentSilenceAsked(Value):
 
 
 async def silences(unit: Unit, now: datetime) -> list[Silence]:
-    """Return the active and scheduled silences, oldest first."""
-    stored = (Silence.model_validate(each) for each in (await unit.values.get(_NAME) or {}).values())
-    return [each for each in stored if each.ends_at > now]
+    """Return the active and scheduled silences, in the order in which they start."""
+    stored = [each for name in _NAMES.values() for each in (await unit.values.get(name) or {}).values()]
+    return sorted(
+        (each for each in map(Silence.model_validate, stored) if each.ends_at > now), key=lambda each: each.starts_at
+    )
 
 
 async def active_silences(unit: Unit, now: datetime) -> list[Silence]:
@@ -161,5 +167,7 @@ async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
     return silence
 
 
-async def _store(unit: Unit, current: Iterable[Silence]) -> None:
-    await unit.values.put(_NAME, {each.id: each.model_dump(mode="json") for each in current})
+async def _store(unit: Unit, current: Collection[Silence]) -> None:
+    for patterns, name in _NAMES.items():
+        own = (each for each in current if each.patterns == patterns)
+        await unit.values.put(name, {each.id: each.model_dump(mode="json") for each in own})
