@@ -7,18 +7,20 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
+from . import shortcuts
+from .forked import use_fork_server
 from .postgres import PostgresServer, postgres_server
 from .real_run import real_run
 from .running import free_port
-from .shortcuts import certificates_read_once, schemas_compiled_once, workers_import_once
 from .store.databases import Home, sqlite_home
 
-__all__ = ["certificates_read_once", "real_run", "schemas_compiled_once", "workers_import_once"]
+__all__ = ["real_run", "shortcuts"]
 
 LONG = ("tests/loopback", "tests/response", "tests/cli")
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
+use_fork_server()
 
 # The same examples each time, on a slow machine too.
 settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])

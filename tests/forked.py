@@ -1,15 +1,23 @@
 """Runs a module in a process that is forked with the package already imported, which saves seconds each time."""
 
-import gc
 import multiprocessing
 import os
 import runpy
 import sys
+from multiprocessing import forkserver
 from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
+from incident_commander.response import workers
+
 from .running import REPOSITORY, ProcessGroup, wait_until
+
+
+def use_fork_server() -> None:
+    """Fork workers and commands from one process, since their imports would take longer than their work."""
+    multiprocessing.set_forkserver_preload([f"{__package__}.preloaded"])
+    workers.START_METHOD = "forkserver"
 
 
 class ForkedGroup(ProcessGroup):
@@ -38,7 +46,8 @@ class _Forked:
     """The part of `subprocess.Popen` that a process group needs."""
 
     def __init__(self, command, env, cwd, stdout, stderr):
-        arguments = command, dict(env), cwd, stdout, stderr
+        forkserver.ensure_running()
+        arguments = command, dict(env), cwd, forkserver._forkserver._forkserver_address, stdout, stderr
         self.process = multiprocessing.get_context("forkserver").Process(target=_main, args=arguments)
         self.process.start()
         self.pid = self.process.pid
@@ -48,9 +57,9 @@ class _Forked:
         return self.process.exitcode
 
 
-def _main(command, env, cwd, *streams):
+def _main(command, env, cwd, fork_server, *streams):
     os.setsid()
-    gc.freeze()
+    _fork_workers_from(fork_server)
     for number, stream in enumerate(streams, 1):
         os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
     os.environ.clear()
@@ -58,3 +67,10 @@ def _main(command, env, cwd, *streams):
     os.chdir(cwd)
     sys.argv = command
     runpy.run_module(command[0], run_name="__main__")
+
+
+def _fork_workers_from(address):
+    """Let this process use the fork server that forked it, which `multiprocessing` would start a second time."""
+    forkserver._forkserver._forkserver_address = address
+    forkserver._forkserver.ensure_running = lambda: None
+    workers.START_METHOD = "forkserver"

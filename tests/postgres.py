@@ -57,7 +57,7 @@ class PostgresServer:
     def database(self, template: str = TEMPLATE) -> str:
         """The URL of a new database. It goes with the server: dropping it would take a second of checkpoints."""
         name = f"test_{secrets.token_hex(6)}"
-        self.execute(f"CREATE DATABASE {name} TEMPLATE {template}")
+        self.execute(f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY file_copy")
         return self.url(name)
 
     def execute(self, statement: str, database: str = "postgres") -> None:
@@ -70,6 +70,8 @@ class PostgresServer:
         command = [
             *self._as_user, str(self._bin / "postgres"), "-D", str(self._folder / "data"), "-p", str(self._port),
             "-c", "listen_addresses=127.0.0.1", "-c", f"unix_socket_directories={self._folder}",
+            # The data has to survive the server's end, but not the machine's.
+            "-c", "fsync=off", "-c", "full_page_writes=off", "-c", "autovacuum=off",
         ]  # fmt: skip
         with (self._folder / "log").open("ab") as log:
             self._postmaster = subprocess.Popen(
@@ -103,7 +105,7 @@ class PostgresServer:
                 shutil.chown(path, SERVICE_USER, SERVICE_USER)
         command = [
             *self._as_user, str(self._bin / "initdb"), "--no-sync", "-D", str(self._folder / "data"), "-U", USER,
-            "-A", "scram-sha-256", "--pwfile", str(secret), "-E", "UTF8", "--locale", "C.UTF-8",
+            "-A", "md5", "--pwfile", str(secret), "-E", "UTF8", "--locale", "C.UTF-8",
         ]  # fmt: skip
         subprocess.run(command, cwd=self._folder, stdin=subprocess.DEVNULL, check=True, capture_output=True)
 

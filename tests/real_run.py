@@ -2,9 +2,8 @@
 
 import asyncio
 import os
-import subprocess
-import sys
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 from pydantic import TypeAdapter
@@ -13,6 +12,9 @@ from incident_commander.domain.base import JsonObject
 from incident_commander.replay.recording import Recording
 from incident_commander.views.progress import Progress
 from incident_commander.views.recording.demo_runs import DemoRuns
+
+from .forked import run_command
+from .shared_results import once_for_all_workers
 
 SCENARIO, SEED = "memory_leak", 3
 
@@ -28,28 +30,20 @@ class RealRun:
 
 @pytest.fixture(scope="session")
 def real_run(tmp_path_factory: pytest.TempPathFactory) -> RealRun:
-    """Both at once."""
-    elsewhere = tmp_path_factory.mktemp("elsewhere")
-    by_hand = subprocess.Popen(
-        [sys.executable, "-m", "incident_commander", "scenario", "run", SCENARIO, "--seed", str(SEED), "--json"],
-        env={"PATH": os.environ["PATH"], "HOME": str(elsewhere)},
-        cwd=elsewhere,
-        stdout=subprocess.PIPE,
-        text=True,
-    )
+    """The run, which the first worker that needs it makes for all."""
+    return once_for_all_workers(tmp_path_factory, "real-run", lambda: _run(tmp_path_factory.mktemp("elsewhere")))
 
+
+def _run(elsewhere: Path) -> RealRun:
     async def watch() -> list[Progress | Recording]:
         return [each async for each in DemoRuns().run(SCENARIO, SEED)]
 
-    try:
-        *progress, recording = asyncio.run(watch())
-        printed, _ = by_hand.communicate(timeout=400)
-    finally:
-        by_hand.kill()
-        by_hand.wait()
+    *progress, recording = asyncio.run(watch())
     assert isinstance(recording, Recording)
+    command = ["scenario", "run", SCENARIO, "--seed", SEED, "--json"]
+    by_hand = run_command(command, {"PATH": os.environ["PATH"], "HOME": str(elsewhere)}, elsewhere)
     return RealRun(
         progress=tuple(each for each in progress if isinstance(each, Progress)),
         recording=recording,
-        printed=TypeAdapter(JsonObject).validate_json(printed),
+        printed=TypeAdapter(JsonObject).validate_json(by_hand.stdout),
     )

@@ -1,41 +1,66 @@
-"""Fixtures that keep libraries from repeating, for each test, work whose result is always the same."""
+"""Keeps libraries from repeating, for each test, work whose result is always the same.
 
-import multiprocessing
+Importing this module applies the shortcuts. The test workers and their fork server both import it.
+"""
+
 import os
-from collections.abc import Iterator
-from functools import cache
+from functools import cache, cached_property, lru_cache
 
+import botocore.session
 import httpx
-import pytest
 from fastapi import routing
+from fastapi._compat import ModelField
+from fastapi.dependencies import utils as dependencies
+from sqlalchemy import Engine
+from sqlalchemy.dialects.sqlite.base import SQLiteDialect
+from sqlalchemy.util import LRUCache
 
 
-@pytest.fixture(scope="session", autouse=True)
-def certificates_read_once() -> Iterator[None]:
+def _read_certificates_once() -> None:
     """Every `httpx.get` would read all root certificates again, which keeps a core busy while a test polls."""
     create = cache(lambda _places, **options: httpx.create_ssl_context(**options))
 
     def context(**options):
         return create((os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")), **options)
 
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("httpx._transports.default.create_ssl_context", context)
-        yield
+    httpx._transports.default.create_ssl_context = context
 
 
-@pytest.fixture(scope="session", autouse=True)
-def workers_import_once() -> Iterator[None]:
-    """Fork workers and commands from one process, since their imports would take longer than their work."""
-    modules = ("composition", "cli.doctor", "replay.counterfactuals")
-    multiprocessing.set_forkserver_preload(["pytest", *(f"incident_commander.{name}" for name in modules)])
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("incident_commander.response.workers.START_METHOD", "forkserver")
-        yield
+def _compile_routes_on_demand() -> None:
+    """Each API would compile the parameters and responses of all its routes, although a test calls only a few."""
+    compile_field = ModelField.__post_init__
+
+    def type_adapter(field):
+        compile_field(field)
+        return vars(field)["_type_adapter"]
+
+    ModelField.__post_init__ = lambda field: None
+    ModelField._type_adapter = cached_property(type_adapter)
+    ModelField._type_adapter.__set_name__(ModelField, "_type_adapter")
+    routing.create_model_field = cache(routing.create_model_field)
+    dependencies.get_typed_signature = lru_cache(256)(dependencies.get_typed_signature)
 
 
-@pytest.fixture(scope="session", autouse=True)
-def schemas_compiled_once() -> Iterator[None]:
-    """Each API would compile the schemas of its responses again."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(routing, "create_model_field", cache(routing.create_model_field))
-        yield
+def _compile_statements_once() -> None:
+    """Each SQLite engine would compile every statement again, because the cache key includes the engine's dialect."""
+    compiled, initialise = LRUCache(5_000), Engine.__init__
+
+    def share_cache(engine, *arguments, **options):
+        initialise(engine, *arguments, **options)
+        if isinstance(engine.dialect, SQLiteDialect):
+            engine._compiled_cache = compiled
+
+    Engine.__init__ = share_cache
+    SQLiteDialect.__eq__ = lambda one, other: type(one) is type(other)
+    SQLiteDialect.__hash__ = lambda dialect: hash(type(dialect))
+
+
+def _read_aws_models_once() -> None:
+    """Each AWS session would parse megabytes of JSON that describe the services."""
+    botocore.session.create_loader = cache(botocore.session.create_loader)
+
+
+_read_certificates_once()
+_compile_routes_on_demand()
+_compile_statements_once()
+_read_aws_models_once()

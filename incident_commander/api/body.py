@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
-from functools import partial
+from functools import cache, partial
 from types import TracebackType
 from typing import ClassVar, TypeVar
 from urllib.parse import unquote_to_bytes
@@ -121,6 +121,7 @@ async def read_as(model: type[M], request: Request, empty: JsonValue = None) -> 
         raise Refused(422, field, first["input"], first["msg"], remedy) from error
 
 
+@cache
 def body_of(model: type[BaseModel], *, required: bool = True) -> dict[str, object]:
     """Return the OpenAPI definition of a request body that is parsed by `read_as`."""
     return {

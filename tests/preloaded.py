@@ -1,0 +1,21 @@
+"""What the fork server imports, so that the commands, servers and workers that it forks do not have to."""
+
+import gc
+
+import pytest  # noqa: F401
+import sqlalchemy.dialects.postgresql.psycopg
+import sqlalchemy.orm
+
+import incident_commander.agents.panel
+import incident_commander.composition
+import incident_commander.replay.counterfactuals  # noqa: F401
+from incident_commander.analysis.root_cause.registry import load_rules
+from incident_commander.cli import COMMANDS, command_line
+
+from . import forked, shortcuts  # noqa: F401
+
+command_line(name for name in COMMANDS if name not in ("bench", "deploy"))
+load_rules()
+sqlalchemy.orm.configure_mappers()
+gc.freeze()
+gc.set_threshold(100_000)
