@@ -13,6 +13,7 @@ import pytest
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect, sync_playwright
 
 from tests.api.acting import ACTING, TOKEN
+from tests.forked import ForkedGroup
 from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
 
 ARGUMENTS = [
@@ -45,18 +46,24 @@ class Server:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self._log = folder / "server.log"
-        tools = Path(sys.executable).parent
         self._env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))} | {
             "IC_DATA_DIR": str(folder / "data"),
             "IC_OPERATOR_TOKEN": TOKEN,
             "IC_DEMO_SECONDS": "0",
         }
-        self._command: list[str | Path] = [tools / "incident-commander", "up", "--port", str(self.port)]
         self._running: ProcessGroup | None = None
 
     def start(self, **settings: str) -> None:
         """Start it, with these environment variables beside its own, and wait until its pages are served."""
-        running = ProcessGroup(self._command, log=self._log, cwd=REPOSITORY, env=self._env | settings)
+        env = self._env | {"IC_HOST": "127.0.0.1", "IC_PORT": str(self.port)} | settings
+        self._await_pages(ForkedGroup(["incident_commander.cli.server"], log=self._log, env=env))
+
+    def start_with_launcher(self, **settings: str) -> None:
+        """Start it with `incident-commander up`, as a user does. This takes three times as long as `start`."""
+        command = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(self.port)]
+        self._await_pages(ProcessGroup(command, log=self._log, cwd=REPOSITORY, env=self._env | settings))
+
+    def _await_pages(self, running: ProcessGroup) -> None:
         self._running = running
         running.wait_until(self._serves, START_SECONDS, f"pages at {self.url}")
 

@@ -30,6 +30,8 @@ def test_a_page_says_that_its_server_is_gone_and_goes_on_when_it_is_back(viewer:
 
 
 def test_the_server_can_be_started_again_after_only_its_launcher_was_killed(server: Server) -> None:
+    server.stop()
+    server.start_with_launcher()
     server.kill_launcher()
     server.start()
     assert server.get("/health").status_code == 200

@@ -39,8 +39,9 @@ def recorded(server: Server, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 def test_shipped_recordings_are_local_or_say_stand_in_on_every_badge(server: Server, viewer: Viewer) -> None:
+    page = viewer.open("/transparency")
     for file in FILES:
-        page = viewer.open(f"/transparency?recording={file.stem}&tab=services")
+        page.goto(f"{server.url}/transparency?recording={file.stem}&tab=services")
         if file.stem in RUNS:
             expect(page.locator("#made [data-service]")).to_have_count(8 if file.stem == INVESTIGATED else 7)
             told = "1 rejected claim" if file.stem == INVESTIGATED else "Local analysis confirmed the cause"
@@ -52,7 +53,6 @@ def test_shipped_recordings_are_local_or_say_stand_in_on_every_badge(server: Ser
             expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was used in this run")
             expect(page.locator("#label")).to_contain_text("No language model was used")
             expect(page.locator("[data-service]")).to_have_count(0)
-        page.close()
     assert viewer.errors == []
 
 

@@ -22,7 +22,7 @@ def fresh(browser, tmp_path):
     server = Server(tmp_path)
     viewer = Viewer(browser, server.url)
     try:
-        server.start(IC_OPERATOR_TOKEN="")
+        server.start_with_launcher(IC_OPERATOR_TOKEN="")
         yield viewer
     finally:
         viewer.close()

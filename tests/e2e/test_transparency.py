@@ -184,8 +184,12 @@ def test_one_viewers_choice_is_that_viewers(viewer: Viewer, server: Server) -> N
     expect(second.locator("#proof-result")).to_have_count(0)
 
 
-@pytest.mark.parametrize("tab", TABS)
-@pytest.mark.parametrize("width", [390, 768, 2560])
-def test_nothing_scrolls_sideways(viewer: Viewer, tab: str, width: int) -> None:
-    page = opened(viewer, tab, width=width, dark=width == 390)
-    assert page.evaluate("document.documentElement.scrollWidth") <= width
+def test_nothing_scrolls_sideways(viewer: Viewer) -> None:
+    page = viewer.open(f"/transparency?recording={NAME}")
+    for tab in TABS:
+        page.locator(f".tabs a[href*='tab={tab}']").click()
+        expect(page.locator(f".tab[data-tab={tab}] .panel").first).to_be_visible()
+        for width, theme in ((390, "dark"), (768, "light"), (2560, "light")):
+            page.emulate_media(color_scheme=theme)
+            page.set_viewport_size({"width": width, "height": 900})
+            assert page.evaluate("document.documentElement.scrollWidth") <= width, tab

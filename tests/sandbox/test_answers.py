@@ -11,6 +11,7 @@ from incident_commander.sandbox import Received, assume, courses, hindsight_of, 
 from incident_commander.sandbox.answers import answer, answer_on, finish
 from incident_commander.sandbox.courses import Escalation, cost_usd, untouched_crosses
 from incident_commander.sandbox.courses import untouched as baseline_courses
+from incident_commander.sandbox.hindsight import Hindsight
 from incident_commander.sandbox.rehearsal import build_world
 from incident_commander.sandbox.scenarios import is_calm, load_scenarios
 
@@ -53,9 +54,13 @@ def test_it_is_so_over_many_seeds(name: str) -> None:
         check_answer(name, seed)
 
 
-def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than_nobody() -> None:
+@pytest.fixture(scope="module")
+def known() -> Hindsight:
+    return hindsight_of("database_cascade", 3)
+
+
+def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than_nobody(known: Hindsight) -> None:
     name, seed = "database_cascade", 3
-    known = hindsight_of(name, seed)
     right, baseline = known.answer, known.baseline
     assert right.onset is not None
     assert baseline.acknowledged_seconds is not None
@@ -101,9 +106,8 @@ def test_the_person_who_is_called_is_the_same_engineer_from_that_minute_on() -> 
     assert (too_late.course.flows, too_late.course.handover.acted_at) == (alone.nobody.flows, None)
 
 
-def test_a_viewer_may_assume_another_person_and_other_prices_but_not_another_world() -> None:
-    name, seed = "database_cascade", 3
-    shipped = hindsight_of(name, seed)
+def test_a_viewer_may_assume_another_person_and_other_prices_but_not_another_world(known: Hindsight) -> None:
+    name, seed, shipped = "database_cascade", 3, known
     chosen = assume(load_assumptions(), {"human_diagnose_seconds": 600, "usd_per_failed_request": 0.05})
     other = hindsight_of(name, seed, chosen)
     assert other.answer == shipped.answer
@@ -114,9 +118,9 @@ def test_a_viewer_may_assume_another_person_and_other_prices_but_not_another_wor
     assert load_assumptions().human_diagnose_seconds.value == 1200
 
 
-def test_a_prediction_is_scored_against_the_world_in_which_nobody_acted() -> None:
+def test_a_prediction_is_scored_against_the_world_in_which_nobody_acted(known: Hindsight) -> None:
     name, seed = "database_cascade", 3
-    onset = finish(answer(name, seed)).onset
+    onset = known.answer.onset
     assert onset is not None
 
     def predicted(threshold: float, service: str = "gateway") -> bool:

@@ -26,6 +26,17 @@ REVERSIBLE = pytest.mark.parametrize("case", [c for c in CASES if c.reversible],
 IDENTITY = "sts:GetCallerIdentity"
 
 
+def in_every_case(trouble: Trouble, and_in_some: Trouble) -> pytest.MarkDecorator:
+    """Two troubles that must end alike. Outside the long runs, the second is tried once for each type of resource."""
+    first_of_type = {case.type: case for case in reversed(CASES)}
+    rows = [
+        pytest.param(case, each, id=f"{each}-{case.name}", marks=() if quick else pytest.mark.full)
+        for case in CASES
+        for each, quick in ((trouble, True), (and_in_some, first_of_type[case.type] is case))
+    ]
+    return pytest.mark.parametrize(("case", "trouble"), rows)
+
+
 def undo_of(action: Action) -> Action:
     """The catalogue's own way back."""
     back = CATALOGUE.undo(action)
@@ -142,8 +153,7 @@ async def test_what_aws_refuses_is_not_done_and_may_be_tried_again(
     assert world.front.carried_out.count(prepared.writes) == 1
 
 
-@EVERY
-@pytest.mark.parametrize("trouble", ["drop_after", "fail_after"])
+@in_every_case("drop_after", and_in_some="fail_after")
 async def test_what_was_carried_out_without_an_answer_is_found_and_not_done_again(
     case: Case, world: World, executor_for: MakeExecutor, trouble: Trouble
 ) -> None:
@@ -157,8 +167,7 @@ async def test_what_was_carried_out_without_an_answer_is_found_and_not_done_agai
     assert world.front.carried_out.count(prepared.writes) == 1
 
 
-@EVERY
-@pytest.mark.parametrize("trouble", ["drop_before", "fail"])
+@in_every_case("drop_before", and_in_some="fail")
 async def test_what_left_no_trace_is_tried_again_only_where_that_is_harmless(
     case: Case, world: World, executor_for: MakeExecutor, trouble: Trouble
 ) -> None:
