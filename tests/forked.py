@@ -60,6 +60,8 @@ class _Forked:
 def _main(command, env, cwd, fork_server, *streams):
     os.setsid()
     _fork_workers_from(fork_server)
+    # Granian forks its worker only if that is the default method, as it is in a process that a user starts.
+    multiprocessing.set_start_method("fork", force=True)
     for number, stream in enumerate(streams, 1):
         os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
     os.environ.clear()

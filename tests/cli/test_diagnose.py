@@ -8,11 +8,14 @@ from pathlib import Path
 
 import pytest
 
+from ..forked import run_command
 from ..telemetry.case_folder.cases import small_case
 
 
 def diagnose(*arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
-    """Run the command with nothing in its environment."""
+    """Run the command with nothing in its environment. Python's own variables need a new interpreter."""
+    if not settings:
+        return run_command(["diagnose", *arguments], {"PATH": os.environ["PATH"]}, Path.cwd())
     return subprocess.run(
         [sys.executable, "-m", "incident_commander", "diagnose", *arguments],
         env={"PATH": os.environ["PATH"], **settings},

@@ -20,7 +20,8 @@ from incident_commander.sandbox import (
     outcome_of,
 )
 from incident_commander.sandbox.courses import Escalation
-from incident_commander.store import Database, migrate
+from incident_commander.store import Database
+from tests.store.databases import migrate_from_template
 
 
 @dataclass(slots=True)
@@ -78,7 +79,7 @@ class Office:
 async def office(folder: Path) -> AsyncIterator[Office]:
     """An office whose database is opened and closed."""
     url = f"sqlite+aiosqlite:///{folder / 'practice.db'}"
-    migrate(url)
+    migrate_from_template(url)
     database = Database(url, folder / "ledger.pem")
     await database.open()
     try:

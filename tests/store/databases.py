@@ -19,6 +19,7 @@ from incident_commander.domain.event import NewEvent
 from incident_commander.domain.incident import Incident
 from incident_commander.domain.telemetry import Change
 from incident_commander.store import Database, blocking_url, migrate
+from incident_commander.store.url import sqlite_file
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 
@@ -46,6 +47,15 @@ def _template() -> Path:
     path = Path(mkdtemp(prefix="ic-template-")) / "template.db"
     migrate(url_of(path))
     return path
+
+
+def migrate_from_template(url: str) -> None:
+    """Like `migrate`, but a new SQLite file is a copy of one that is already migrated."""
+    if (file := sqlite_file(url)) and not file.exists():
+        file.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(_template(), file)
+    else:
+        migrate(url)
 
 
 def sqlite_home(folder: Path) -> Home:
