@@ -22,6 +22,7 @@ def search_manual(page: Page, address: str) -> None:
     expect(page.get_by_role("heading", level=1)).to_contain_text("Settings")
 
 
+@pytest.mark.full  # hosting/test_behind_proxy.py checks the same under a sub-path
 def test_help_leads_to_a_searchable_manual_that_asks_no_other_host(viewer: Viewer, server: Server) -> None:
     page, requested = viewer.open("/ops"), []
     page.on("request", lambda request: requested.append(request.url))

@@ -143,15 +143,6 @@ async def test_a_class_approved_for_an_incident_needs_no_other_answer_for_its_ne
     assert given_before(record, other_class, NOW) is None
 
 
-async def test_arguments_beyond_the_catalogues_bounds_are_refused_and_the_question_stays(tmp_path: Path) -> None:
-    async with asked(sqlite_home(tmp_path)) as (serving, about):
-        with pytest.raises(OutOfBounds, match=r"factor = 40\.0 is not a number in \[1\.25, 4\.0\]"):
-            await answer(serving, about, "approved", arguments={"factor": 40.0})
-        assert [each.plan for each in await serving.operations.approvals.pending()] == [about.plan]
-        await answer(serving, about, "denied")
-        await ended(serving, about.incident_id)
-
-
 async def test_votes_that_had_grown_old_when_the_approval_came_are_held_again(
     tmp_path: Path,
 ) -> None:
@@ -163,8 +154,11 @@ async def test_votes_that_had_grown_old_when_the_approval_came_are_held_again(
     assert record.incident.status in ("resolved", "escalated")
 
 
-async def test_an_answer_for_another_plan_or_to_no_question_is_refused(tmp_path: Path) -> None:
+async def test_an_answer_out_of_bounds_for_another_plan_or_to_no_question_is_refused(tmp_path: Path) -> None:
     async with asked(sqlite_home(tmp_path)) as (serving, about):
+        with pytest.raises(OutOfBounds, match=r"factor = 40\.0 is not a number in \[1\.25, 4\.0\]"):
+            await answer(serving, about, "approved", arguments={"factor": 40.0})
+        assert [each.plan for each in await serving.operations.approvals.pending()] == [about.plan]
         with pytest.raises(NotAwaiting, match="needs approval for plan"):
             await serving.operations.approvals.answer(about.incident_id, Digest("0" * 64), "approved", "Eve", "")
         await answer(serving, about, "denied")
