@@ -7,7 +7,7 @@ from ..paging.service import Notifications
 from ..paging.trial import Tested, UnknownRecipient
 from .body import body_of, read_as
 from .operators import GUARDED, Acting
-from .problems import Refused
+from .problems import Problem, Refused
 
 
 class TrialAsked(BaseModel):
@@ -31,7 +31,7 @@ def notify_router(notifications: Notifications) -> APIRouter:
 
     @router.post(
         "/api/notify/test",
-        responses=GUARDED,
+        responses=GUARDED | {429: {"model": Problem, "description": "Too many test pages or wrong tokens."}},
         summary="Send a real test page, and report which channels accepted it",
         openapi_extra=body_of(TrialAsked),
     )

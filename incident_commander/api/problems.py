@@ -23,6 +23,7 @@ from ..actions.trust import BeyondTrust
 from ..domain.ports import UnknownPracticeRun
 from ..ingest import BadAlert, CannotRegroup, Overloaded, SnsUnavailable, TooManyAlerts, Unverified, shown
 from ..ingest.bad_alert import WrongContentType
+from ..paging.trial import TooManyTests
 from ..response.approvals import NotAwaiting, NotPermitted
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered
@@ -154,6 +155,11 @@ def map_errors(app: FastAPI) -> None:
     async def too_many_runs(_: Request, error: TooManyRuns) -> JSONResponse:
         fault = Fault(field="request", value="", problem=str(error), remedy="try again later")
         return answer(429, fault, {"Retry-After": str(RUNS_SECONDS)})
+
+    @app.exception_handler(TooManyTests)
+    async def too_many_tests(_: Request, error: TooManyTests) -> JSONResponse:
+        fault = Fault(field="name", value="", problem=str(error), remedy="try again later")
+        return answer(429, fault, {"Retry-After": str(error.retry_after_seconds)})
 
     @app.exception_handler(TooManyAttempts)
     async def too_many(_: Request, error: TooManyAttempts) -> JSONResponse:

@@ -83,6 +83,7 @@ class NotifiedState(Value):
         channels: The names of all channels that were notified.
         acknowledged: The sequence number of the last `incident.taken` event that was forwarded to PagerDuty.
         assigned: The sequence number of the last handover or assignment about which the new holder was notified.
+        repeating: The channels, such as Pushover, that repeat a message about the incident until they are told to stop.
         paged: The incident's escalations. None if an earlier version of Incident Commander stored this state.
     """
 
@@ -98,6 +99,7 @@ class NotifiedState(Value):
     channels: tuple[str, ...] = ()
     acknowledged: int = 0
     assigned: int = Field(default=0, exclude_if=lambda sequence: not sequence)
+    repeating: tuple[str, ...] = Field(default=(), exclude_if=lambda channels: not channels)
     paged: IncidentEscalations | None = None
 
 
@@ -108,6 +110,7 @@ class Delivery(Value):
         attempts: The number of delivery attempts so far.
         next_at: The time of the next attempt.
         failure: Why the last attempt failed. Empty if no attempt has failed.
+        refused: Whether the channel has refused this particular message.
         pages: The escalation steps that this delivery carries out. Empty for a status update.
     """
 
@@ -115,6 +118,7 @@ class Delivery(Value):
     attempts: int = 0
     next_at: UtcDatetime
     failure: str = ""
+    refused: bool = Field(default=False, exclude_if=lambda refused: not refused)
     pages: tuple[EscalationStep, ...] = ()
 
 
@@ -125,7 +129,7 @@ class Notification(Value):
         incident_id: The incident, or `installation` for a message that is not about an incident.
         urgent: Whether the message is sent immediately. Other messages are collected and sent together.
         ending: Whether the message reports that a problem has ended.
-        acknowledging: Whether the message only acknowledges the incident in PagerDuty.
+        acknowledging: Whether the message only acknowledges the incident in PagerDuty or Pushover.
         line: A one-line version of the message, which is used when several messages are sent together.
         link: The URL of the incident's page. Empty if there is none.
         deliveries: The channels that have not accepted the message yet.

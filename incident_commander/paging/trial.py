@@ -1,18 +1,36 @@
 """Sends a test notification, and reports which channels accepted it."""
 
 import asyncio
-from datetime import datetime
+from datetime import datetime, timedelta
+from math import ceil
+from weakref import WeakKeyDictionary
 
 from ..domain.base import Value
 from ..domain.texts.toml_text import nearest
-from .channels.message import Message
+from .channels import Channel, Message
 from .routes.routing import Routing
 
 SUBJECT = "TEST: This is a test page"
+MOST_TESTS = 3
+"""The maximum number of test pages that one worker sends to a channel within `TEST_WINDOW`."""
+TEST_WINDOW = timedelta(minutes=5)
+
+_tested_at: WeakKeyDictionary[Channel, list[datetime]] = WeakKeyDictionary()
 
 
 class UnknownRecipient(ValueError):
     """The name does not match anybody who can be notified. The message says why."""
+
+
+class TooManyTests(ValueError):
+    """A recipient has had too many test pages. Another one is allowed after `retry_after_seconds`."""
+
+    def __init__(self, name: str, wait: timedelta) -> None:
+        self.retry_after_seconds = ceil(wait.total_seconds())
+        super().__init__(
+            f"{name} has had {MOST_TESTS} test pages within {TEST_WINDOW.seconds // 60} minutes; "
+            f"the next one can be sent in {self.retry_after_seconds} seconds"
+        )
 
 
 class Tested(Value):
@@ -27,12 +45,21 @@ async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tupl
 
     Raises:
         UnknownRecipient: The name is not in the routes file, or nobody is on call for that schedule.
+        TooManyTests: One of the channels has had too many test pages.
     """
     names = _channels(routing, name, now)
+    _count_test([routing.channels[each] for each in names], name, now)
     body = f"{by} sent this page to test that Incident Commander can reach {name}. You do not need to do anything."
     message = Message(SUBJECT, body, "critical")
     failures = await asyncio.gather(*(routing.channels[each].send(message) for each in names))
     return tuple(Tested(channel=each, failure=failure) for each, failure in zip(names, failures, strict=True))
+
+
+def _count_test(channels: list[Channel], name: str, now: datetime) -> None:
+    recent = {each: [at for at in _tested_at.get(each, ()) if now - TEST_WINDOW < at <= now] for each in channels}
+    if full := [times[0] for times in recent.values() if len(times) >= MOST_TESTS]:
+        raise TooManyTests(name, max(full) + TEST_WINDOW - now)
+    _tested_at.update({each: [*times, now] for each, times in recent.items()})
 
 
 def _channels(routing: Routing, name: str, now: datetime) -> list[str]:

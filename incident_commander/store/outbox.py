@@ -1,7 +1,7 @@
 """Stores the messages that are waiting to be sent, and the state of each incident as of its last notification."""
 
 from collections.abc import Collection
-from functools import lru_cache
+from weakref import WeakValueDictionary
 
 from sqlalchemy import ColumnElement, bindparam, delete, insert, select, update
 from sqlmodel import col
@@ -17,6 +17,7 @@ _UPDATE = update(_OUTBOX).where(_OUTBOX.c.id == bindparam("number"))
 _DELETE = delete(_OUTBOX).where(_OUTBOX.c.id == bindparam("number"))
 _KNOWN_OF = select(_KNOWN.c.document).where(_KNOWN.c.incident_id == bindparam("incident"))
 _REPLACE_KNOWN = update(_KNOWN).where(_KNOWN.c.incident_id == bindparam("incident")).returning(_KNOWN.c.incident_id)
+_parsed: WeakValueDictionary[str, Notification] = WeakValueDictionary()
 
 
 class Outbox(Repository):
@@ -35,6 +36,10 @@ class Outbox(Repository):
     async def some(self, numbers: Collection[int]) -> dict[int, Notification]:
         """Return the messages with these numbers that are still waiting to be sent."""
         return await self._read(col(OutboxRow.id).in_(list(numbers)))
+
+    async def after(self, number: int) -> dict[int, Notification]:
+        """Return the unsent messages with higher numbers. A new message has a higher number than any that waits."""
+        return await self._read(col(OutboxRow.id) > number)
 
     async def update(self, number: int, notification: Notification) -> None:
         """Store a message's remaining deliveries, or delete it if there are none."""
@@ -61,7 +66,6 @@ class Outbox(Repository):
         return {number: _notification(document) for number, document in await self._session.execute(query)}
 
 
-@lru_cache(maxsize=4096)
 def _notification(document: str) -> Notification:
-    """Parse a stored message. The result is cached, because the outbox is read again after every delivery."""
-    return Notification.model_validate_json(document)
+    """Parse a stored message, unless this process still holds it. Health checks read the whole outbox."""
+    return _parsed.get(document) or _parsed.setdefault(document, Notification.model_validate_json(document))

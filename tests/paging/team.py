@@ -53,7 +53,7 @@ class Attempt:
 
 
 def receiver_of(channel):
-    return re.search(r"://([\w-]+)|(pagerduty)", channel.split(": ")[-1]).group(0).removeprefix("://")
+    return re.search(r"://([\w-]+)|(pagerduty|pover)", channel.split(": ")[-1]).group(0).removeprefix("://")
 
 
 class Team:

@@ -114,6 +114,8 @@ async def test_a_test_page_is_sent_and_its_result_reported_and_recorded(shop):
     assert [each.to for each in shop.attempts] == ["ana", "ben"]
     async with shop.database.read() as unit:
         assert [len(each.payload["failures"]) for each in await unit.ledger.recent("update.published", 5)] == [1, 0]
+    answers = [await send("ana") for _ in range(3)]
+    assert [(each.status_code, each.headers.get("retry-after")) for each in answers[1:]] == [(200, None), (429, "300")]
 
 
 async def test_health_and_metrics_report_the_age_of_the_oldest_undelivered_page(shop):

@@ -23,7 +23,7 @@ from incident_commander.ingest import Intake, parse_alertmanager
 from incident_commander.paging.channels import channels_of
 from incident_commander.paging.channels.pagerduty import alert_keys
 from incident_commander.paging.decisions.watcher import Watcher
-from incident_commander.paging.delivery import attempts
+from incident_commander.paging.delivery import attempts, pacing
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.response.assignment import take
 from incident_commander.response.manual import ManualControl
@@ -140,6 +140,7 @@ async def test_a_medium_incident_that_needed_nobody_is_resolved(linked: Linked) 
 async def test_a_failed_trigger_is_repeated_before_an_acknowledgement_and_never_after_a_resolve(
     linked: Linked, monkeypatch: pytest.MonkeyPatch, closed: bool, then: list[str]
 ) -> None:
+    monkeypatch.setattr(pacing, "PAUSE", timedelta(seconds=0.1))
     monkeypatch.setattr(attempts, "FIRST_RETRY", timedelta(seconds=300 if closed else 0.1))
     linked.server.answer = lambda _: Reply(status=500 if len(linked.server.requests) == 1 else 202)
     await breaks(linked.database, ONE)

@@ -9,17 +9,23 @@ from dataclasses import replace
 from functools import partial
 from urllib.parse import quote, urlsplit
 
-from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyType
-from apprise.plugins.pagerduty import NotifyPagerDuty
+import requests
+from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyFormat, NotifyType
+from apprise.common import OverflowMode
+from apprise.plugins.pushover import PushoverPriority
 
 from ...domain.alert import Severity
-from .message import COMMAND, NO_COMMAND, fitted
+from .answers import observed
+from .followups import followup
+from .message import COMMAND, LINK, NO_COMMAND, fits, fitted
 from .message import Message as Message
-from .pagerduty import acknowledge
 from .probes import Probed, probe
 
 TIMEOUT_SECONDS = 10.0
 """The timeout for sending to a channel, after which the message counts as undelivered."""
+
+PUSHOVER_REPEAT_SECONDS = 60
+"""How often Pushover repeats a critical page. It stops after 50 repeats."""
 
 _THREADS = 16
 _LONGEST_PAUSE_SECONDS = 1.2
@@ -39,18 +45,24 @@ _PRIORITIES: Mapping[str, tuple[str, Mapping[str, str]]] = {
     "ntfy": _NTFY,
     "ntfys": _NTFY,
     "opsgenie": _OPSGENIE,
+    "jira": _OPSGENIE,
     "pagerduty": _PAGERDUTY,
 }
 """Maps each URL scheme to its priority parameter and to that parameter's value for each severity."""
-_KEYS: Mapping[str, tuple[str, str]] = {"pagerduty": ("dedup", "map"), "opsgenie": ("alias", "map")}
+_KEYS: Mapping[str, tuple[str, str]] = {
+    "pagerduty": ("dedup", "map"),
+    "opsgenie": ("alias", "new"),
+    "jira": ("alias", "new"),
+}
 """The paging services that track incidents, by URL scheme.
 
-Each entry has the URL parameter that carries the incident key, and the Apprise action that allows a message to close
-the incident.
+Each entry has the URL parameter that carries the incident key, and the Apprise action for a message.
+Opsgenie and Jira add a new alert to the open one with the same alias.
 """
 _SHOWS_MARKDOWN = frozenset({"discord", "mmost", "mmosts"})
 """The services that interpret plain text as Markdown. Apprise sends them the text without escaping it."""
-_SHOWS_CODE = _SHOWS_MARKDOWN | {"slack"}
+_NEEDS_LINK_MARKUP = frozenset({"workflow", "workflows"})
+"""The services in which a web address is a link only if it is written as a Markdown link."""
 _MENTION = re.compile(r"(?<![\w.])@(?=\w)")
 _MARKDOWN = re.compile(r"([\\`*_~|\[\]<>#])")
 
@@ -87,8 +99,10 @@ class Channel:
         self.person, self.is_later_contact = "", False
         # Apprise's own few threads are shared by all channels, so channels that hang would hold up the others.
         self._threads = ThreadPoolExecutor(_THREADS, "notify")
-        plugin = self._plugin = plain[0]
-        self._pagerduty = plugin if isinstance(plugin, NotifyPagerDuty) else None
+        self._plugin = plain[0]
+        # Apprise's own conversion to Markdown would put backslashes into links.
+        self._takes_markdown = self._plugin.resolve_format(NotifyFormat.TEXT) == NotifyFormat.MARKDOWN
+        self._shows_markdown = self._takes_markdown or self._schema in _SHOWS_MARKDOWN
 
     @property
     def keeps_incidents(self) -> bool:
@@ -101,7 +115,17 @@ class Channel:
     @property
     def acknowledges(self) -> bool:
         """Whether Incident Commander can acknowledge incidents in this channel's pager."""
-        return self._pagerduty is not None
+        return self._schema == "pagerduty"
+
+    def repeats(self, message: Message) -> bool:
+        """Return whether the service repeats a message until an `acknowledging` message with the same key stops it."""
+        if self._schema != "pover" or not message.key or message.acknowledging:
+            return False
+        return bool(self._for(message)[0].priority == PushoverPriority.EMERGENCY)
+
+    def fits(self, message: Message) -> bool:
+        """Return whether a list of incidents is within the service's size limit."""
+        return fits(self._escaped(message), self._plugin)
 
     async def probe(self) -> Probed:
         """Run the channel checks that do not require sending a message."""
@@ -110,23 +134,58 @@ class Channel:
     async def send(self, message: Message) -> str:
         """Send a message, and return an empty string on success or the reason for the failure.
 
-        The reason never contains the channel's URL.
+        The reason never contains the channel's URL. It can be a `Refusal` or a `RateLimit`.
         """
-        if message.acknowledging and self._pagerduty is not None:
-            return await acknowledge(self._pagerduty, message.key, self._timeout_seconds)
-        subject = _plain(self._schema, message.subject)
-        body = "\n".join(_line(self._schema, line) for line in message.body.split("\n"))
-        subject, body = fitted(replace(message, subject=subject, body=body), self._plugin)
-        kind = NotifyType.SUCCESS if message.ending else _TYPES[message.severity]
-        send = partial(self._for(message).notify, title=subject, body=body, body_format="text", notify_type=kind)
+        send = partial(observed, partial(self._send, message), {"tags": message.key} if self.repeats(message) else {})
         try:
             async with asyncio.timeout(self._timeout_seconds):
-                result = await asyncio.get_running_loop().run_in_executor(self._threads, send)
+                return await asyncio.get_running_loop().run_in_executor(self._threads, send)
         except TimeoutError:
             return f"it did not answer within {self._timeout_seconds:g} s"
-        if result.status == AppriseResultStatus.SUCCESS:
-            return ""
-        return "it did not accept the message; check that it is reachable and that its credentials are valid"
+
+    def _send(self, message: Message) -> bool:
+        if request := followup(self._plugin, message):
+            try:
+                return request().ok
+            except requests.RequestException:
+                return False  # `observed` has the reason
+        title, body = fitted(self._escaped(message), self._plugin)
+        result = self._for(message).notify(
+            title=title,
+            body=body,
+            body_format="markdown" if self._takes_markdown else "text",
+            notify_type=NotifyType.SUCCESS if message.ending else _TYPES[message.severity],
+        )
+        return result.status == AppriseResultStatus.SUCCESS
+
+    def _escaped(self, message: Message) -> Message:
+        is_title_plain = self._takes_markdown and self._plugin.title_maxlen
+        return replace(
+            message,
+            subject=_without_mentions(message.subject) if is_title_plain else self._plain(message.subject),
+            body="\n".join(self._line(line) for line in message.body.split("\n")),
+            footer=self._plain(message.footer),
+        )
+
+    def _line(self, line: str) -> str:
+        """Escape one line of a message's body.
+
+        A shell command that needs escaping is omitted instead, because escaping would change the command.
+        """
+        if not line.startswith(COMMAND):
+            return self._plain(line)
+        if _MENTION.search(line) or "`" in line:
+            return NO_COMMAND
+        return f"{COMMAND}`{line.removeprefix(COMMAND)}`" if self._shows_markdown or self._schema == "slack" else line
+
+    def _plain(self, text: str) -> str:
+        """Disable mentions in a text, and escape Markdown for services that interpret it. Links keep working."""
+        parts = LINK.split(_without_mentions(text))
+        if self._shows_markdown:
+            parts[::2] = [_MARKDOWN.sub(r"\\\1", part) for part in parts[::2]]
+        if self._schema in _NEEDS_LINK_MARKUP:
+            parts[1::2] = [f"[{link}]({link})" for link in parts[1::2]]
+        return "".join(parts)
 
     def _for(self, message: Message) -> Apprise:
         """Return an Apprise instance with the URL parameters for a message.
@@ -137,9 +196,11 @@ class Channel:
         if self._schema in _PRIORITIES:
             name, values = _PRIORITIES[self._schema]
             wanted.append((name, values[self._priority(message)]))
-        if message.key and self._schema in _KEYS:
+        if self._schema == "pover":
+            wanted.append(("interval", str(PUSHOVER_REPEAT_SECONDS)))
+        if self._schema in _KEYS:
             name, action = _KEYS[self._schema]
-            wanted += [(name, message.key), ("action", action)]
+            wanted += [(name, message.key), ("action", action)] if message.key else [("action", action)]
         added = "&".join(f"{name}={quote(value)}" for name, value in wanted if not _sets(self._url, name))
         if not added:
             return self._apprise[""]
@@ -194,6 +255,10 @@ def _made(url: str, parameters: str = "") -> Apprise:
         plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
         # By default it gives up after 4 s, and a slow receiver would get the same page again and again.
         plugin.socket_read_timeout = max(plugin.socket_read_timeout, TIMEOUT_SECONDS + 1)
+        # These URL options would hide a failure, bypass the pause of a failing channel, and cut links.
+        plugin.optional, plugin.retry = False, 0
+        if plugin.overflow_mode == OverflowMode.TRUNCATE:
+            plugin.overflow_mode = OverflowMode.UPSTREAM
     return made
 
 
@@ -201,28 +266,8 @@ def _sets(url: str, parameter: str) -> bool:
     return re.search(rf"[?&]{parameter}=", url) is not None
 
 
-def _line(schema: str, line: str) -> str:
-    """Escape one line of a message's body.
-
-    A shell command that needs escaping is omitted instead, because escaping would change the command.
-    """
-    if not line.startswith(COMMAND):
-        return _plain(schema, line)
-    if _MENTION.search(line) or "`" in line:
-        return NO_COMMAND
-    return f"{COMMAND}`{line.removeprefix(COMMAND)}`" if schema in _SHOWS_CODE else line
-
-
-def _plain(schema: str, text: str) -> str:
-    """Disable mentions in a text, and escape Markdown for services that interpret it.
-
-    Web addresses are left unchanged.
-    """
-    text = _MENTION.sub("@\N{WORD JOINER}", text)
-    if schema not in _SHOWS_MARKDOWN:
-        return text
-    parts = re.split(r"(\s+)", text)
-    return "".join(part if part.startswith(("http://", "https://")) else _MARKDOWN.sub(r"\\\1", part) for part in parts)
+def _without_mentions(text: str) -> str:
+    return _MENTION.sub("@\N{WORD JOINER}", LINK.sub(lambda link: _MENTION.sub("%40", link[0]), text))
 
 
 def _name(schema: str, number: int, channel: Apprise) -> str:

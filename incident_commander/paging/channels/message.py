@@ -1,10 +1,14 @@
 """Defines notification messages, and adapts their text to push services, SMS and voice calls."""
 
+import json
 import re
+from bisect import bisect_left
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from apprise import NotifyBase
 from apprise.common import OverflowMode
+from apprise.plugins.ntfy import NotifyNtfy
 
 from ...domain.alert import Severity
 
@@ -14,6 +18,15 @@ SMS_CHARACTERS = 500
 If a message is too long for such a service, only the subject and one link are sent.
 """
 _SHORTEST_SUBJECT = 40
+_MOST_BYTES = {"ntfys": 4095, "wecombot": 2048, "wechat": 2048, "workflows": 8000}
+"""The size limits of the services that count bytes, by secure URL scheme. Apprise knows the limits in characters.
+
+ntfy treats 4,096 bytes as an attachment. Teams accepts 28 KB of JSON, in which text can take three times its bytes.
+"""
+_NTFY_JSON_OVERHEAD = 100
+"""The bytes that the topic and the field names take in a request to ntfy."""
+LINK = re.compile(r"(https?://(?:[^\s<>\]]|\](?!\())+)")
+"""A web address. It ends where HTML or a Markdown link would begin."""
 COMMAND = "Command: "
 """The prefix of a body line that contains a shell command. The line is sent unchanged or replaced with NO_COMMAND."""
 NO_COMMAND = "The command is on the incident's page."
@@ -45,27 +58,77 @@ class Message:
 
 
 def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
-    """Return the title and body, shortened to fit the service.
+    """Return the title and body, shortened to fit the service. A link or a command is either whole or left out.
 
     Otherwise, the service would reject or truncate a long message, and the links would be lost.
     """
-    subject = message.subject
-    if getattr(service, "method", None) == "call":
-        return subject, "This is Incident Commander. Use the link in your messages to acknowledge."
-    whole = "\n".join(part for part in (message.body, message.footer) if part)
-    # A service without titles gets the subject as the first line of the body.
-    room = service.body_maxlen - (0 if service.title_maxlen else len(subject) + 2)
-    if len(whole) > room and (shorter := _COMMAND_LINE.sub(NO_COMMAND, message.body)) != message.body:
+    if _is_call(service):
+        return message.subject, "This is Incident Commander. Use the link in your messages to acknowledge."
+    title, whole = _title(message, service), _whole(message)
+    if _has_room(service, title, whole):
+        return title, whole
+    if (shorter := _COMMAND_LINE.sub(NO_COMMAND, message.body)) != message.body:
         return fitted(replace(message, body=shorter), service)
-    if len(whole) <= room or service.overflow_mode == OverflowMode.SPLIT:
-        return subject, whole
+    if service.overflow_mode == OverflowMode.SPLIT and _most_bytes(service) is None:
+        return title, whole
     if service.body_maxlen <= SMS_CHARACTERS:
-        line = _cut(subject, max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1))
+        line = _cut(message.subject, max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1))
         return "", f"{line}\n{message.link}".strip()
     end = message.footer or (message.link and f"More: {message.link}")
-    start = message.body[: max(0, room - len(end) - len("\n...\n"))]
-    return subject, f"{start.rpartition(chr(10))[0] or start}\n...\n{end}".strip()
+    return title, _shortened(message.body, end, lambda body: _has_room(service, title, body))
+
+
+def fits(message: Message, service: NotifyBase) -> bool:
+    """Return whether a list of incidents can be sent as one message.
+
+    A call never includes the list, and neither does an SMS that is not urgent, so they need not be split.
+    """
+    is_summary = _is_call(service) or (service.body_maxlen <= SMS_CHARACTERS and not message.urgent)
+    return is_summary or _has_room(service, _title(message, service), _whole(message))
+
+
+def _has_room(service: NotifyBase, title: str, body: str) -> bool:
+    if isinstance(service, NotifyNtfy):
+        # Apprise turns a longer request into an attachment.
+        if len(json.dumps([title, body])) + _NTFY_JSON_OVERHEAD > service.ntfy_json_upstream_size_limit:
+            return False
+    elif not service.title_maxlen or service.overflow_amalgamate_title:
+        body = f"# {title}\n{body}"  # the title counts towards the limit of the body
+    most_bytes = _most_bytes(service)
+    return len(body) <= service.body_maxlen if most_bytes is None else len(body.encode()) <= most_bytes
+
+
+def _most_bytes(service: NotifyBase) -> int | None:
+    schemes = service.secure_protocol
+    return _MOST_BYTES.get(schemes[-1] if isinstance(schemes, tuple) else schemes)
+
+
+def _is_call(service: NotifyBase) -> bool:
+    return getattr(service, "method", None) == "call"
+
+
+def _title(message: Message, service: NotifyBase) -> str:
+    return _cut(message.subject, service.title_maxlen or service.body_maxlen)
+
+
+def _whole(message: Message) -> str:
+    return "\n".join(part for part in (message.body, message.footer) if part)
+
+
+def _shortened(body: str, end: str, has_room: Callable[[str], bool]) -> str:
+    """Return as many whole lines as fit before `end`. If the first line is too long, return its beginning."""
+
+    def shown(length: int) -> str:
+        start = _start(body, length)
+        return f"{start.rpartition(chr(10))[0] or start}\n...\n{end}".strip()
+
+    return shown(bisect_left(range(1, len(body)), True, key=lambda length: not has_room(shown(length))))
 
 
 def _cut(text: str, most: int) -> str:
-    return text if len(text) <= most else f"{text[: most - 3]}..."
+    return text if len(text) <= most else f"{_start(text, most - 3)}..."
+
+
+def _start(text: str, most: int) -> str:
+    """Return at most `most` characters from the start of a text, without a link that would be cut."""
+    return text[: next((link.start() for link in LINK.finditer(text) if link.start() < most <= link.end()), most)]

@@ -1,7 +1,6 @@
-"""Makes the PagerDuty calls that Apprise lacks: acknowledging an alert and listing the alerts of an incident."""
+"""Lists the alerts of a PagerDuty incident."""
 
 import httpx
-from apprise.plugins.pagerduty import PAGERDUTY_API_LOOKUP, NotifyPagerDuty
 from pydantic import BaseModel, SecretStr, ValidationError
 
 LOOKUP_SECONDS = 4.0
@@ -14,17 +13,6 @@ class AlertsUnreadable(Exception):
     def __init__(self, reason: str, *, temporary: bool) -> None:
         super().__init__(reason)
         self.temporary = temporary
-
-
-async def acknowledge(service: NotifyPagerDuty, key: str, timeout_seconds: float) -> str:
-    """Acknowledge the alert with the given dedup key. Return an empty string on success, or the reason for failure."""
-    event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": service.dedup or key}
-    try:
-        async with httpx.AsyncClient(timeout=timeout_seconds, verify=service.verify_certificate) as client:
-            answer = await client.post(PAGERDUTY_API_LOOKUP[service.region_name], json=event)
-    except httpx.HTTPError as error:
-        return f"it could not be reached: {type(error).__name__}"
-    return "" if answer.is_success else f"it answered {answer.status_code} to the acknowledgement"
 
 
 async def alert_keys(api: str, token: SecretStr | None, incident: str) -> tuple[str, ...]:

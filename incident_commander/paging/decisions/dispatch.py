@@ -9,7 +9,7 @@ from ...domain.base import IncidentId, JsonObject
 from ...domain.event import PAGER
 from ...domain.incident import Incident
 from ...domain.manual import Silence
-from ...domain.notification import IncidentEscalations, Notification, NotifiedState
+from ...domain.notification import Delivery, IncidentEscalations, Notification, NotifiedState
 from ...ingest.titles import follow_alert, is_about
 from ...store import Unit
 from ...store.manual_changes import append
@@ -84,6 +84,9 @@ async def prepare(
     if addressed:
         shown = incident.updated({"title": title, "taken_by": paging.holder})
         found.notifications = await written(unit, shown, addressed, ops, now)
+    if found.known is not None and found.known.repeating and not paging.is_unanswered:
+        found.notifications.insert(0, _stop_repeating(incident, found.known.repeating, now))
+        found.known = found.known.updated({"repeating": ()})
     return found
 
 
@@ -121,6 +124,22 @@ def _known(
     # Once people know that it has ended, a recurrence starts at the first step.
     paged = IncidentEscalations(sequence=paging.paged.sequence) if update.known.phase in ENDED else paging.paged
     return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
+
+
+def _stop_repeating(incident: Incident, channels: Sequence[str], now: datetime) -> Notification:
+    line = "Pushover no longer needs to repeat its page."
+    return Notification(
+        incident_id=incident.id,
+        audience="on_call",
+        severity=incident.severity,
+        urgent=True,
+        acknowledging=True,
+        subject="Cancellation for Pushover",
+        body=line,
+        line=line,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=name, next_at=now) for name in channels),
+    )
 
 
 async def _title(unit: Unit, incident: Incident, history: History) -> str:

@@ -7,6 +7,7 @@ from ...domain.base import IncidentId
 from ...domain.notification import Delivery, Notification, NotifiedState
 from ...store import Unit
 from ..channels import Channel
+from ..channels.answers import Refusal
 from .publishing import publish
 
 FIRST_RETRY = timedelta(seconds=5)
@@ -25,12 +26,13 @@ def is_due(delivery: Delivery, now: datetime) -> bool:
 
 
 async def record_attempt(
-    unit: Unit, channel: Channel, numbers: Collection[int], failure: str, began_at: datetime, now: datetime
+    unit: Unit, channel: Channel, numbers: Collection[int], failure: str, began_at: datetime | None, now: datetime
 ) -> set[IncidentId]:
     """Record an attempt to send messages on a channel, and return the incidents whose escalations are affected.
 
     Args:
         failure: The reason for the failure, or empty if the channel accepted the messages.
+        began_at: When the request began, or None if no request was made because the channel is paused.
     """
     paged: set[IncidentId] = set()
     for number, notification in (await unit.outbox.some(numbers)).items():
@@ -52,6 +54,14 @@ async def record_attempt(
         if notification.ending and channel.keeps_incidents and not failure:
             await _drop_earlier(unit, notification.incident_id, number, channel.name)
     return paged
+
+
+async def note_repeating(unit: Unit, channel: Channel, incident_id: IncidentId, number: int) -> None:
+    """Record that a channel now repeats a message, and drop any earlier request to stop, which would end that."""
+    await _drop_earlier(unit, incident_id, number, channel.name)
+    known = await unit.outbox.known(incident_id)
+    if known is not None and channel.name not in known.repeating:
+        await unit.outbox.remember(incident_id, known.updated({"repeating": (*known.repeating, channel.name)}))
 
 
 async def withdraw(unit: Unit, pages: Collection[tuple[int, str]], now: datetime) -> None:
@@ -88,13 +98,22 @@ def with_result(known: NotifiedState, delivery: Delivery, now: datetime, *, deli
     return known.updated({"paged": known.paged.updated({"escalations": escalations})})
 
 
-def _after_attempt(notification: Notification, delivery: Delivery, failure: str, began_at: datetime) -> Notification:
+def _after_attempt(
+    notification: Notification, delivery: Delivery, failure: str, began_at: datetime | None
+) -> Notification:
     left = _without(notification, delivery.channel)
     if not failure:
         return left.updated({"taken": (*left.taken, delivery.channel)})
     longest = LONGEST_URGENT_RETRY if notification.urgent else LONGEST_RETRY
     pause = min(longest, FIRST_RETRY * 2 ** min(delivery.attempts, 10))
-    again = delivery.updated({"attempts": delivery.attempts + 1, "next_at": began_at + pause, "failure": failure})
+    again = delivery.updated(
+        {
+            "attempts": delivery.attempts + 1,
+            "next_at": delivery.next_at if began_at is None else began_at + pause,
+            "failure": str(failure),
+            "refused": delivery.refused or isinstance(failure, Refusal),
+        }
+    )
     return left.updated({"deliveries": (*left.deliveries, again)})
 
 

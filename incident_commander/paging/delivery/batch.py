@@ -1,5 +1,6 @@
 """Selects the next messages to send on a channel, and combines multiple notifications into one message."""
 
+from bisect import bisect_left
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ...domain.alert import SEVERITIES
@@ -25,15 +26,14 @@ MOST_IN_DETAIL = 25
 def urgent_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
     """Return the urgent messages to send next as one batch, together with earlier messages about the same incidents."""
     urgent = _by_severity(waiting, [number for number in due if waiting[number][0].urgent])
-    is_retry = any(waiting[number][1].attempts for number in urgent[:1])
-    chosen = urgent[: MOST_TOGETHER if is_retry or len(urgent) > MOST_ONE_BY_ONE else 1]
-    return _with_earlier(waiting, chosen)
+    is_retry = any(waiting[number][1].attempts and not _goes_alone(waiting, number) for number in urgent)
+    return _batch(waiting, urgent, MOST_TOGETHER if is_retry or len(urgent) > MOST_ONE_BY_ONE else 1)
 
 
 def list_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
     """Return the non-urgent messages to send next as one list. The result is empty if none should be sent yet."""
     chosen = _by_severity(waiting, [number for number in due if not waiting[number][0].urgent])
-    return _with_earlier(waiting, chosen[:MOST_TOGETHER])
+    return _batch(waiting, chosen, MOST_TOGETHER)
 
 
 def pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Notification]]:
@@ -54,8 +54,35 @@ def pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Noti
     return [{number: waiting[number][0]} for number in _by_severity(waiting, ready.values())]
 
 
+def parts_of(batch: Mapping[int, Notification]) -> list[dict[int, Notification]]:
+    """Divide a batch into the messages about each incident, with the most severe incident first."""
+    parts: dict[IncidentId | str, dict[int, Notification]] = {}
+    for number, each in batch.items():
+        parts.setdefault(_topic(each), {})[number] = each
+    return sorted(parts.values(), key=lambda part: min(SEVERITIES.index(each.severity) for each in part.values()))
+
+
+def fitting(
+    parts: Sequence[Mapping[int, Notification]], fits: Callable[[Sequence[Notification]], bool]
+) -> dict[int, Notification]:
+    """Return the messages of as many parts as fit into one request, and of at least one part."""
+
+    def first(count: int) -> dict[int, Notification]:
+        return {number: each for part in parts[:count] for number, each in part.items()}
+
+    def is_too_long(count: int) -> bool:
+        return not fits(tuple(first(count).values()))
+
+    if len(parts) == 1 or not is_too_long(len(parts)):
+        return first(len(parts))
+    return first(1 + bisect_left(range(2, len(parts)), True, key=is_too_long))
+
+
 def message_of(
-    notifications: Sequence[Notification], ops: str = "", acknowledge: Callable[[IncidentId], str] | None = None
+    notifications: Sequence[Notification],
+    ops: str = "",
+    acknowledge: Callable[[IncidentId], str] | None = None,
+    fits: Callable[[Message], bool] = lambda _: True,
 ) -> Message:
     """Combine notifications into one message.
 
@@ -65,10 +92,11 @@ def message_of(
     Args:
         ops: The URL of /ops.
         acknowledge: Creates the recipient's acknowledgement link for an incident. It is None for a shared channel.
+        fits: Checks the size of a list. A list that is too long has only the subject and the links of each incident.
     """
     newest: dict[IncidentId | str, Notification] = {}
     for each in notifications:
-        key = each.subject if each.incident_id == INSTALLATION else each.incident_id
+        key = _topic(each)
         was_urgent = key in newest and newest[key].urgent and not each.ending
         newest[key] = each.updated({"urgent": True}) if was_urgent else each
     listed = sorted(newest.values(), key=lambda each: (each.ending, SEVERITIES.index(each.severity)))
@@ -86,14 +114,22 @@ def message_of(
     ended = sum(each.ending for each in listed)
     counts = ((asking, "need you"), (len(listed) - asking - ended, "for information"), (ended, "over"))
     told = ", ".join(f"{count} {what}" for count, what in counts if count)
-    in_detail = len(listed) <= MOST_IN_DETAIL
-    body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
     subject = f"{first.severity.upper()}: {len(listed)} incidents ({told})"
-    return Message(subject, body, first.severity, any(each.urgent for each in listed), first.ending, link=ops)
+
+    def written(*, in_detail: bool) -> Message:
+        body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
+        return Message(subject, body, first.severity, any(each.urgent for each in listed), first.ending, link=ops)
+
+    detailed = written(in_detail=len(listed) <= MOST_IN_DETAIL)
+    return detailed if fits(detailed) else written(in_detail=False)
+
+
+def _topic(notification: Notification) -> IncidentId | str:
+    return notification.subject if notification.incident_id == INSTALLATION else notification.incident_id
 
 
 def _entry(notification: Notification, acknowledge: str, *, in_detail: bool) -> str:
-    parts = (notification.subject, notification.line if in_detail else "", notification.link)
+    parts = (notification.subject, notification.line if in_detail or not notification.link else "", notification.link)
     return "\n".join(part for part in (*parts, acknowledge and f"Acknowledge: {acknowledge}") if part)
 
 
@@ -101,9 +137,21 @@ def _by_severity(waiting: Waiting, numbers: Collection[int]) -> list[int]:
     return sorted(numbers, key=lambda n: (not waiting[n][0].urgent, SEVERITIES.index(waiting[n][0].severity), n))
 
 
-def _with_earlier(waiting: Waiting, chosen: Collection[int]) -> dict[int, Notification]:
-    """Return the chosen messages plus earlier messages about the same incidents, to preserve their order."""
-    last = {waiting[number][0].incident_id: number for number in sorted(chosen)}
+def _goes_alone(waiting: Waiting, number: int) -> bool:
+    notification, delivery = waiting[number]
+    return delivery.refused or notification.acknowledging
+
+
+def _batch(waiting: Waiting, ordered: Sequence[int], most: int) -> dict[int, Notification]:
+    """Return the first messages plus earlier messages about the same incidents, to preserve their order.
+
+    A message that cannot be combined is sent after the others.
+    """
+    chosen = set([number for number in ordered if not _goes_alone(waiting, number)][:most] or ordered[:1])
+    last = {waiting[n][0].incident_id: n for n in sorted(chosen) if not waiting[n][0].acknowledging}
     last.pop(INSTALLATION, None)
-    chosen = set(chosen)
-    return {n: each for n, (each, _) in waiting.items() if n in chosen or n < last.get(each.incident_id, 0)}
+    return {
+        number: each
+        for number, (each, _) in waiting.items()
+        if number in chosen or (number < last.get(each.incident_id, 0) and not each.acknowledging)
+    }

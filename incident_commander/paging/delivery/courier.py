@@ -4,21 +4,26 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
+from itertools import islice
+from weakref import WeakKeyDictionary
 
 from ...domain.base import IncidentId
 from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
-from ...store import Database, Unit
+from ...store import Database
 from ...store.upkeep.outage import despite_outages
 from ..channels import Channel
+from ..channels.answers import Refusal
 from ..links import Links
 from ..routes.routing import RouteCriteria, Routing
-from .attempts import FIRST_RETRY, is_due, note_pages, record_attempt, withdraw
-from .batch import Waiting, list_batch, message_of, pager_batches, urgent_batch
+from .attempts import FIRST_RETRY, note_pages, note_repeating, record_attempt, withdraw
+from .backlog import Backlog
+from .batch import MOST_TOGETHER, Waiting, fitting, list_batch, message_of, pager_batches, parts_of, urgent_batch
+from .pacing import Pace
 from .publishing import publish
 
 TOGETHER = timedelta(seconds=15)
@@ -74,7 +79,10 @@ class Courier:
         self._together = together
         self._changed = asyncio.Event()
         self._list_at: dict[str, datetime] = {}
+        self._paces: WeakKeyDictionary[Channel, Pace] = WeakKeyDictionary()
         self._sending: dict[asyncio.Task[None], _Sending] = {}
+        self._backlog = Backlog()
+        self._touched: set[IncidentId] = set()
         self.looked_at: float | None = None
 
     def wake(self) -> None:
@@ -83,6 +91,7 @@ class Courier:
 
     async def run(self) -> None:
         """Send messages until cancelled."""
+        self._backlog = Backlog()  # another worker may have been the leader
         try:
             while True:
                 self._changed.clear()
@@ -116,44 +125,34 @@ class Courier:
         """Start sending the messages that are due, and return the longest time to wait before checking again."""
         sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
         async with self._database.read(urgent=True) as unit:
-            outbox = await unit.outbox.waiting()
-            stale = await self._stale(unit, outbox)
+            by_channel = await self._backlog.read(unit, self._touched)
+        self._touched = {message.incident_id for each in sending for message in each.batch.values()}
         now, self.looked_at = self._database.now(), time.monotonic()
-        if stale:
-            async with self._database.write(urgent=True) as unit:
-                await withdraw(unit, stale, now)
-            return await self._start_due()
-        by_channel: defaultdict[str, dict[int, tuple[Notification, Delivery]]] = defaultdict(dict)
-        for number, notification in outbox.items():
-            for delivery in notification.deliveries:
-                by_channel[delivery.channel][number] = notification, delivery
         if by_channel.keys() - self._routing.channels.keys():
+            self._backlog = Backlog()
             await self._readdress(now)
             return await self._start_due()
         times = [now + LOOK_AGAIN]
         for name, waiting in by_channel.items():
-            channel = self._routing.channels[name]
-            for batch in self._batches(channel, waiting, [each for each in sending if each.channel == name], now):
-                task = asyncio.create_task(self._send(channel, batch))
-                self._sending[task] = _Sending(name, batch)
-                task.add_done_callback(self._sent)
-            times += (self._list_at[name], *(delivery.next_at for _, delivery in waiting.values()))
+            channel, in_flight = self._routing.channels[name], [each for each in sending if each.channel == name]
+            pace = self._paces.setdefault(channel, Pace())
+            self._list_at[name] = min(self._list_at.get(name, now), now + self._together)
+            if pace.failure and in_flight:
+                continue
+            if held := dict(islice(pace.held(waiting, now).items(), MOST_TOGETHER)):
+                self._start(channel, held, self._record(channel, held, pace.failure, None))
+                continue
+            for batch in self._batches(channel, waiting, in_flight, now)[: 1 if pace.failure else None]:
+                self._start(channel, batch, self._send(channel, batch, waiting))
+            times += (self._list_at[name], pace.pages_at, pace.updates_at, pace.refused_at)
+            times += (delivery.next_at for _, delivery in waiting.values())
         return min(at for at in times if at > now) - now
 
-    async def _stale(self, unit: Unit, outbox: Mapping[int, Notification]) -> list[tuple[int, str]]:
-        """Return the failed urgent pages on personal channels for incidents that are now acknowledged or ended."""
-        own = {
-            name for name, channel in self._routing.channels.items() if channel.person and not channel.keeps_incidents
-        }
-        failed = [
-            (number, delivery.channel)
-            for number, each in outbox.items()
-            for delivery in each.deliveries
-            if each.urgent and delivery.pages and delivery.attempts and delivery.channel in own
-        ]
-        incidents = await unit.paging.states({outbox[number].incident_id for number, _ in failed}) if failed else []
-        dealt_with = {incident.id for incident, _ in incidents if incident.taken_by or incident.ended_at}
-        return [(number, channel) for number, channel in failed if outbox[number].incident_id in dealt_with]
+    def _start(self, channel: Channel, batch: Mapping[int, Notification], work: Coroutine[None, None, None]) -> None:
+        task = asyncio.create_task(_logged(channel, work))
+        self._sending[task] = _Sending(channel.name, batch)
+        self._touched.update(each.incident_id for each in batch.values())
+        task.add_done_callback(self._sent)
 
     def _batches(
         self, channel: Channel, waiting: Waiting, sending: Sequence[_Sending], now: datetime
@@ -162,40 +161,78 @@ class Courier:
 
         Two messages about one incident are never in flight together.
         """
-        list_at = self._list_at[channel.name] = min(self._list_at.get(channel.name, now), now + self._together)
-        due = {number for number, (_, delivery) in waiting.items() if is_due(delivery, now)}
+        due = self._paces[channel].due(waiting, now, combines=not channel.keeps_incidents)
+        if not due:
+            return []
         for each in sending:
             due = _apart_from(each.batch, due, waiting)
         if channel.keeps_incidents:
             return pager_batches(waiting, due)[: PAGER_REQUESTS - len(sending)]
         urgent = {} if any(each.is_urgent for each in sending) else urgent_batch(waiting, due)
-        may_list = list_at <= now and all(each.is_urgent for each in sending)
+        may_list = self._list_at[channel.name] <= now and all(each.is_urgent for each in sending)
         listed = list_batch(waiting, _apart_from(urgent, due, waiting)) if may_list else {}
         return [batch for batch in (urgent, listed) if batch]
 
-    async def _send(self, channel: Channel, batch: Mapping[int, Notification]) -> None:
-        """Send a batch as a single message, and store the result."""
-        began_at, urgent = self._database.now(), any(each.urgent for each in batch.values())
+    async def _send(self, channel: Channel, batch: Mapping[int, Notification], waiting: Waiting) -> None:
+        """Send as much of a batch as fits into a single message, and store the result. The rest stays due."""
+        if await self._withdraw_stale(channel, batch, waiting):
+            return
+        pace, began_at = self._paces[channel], self._database.now()
+        acknowledge = partial(self._links.link, person=channel.person, now=began_at) if channel.person else None
+        write = partial(message_of, ops=self._ops, acknowledge=acknowledge, fits=channel.fits)
+        batch = fitting(parts_of(batch)[: pace.most], lambda some: channel.fits(write(some)))
+        incidents, was_refused = len(parts_of(batch)), waiting[max(batch)][1].refused
+        # A service may have objected to the text or to its size, so the retry has only the subject and the links.
+        message = write([_brief(each) if was_refused else each for each in batch.values()])
+        failure = await channel.send(message)
+        now = self._database.now()
+        pace.note(failure, incidents, began_at, now, was_refused=was_refused)
+        if failure:
+            log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
+        if isinstance(failure, Refusal) and incidents > 1:
+            if not pace.failure:
+                return  # the messages are sent again at once, in smaller lists
+            failure = pace.failure
+        if not any(each.urgent for each in batch.values()):
+            self._list_at[channel.name] = now + self._together
+        await self._record(channel, batch, failure, began_at, repeats=not failure and channel.repeats(message))
+
+    async def _withdraw_stale(self, channel: Channel, batch: Mapping[int, Notification], waiting: Waiting) -> bool:
+        """Withdraw the failed urgent pages to a person about incidents that are now acknowledged or ended.
+
+        Return whether the batch had any.
+        """
+        failed = [n for n, each in batch.items() if each.urgent and waiting[n][1].pages and waiting[n][1].attempts]
+        if not failed or not channel.person or channel.keeps_incidents:
+            return False
+        async with self._database.read(urgent=True) as unit:
+            incidents = await unit.paging.states({batch[number].incident_id for number in failed})
+        dealt_with = {incident.id for incident, _ in incidents if incident.taken_by or incident.ended_at}
+        if stale := [(number, channel.name) for number in failed if batch[number].incident_id in dealt_with]:
+            async with self._database.write(urgent=True) as unit:
+                await withdraw(unit, stale, self._database.now())
+        return bool(stale)
+
+    async def _record(
+        self,
+        channel: Channel,
+        batch: Mapping[int, Notification],
+        failure: str,
+        began_at: datetime | None,
+        *,
+        repeats: bool = False,
+    ) -> None:
+        now, newest = self._database.now(), max(batch)
 
         async def record() -> set[IncidentId]:
-            async with self._database.write(urgent=urgent) as unit:
-                return await record_attempt(unit, channel, batch, failure, began_at, now)
+            async with self._database.write(urgent=any(each.urgent for each in batch.values())) as unit:
+                paged = await record_attempt(unit, channel, batch, failure, began_at, now)
+                if repeats:
+                    await note_repeating(unit, channel, batch[newest].incident_id, newest)
+                    paged.add(batch[newest].incident_id)
+                return paged
 
-        def acknowledge(incident_id: IncidentId) -> str:
-            return self._links.link(incident_id, channel.person, began_at)
-
-        try:
-            message = message_of(tuple(batch.values()), self._ops, acknowledge if channel.person else None)
-            failure = await channel.send(message)
-            now = self._database.now()
-            if not urgent:
-                self._list_at[channel.name] = now + self._together
-            if failure:
-                log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
-            self._paged(await despite_outages(record))
-        except Exception:
-            log.exception("channel=<%s> | the result of a notification could not be stored, trying again", channel.name)
-            await asyncio.sleep(FIRST_RETRY.total_seconds())
+        self._paged(await despite_outages(record))
 
     def _sent(self, task: asyncio.Task[None]) -> None:
         del self._sending[task]
@@ -224,6 +261,18 @@ class Courier:
                     publish(unit, notification, now, tuple(f"{each.channel}: it was removed" for each in gone))
                 await unit.outbox.update(number, notification.updated({"deliveries": tuple(left)}))
         self._paged(paged)
+
+
+async def _logged(channel: Channel, work: Coroutine[None, None, None]) -> None:
+    try:
+        await work
+    except Exception:
+        log.exception("channel=<%s> | a notification could not be sent or recorded, trying again", channel.name)
+        await asyncio.sleep(FIRST_RETRY.total_seconds())
+
+
+def _brief(notification: Notification) -> Notification:
+    return notification.updated({"body": f"Incident: {notification.link}"}) if notification.link else notification
 
 
 def _apart_from(batch: Mapping[int, Notification], due: set[int], waiting: Waiting) -> set[int]:

@@ -64,7 +64,7 @@ async def test_each_channel_is_reported_by_its_own_answer(receiver: Receiver) ->
     sent = await AppriseNotifier([f"json://{base}/take", f"json://{base}/refuse"]).send(UPDATE)
     assert sent.delivered_to == (f"json://{base}",)
     assert len(sent.failures) == 1
-    assert "did not accept" in sent.failures[0]
+    assert "it answered" in sent.failures[0]
 
 
 async def test_a_channel_that_does_not_answer_in_time_is_a_failure(receiver: Receiver) -> None:

@@ -4,15 +4,21 @@ import html
 import json
 import threading
 from collections.abc import Callable
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from socketserver import StreamRequestHandler, TCPServer
 
 import pytest
 import requests
+from apprise.plugins.jira import JIRA_API_LOOKUP
+from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 from pydantic import JsonValue
 
 from incident_commander.paging.channels import Channel, Message
+from incident_commander.paging.channels.answers import RateLimit, Refusal
 
 from ...loopback.receiver import Receiver, receiving
+from ...telemetry.json_server import Reply, json_server
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -59,6 +65,78 @@ async def test_the_priority_is_the_severitys_unless_the_url_sets_one(
 ) -> None:
     assert await Channel(OPSGENIE + written).send(DOWN) == ""
     assert (sent()[0]["priority"], sent()[0]["alias"]) == (priority, "inc-1")
+
+
+@pytest.mark.parametrize(("scheme", "lookup"), [("opsgenie", OPSGENIE_API_LOOKUP), ("jira", JIRA_API_LOOKUP)])
+async def test_an_alert_is_closed_by_its_alias_even_after_a_restart(monkeypatch, scheme, lookup):
+    url = OPSGENIE.replace("opsgenie", scheme)
+    with json_server() as server:
+        server.answer = lambda _: Reply({"requestId": "r-1"}, 202)
+        monkeypatch.setitem(lookup, "us", f"{server.url}/v2/alerts")
+        assert [await Channel(url).send(each) for each in (DOWN, replace(DOWN, severity="low"), OVER)] == ["", "", ""]
+        raised, milder, closed = server.requests
+        server.answer = lambda _: Reply(status=401)
+        assert "401" in await Channel(url).send(OVER)
+    assert (raised.body["alias"], raised.body["priority"], milder.body["alias"]) == ("inc-1", "P1", "inc-1")
+    assert (closed.path, closed.query) == ("/v2/alerts/inc-1/close", "identifierType=alias")
+    assert closed.headers["authorization"] == raised.headers["authorization"]
+
+
+@pytest.mark.parametrize(("code", "kind"), [(250, str), (451, str), (554, Refusal)])
+async def test_a_mail_is_delivered_only_if_the_server_accepts_its_text(code, kind):
+    class Smtp(StreamRequestHandler):
+        def handle(self):
+            self.wfile.write(b"220 ready\r\n")
+            for line in self.rfile:
+                is_data = line.upper() == b"DATA\r\n"
+                if is_data:
+                    self.wfile.write(b"354 go on\r\n")
+                    list(iter(self.rfile.readline, b".\r\n"))
+                self.wfile.write(b"%d done\r\n" % (code if is_data else 250))
+
+    with TCPServer(("127.0.0.1", 0), Smtp) as server:
+        thread = threading.Thread(target=server.handle_request)
+        thread.start()
+        url = f"mailto://127.0.0.1:{server.server_address[1]}?from=pager@example.com&to=ana@example.com"
+        failure = await Channel(url).send(DOWN)
+        thread.join()
+    assert (failure, type(failure)) == ("" if code == 250 else f"the mail server answered {code}", kind)
+
+
+async def test_a_message_for_which_no_request_is_sent_is_not_delivered(sent):
+    assert "no request was sent" in await Channel(f"{OPSGENIE}?action=note").send(DOWN)
+    assert sent() == []
+
+
+@pytest.mark.parametrize(
+    ("reply", "kind"),
+    [
+        (Reply("s3cret", 401), str),
+        (Reply(status=413), Refusal),
+        (Reply(status=403, headers={"Content-Type": "text/html"}), Refusal),
+        (Reply(status=429, headers={"Retry-After": "Fri, 01 Jan 2100 00:00:00 GMT"}), RateLimit),
+        (Reply(status=429, headers={"Retry-After": "soon"}), str),
+        (Reply(status=301, headers={"Location": "/moved"}), str),
+    ],
+)
+async def test_a_failure_names_the_status_and_no_secret_whatever_the_urls_options(reply, kind):
+    with json_server() as server:
+        server.answer = lambda request: reply if request.method == "POST" else Reply()
+        url = server.url.replace("http://", "json://me:s3cret@")
+        failure = await Channel(f"{url}/s3cret?optional=yes&retry=3").send(DOWN)
+    assert (type(failure), str(reply.status) in failure, "s3cret" in failure) == (kind, True, False)
+    assert [each.method for each in server.requests].count("POST") == 1
+
+
+@pytest.mark.parametrize("url", ["gchat://space/key/token", "workflows://teams.example/1234abcd/signature"])
+async def test_links_and_commands_reach_markdown_services_without_backslashes(sent, url):
+    link, command = "https://ic.example/api/ack/inc-1/a_b-c_d", "kubectl set env deploy/a-b A_B=1.5"
+    message = Message("s", f"[x](y)\nCommand: {command}", "critical", footer=f"Acknowledge: {link}")
+    assert await Channel(url).send(message) == ""
+    (posted,) = sent()
+    text = posted.get("text") or posted["attachments"][0]["content"]["body"][-1]["text"]
+    assert text.endswith((f"Acknowledge: {link}", f"Acknowledge: [{link}]({link})"))
+    assert f"`{command}`" in text
 
 
 async def test_a_services_own_markup_and_mentions_stay_text() -> None:

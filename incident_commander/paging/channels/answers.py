@@ -1,0 +1,145 @@
+"""Finds out what a service answered to a message, because Apprise reports only success or failure.
+
+Apprise sends with `requests` and `smtplib`. This module wraps a few of their methods, and the one that Apprise's
+plugins call before any network I/O. The wrappers have an effect only inside `observed`.
+"""
+# ruff: noqa: ANN401 - the wrappers pass their arguments on
+
+import smtplib
+from collections.abc import Callable, Mapping
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from http.client import responses
+from typing import Any
+
+import requests
+from apprise import URLBase
+from urllib3.exceptions import InvalidHeader
+from urllib3.util import Retry
+
+_ABOUT_THE_MESSAGE = frozenset({400, 413, 414, 422, 431})
+_REMEDIES = {
+    (301,): "put the new address in its URL, which may need the scheme for HTTPS",
+    (400,): "it does not accept this message, or a value in its URL",
+    (401, 403): "check the credentials and the recipients in its URL",
+    (404, 410): "check its URL",
+}
+_UNEXPLAINED = "it did not accept the message; check that it is reachable and that its credentials are valid"
+_SMTP_FIRST_ERROR, _SMTP_SEND_DATA, _SMTP_TOO_LARGE, _SMTP_FIRST_PERMANENT = 400, 354, 552, 500
+
+
+class Refusal(str):
+    """The reason for a failure that concerns only one message. The channel may still accept other messages."""
+
+
+class RateLimit(str):
+    """The reason for a failure whose response had a Retry-After header, which asks for a delay of `seconds`."""
+
+    seconds = 0.0
+
+
+@dataclass(slots=True)
+class _Observation:
+    fields: Mapping[str, str]
+    has_sent: bool = False
+    has_succeeded: bool = False
+    last_smtp_code: int = 0
+    failures: list[str] = field(default_factory=list)
+
+
+_observation: ContextVar[_Observation | None] = ContextVar("observation", default=None)
+
+
+def observed(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
+    """Call `send`, and return an empty string if a request was sent and accepted, or else the reason for the failure.
+
+    The reason never contains text from the request or the response, because both may contain the URL's secrets.
+
+    Args:
+        send: Sends a message, and returns whether it believes that it succeeded.
+        fields: Form fields to add to each HTTP request, for options of a service that Apprise lacks.
+    """
+    seen = _Observation(fields)
+    token = _observation.set(seen)
+    try:
+        succeeded = send()
+    finally:
+        _observation.reset(token)
+    if seen.failures and not (succeeded and seen.has_succeeded):
+        return seen.failures[0]
+    if not seen.has_sent:
+        return Refusal("no request was sent for this message; check the recipients and the options in its URL")
+    return "" if succeeded else _UNEXPLAINED
+
+
+def _request(session: requests.Session, method: str, url: str, *arguments: Any, **options: Any) -> requests.Response:
+    if (seen := _observation.get()) is None:
+        return _plain_request(session, method, url, *arguments, **options)
+    if seen.fields and isinstance(options.get("data"), dict):
+        options["data"] = {**options["data"], **seen.fields}
+    seen.has_sent = True
+    try:
+        response = _plain_request(session, method, url, *arguments, **options)
+    except requests.RequestException as error:
+        seen.failures.append(f"it could not be reached ({type(error).__name__})")
+        raise
+    # After a permanent redirect, the client drops the message and only fetches the new address.
+    moved = [each for each in response.history if each.status_code == HTTPStatus.MOVED_PERMANENTLY]
+    if moved and response.request.method != method.upper():
+        seen.failures.append(_http_failure(moved[0]))
+    elif response.ok:
+        seen.has_succeeded = True
+    else:
+        seen.failures.append(_http_failure(response))
+    return response
+
+
+def _http_failure(response: requests.Response) -> str:
+    status = response.status_code
+    remedy = next((f"; {remedy}" for statuses, remedy in _REMEDIES.items() if status in statuses), "")
+    reason = f"it answered {status} ({responses.get(status, 'unknown status')}){remedy}"
+    # A web application firewall that objects to a message's text answers with a web page.
+    is_blocked = status == HTTPStatus.FORBIDDEN and "html" in response.headers.get("content-type", "")
+    if status in _ABOUT_THE_MESSAGE or is_blocked:
+        return Refusal(reason)
+    try:
+        limit = RateLimit(reason)
+        limit.seconds = Retry().parse_retry_after(response.headers["retry-after"])
+    except (KeyError, InvalidHeader, ValueError, OverflowError):
+        return reason
+    return limit
+
+
+def _connect(session: smtplib.SMTP, *arguments: Any, **options: Any) -> tuple[int, bytes]:
+    try:
+        return _plain_connect(session, *arguments, **options)
+    except OSError as error:
+        if (seen := _observation.get()) is not None:
+            seen.failures.append(f"the mail server could not be reached ({type(error).__name__})")
+        raise
+
+
+def _getreply(session: smtplib.SMTP) -> tuple[int, bytes]:
+    code, text = _plain_getreply(session)
+    if (seen := _observation.get()) is not None:
+        is_about_data = seen.last_smtp_code == _SMTP_SEND_DATA
+        seen.has_sent, seen.last_smtp_code = True, code
+        seen.has_succeeded |= is_about_data and code < _SMTP_FIRST_ERROR
+        if code >= _SMTP_FIRST_ERROR:
+            is_refusal = code == _SMTP_TOO_LARGE or (is_about_data and code >= _SMTP_FIRST_PERMANENT)
+            seen.failures.append((Refusal if is_refusal else str)(f"the mail server answered {code}"))
+    return code, text
+
+
+def _throttle(plugin: URLBase, *arguments: Any, **options: Any) -> None:
+    if (seen := _observation.get()) is not None:
+        seen.has_sent = True
+    _plain_throttle(plugin, *arguments, **options)
+
+
+_plain_request, _plain_connect, _plain_getreply = requests.Session.request, smtplib.SMTP.connect, smtplib.SMTP.getreply
+_plain_throttle: Callable[..., None] = URLBase.throttle
+requests.Session.request = _request  # type: ignore[method-assign, assignment]
+smtplib.SMTP.connect, smtplib.SMTP.getreply = _connect, _getreply  # type: ignore[method-assign, assignment]
+URLBase.throttle = _throttle  # type: ignore[method-assign]

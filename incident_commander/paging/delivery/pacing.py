@@ -1,0 +1,94 @@
+"""Decides when a channel may be sent its next request, from the results of its earlier requests."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from ...domain.notification import Notification
+from ..channels.answers import RateLimit, Refusal
+from .attempts import GIVEN_UP_AFTER, is_due
+from .batch import MOST_TOGETHER, Waiting
+
+PAUSE = timedelta(seconds=5)
+"""The minimum interval between requests to a failing channel, and between retries of refused messages."""
+LONGEST_URGENT_PAUSE = timedelta(seconds=18)
+"""How far Retry-After is followed for pages, which must be retried every 20 seconds."""
+LONGEST_PAUSE = timedelta(hours=1)
+MOST_REFUSALS = 10
+"""A channel that refuses this many new requests in a row is failing. Some services answer 400 to a wrong token."""
+_NEVER = datetime.min.replace(tzinfo=UTC)
+
+
+@dataclass(slots=True)
+class Pace:
+    """What is known about one channel. It is not stored, so a new leader begins by trying every channel.
+
+    Attributes:
+        failure: Why the channel as a whole is failing, or empty if it is not.
+        works: Whether the channel has accepted a request, and has not failed since.
+        most: The maximum number of incidents in one request. It is halved whenever a list is refused, which isolates
+            the message that is to blame.
+        pages_at, updates_at: When the pause ends for urgent and for other messages.
+        refused_at: When a refused message may next be retried.
+    """
+
+    failure: str = ""
+    works: bool = False
+    most: int = MOST_TOGETHER
+    pages_at: datetime = _NEVER
+    updates_at: datetime = _NEVER
+    refused_at: datetime = _NEVER
+    _failed_at: datetime = _NEVER
+    _refusals: int = 0
+
+    def note(self, failure: str, incidents: int, began_at: datetime, now: datetime, *, was_refused: bool) -> None:
+        """Take the result of a request about some incidents into account.
+
+        Args:
+            was_refused: Whether the request was the retry of a refused message.
+        """
+        if not failure:
+            if not began_at < self._failed_at <= now:  # a request that was already in flight does not end a pause
+                self.failure, self.works, self._refusals, self.refused_at = "", True, 0, _NEVER
+                self.most = min(2 * self.most, MOST_TOGETHER)
+            return
+        if isinstance(failure, Refusal):
+            self.most = incidents // 2 or self.most
+            self.refused_at = now + PAUSE
+            self._refusals += not was_refused
+            if self._refusals < MOST_REFUSALS:
+                self.failure = ""
+                return
+        asked = min(failure.seconds, LONGEST_PAUSE.total_seconds()) if isinstance(failure, RateLimit) else 0
+        self.failure, self.works, self._failed_at = str(failure), False, now
+        self.updates_at = now + max(PAUSE, timedelta(seconds=asked))
+        self.pages_at = max(now + PAUSE, min(self.updates_at, began_at + LONGEST_URGENT_PAUSE))
+
+    def held(self, waiting: Waiting, now: datetime) -> dict[int, Notification]:
+        """Return the paused messages that must be recorded as failed, so that escalations do not wait for them."""
+        paused, expired_at = self._paused(now), now - GIVEN_UP_AFTER
+        return {
+            number: each
+            for number, (each, delivery) in waiting.items()
+            if each.urgent in paused and (not delivery.attempts or each.created_at <= expired_at)
+        }
+
+    def due(self, waiting: Waiting, now: datetime, *, combines: bool) -> set[int]:
+        """Return the messages that may be sent now. At most one of them has been refused before.
+
+        Args:
+            combines: Whether the channel takes several messages in one request.
+        """
+        paused = self._paused(now)
+        ready = {number: delivery for number, (each, delivery) in waiting.items() if each.urgent not in paused}
+        due = {n for n, each in ready.items() if not each.refused and (self.works or is_due(each, now))}
+        if combines and any(waiting[number][0].urgent for number in due):
+            due |= {number for number, each in ready.items() if waiting[number][0].urgent and not each.refused}
+        refused = [number for number, each in ready.items() if each.refused and is_due(each, now)]
+        if refused and not now < self.refused_at <= now + PAUSE:
+            due.add(min(refused, key=lambda number: ready[number].next_at))
+        return due
+
+    def _paused(self, now: datetime) -> set[bool]:
+        """Return the values of `Notification.urgent` for which the channel is paused."""
+        ends = {True: self.pages_at, False: self.updates_at} if self.failure else {}
+        return {urgent for urgent, end in ends.items() if self._failed_at <= now < end}
