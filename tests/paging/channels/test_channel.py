@@ -37,7 +37,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Callable[[], list[dict[str, JsonVal
     def post(url: str, data: str, **_: object) -> requests.Response:
         bodies.append(json.loads(data))
         answer = requests.Response()
-        answer.status_code, answer._content = 202, b'{"requestId": "r-1"}'
+        answer.status_code, answer._content = 200, b'{"requestId": "r-1"}'
         return answer
 
     monkeypatch.setattr(requests, "post", post)
