@@ -98,7 +98,13 @@ class WatchedTeam(Team):
                     steps = self.log.escalations[notification.incident_id, page.route, page.started_at]
                     if page.step not in steps:
                         steps[page.step] = Step(receiver_of(delivery.channel), self.now)
+                        steps[page.step].has_failed = self.is_paused(steps[page.step].person)
                         self.log.new.append((notification.incident_id, steps, page.step))
+
+    def is_paused(self, person):
+        """Return whether a person's channel failed within the last five seconds. A new page then counts as failed."""
+        last = next((each for each in reversed(self.attempts) if each.to == person), None)
+        return last is not None and last.failed and self.now - last.at < timedelta(seconds=5)
 
     async def send(self, channel, message):
         failure = await super().send(channel, message)
