@@ -113,6 +113,19 @@ async def test_a_refused_message_holds_up_neither_its_list_nor_its_channel(tmp_p
         assert "400" in await shop.notifications.problem()
 
 
+async def test_a_page_that_crashes_the_receiver_does_not_block_newer_pages_for_ever(tmp_path, server):
+    server.answer = lambda request: Reply(status=500 if "Poison" in str(request.body) else 200)
+    async with with_ana(tmp_path, webhook(server)) as shop:
+        await shop.fire("Poison")
+        for _ in range(12):
+            await shop.wait(15)
+        later = await shop.post("Later", "critical", "other", cluster="other")
+        await shop.wait(5)
+    assert acknowledgeable(each.body["message"] for each in server.requests if "Poison" not in str(each.body)) == [
+        later
+    ]
+
+
 async def test_a_refused_message_is_retried_with_only_its_subject_and_links(tmp_path, server):
     server.answer = lambda request: Reply(status=413 if len(request.body["message"]) > 150 else 200)
     async with with_ana(tmp_path, webhook(server)) as shop:

@@ -142,4 +142,4 @@ _plain_request, _plain_connect, _plain_getreply = requests.Session.request, smtp
 _plain_throttle: Callable[..., None] = URLBase.throttle
 requests.Session.request = _request  # type: ignore[method-assign, assignment]
 smtplib.SMTP.connect, smtplib.SMTP.getreply = _connect, _getreply  # type: ignore[method-assign, assignment]
-URLBase.throttle = _throttle  # type: ignore[method-assign]
+URLBase.throttle = _throttle  # type: ignore[method-assign, assignment]

@@ -12,7 +12,7 @@ from urllib.parse import quote, urlsplit
 import requests
 from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyFormat, NotifyType
 from apprise.common import OverflowMode
-from apprise.plugins.pushover import PushoverPriority
+from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 
 from ...domain.alert import Severity
 from .answers import observed
@@ -121,7 +121,8 @@ class Channel:
         """Return whether the service repeats a message until an `acknowledging` message with the same key stops it."""
         if self._schema != "pover" or not message.key or message.acknowledging:
             return False
-        return bool(self._for(message)[0].priority == PushoverPriority.EMERGENCY)
+        plugin = self._for(message)[0]
+        return isinstance(plugin, NotifyPushover) and plugin.priority == PushoverPriority.EMERGENCY
 
     def fits(self, message: Message) -> bool:
         """Return whether a list of incidents is within the service's size limit."""

@@ -25,7 +25,7 @@ def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Res
         url = service.notify_url.replace("messages.json", f"receipts/cancel_by_tag/{quote(message.key, safe='')}.json")
         return partial(post, url, data={"token": service.token})
     if message.ending and message.key and isinstance(service, NotifyOpsgenie | NotifyJira):
-        alerts = (JIRA_API_LOOKUP if isinstance(service, NotifyJira) else OPSGENIE_API_LOOKUP)[service.region_name]
+        alerts = (JIRA_API_LOOKUP if isinstance(service, NotifyJira) else OPSGENIE_API_LOOKUP)[str(service.region_name)]
         return partial(
             post,
             f"{alerts}/{quote(service.alias or message.key, safe='')}/close?identifierType=alias",

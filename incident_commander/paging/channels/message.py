@@ -9,6 +9,9 @@ from dataclasses import dataclass, replace
 from apprise import NotifyBase
 from apprise.common import OverflowMode
 from apprise.plugins.ntfy import NotifyNtfy
+from apprise.plugins.wechat import NotifyWeChat
+from apprise.plugins.wecombot import NotifyWeComBot
+from apprise.plugins.workflows import NotifyWorkflows
 
 from ...domain.alert import Severity
 
@@ -18,8 +21,8 @@ SMS_CHARACTERS = 500
 If a message is too long for such a service, only the subject and one link are sent.
 """
 _SHORTEST_SUBJECT = 40
-_MOST_BYTES = {"ntfys": 4095, "wecombot": 2048, "wechat": 2048, "workflows": 8000}
-"""The size limits of the services that count bytes, by secure URL scheme. Apprise knows the limits in characters.
+_MOST_BYTES = {NotifyNtfy: 4095, NotifyWeComBot: 2048, NotifyWeChat: 2048, NotifyWorkflows: 8000}
+"""The size limits of the services that count bytes. Apprise knows the other limits, in characters.
 
 ntfy treats 4,096 bytes as an attachment. Teams accepts 28 KB of JSON, in which text can take three times its bytes.
 """
@@ -99,8 +102,7 @@ def _has_room(service: NotifyBase, title: str, body: str) -> bool:
 
 
 def _most_bytes(service: NotifyBase) -> int | None:
-    schemes = service.secure_protocol
-    return _MOST_BYTES.get(schemes[-1] if isinstance(schemes, tuple) else schemes)
+    return next((most for kind, most in _MOST_BYTES.items() if isinstance(service, kind)), None)
 
 
 def _is_call(service: NotifyBase) -> bool:

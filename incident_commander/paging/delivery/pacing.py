@@ -15,6 +15,11 @@ LONGEST_URGENT_PAUSE = timedelta(seconds=18)
 LONGEST_PAUSE = timedelta(hours=1)
 MOST_REFUSALS = 10
 """A channel that refuses this many new requests in a row is failing. Some services answer 400 to a wrong token."""
+MOST_SHARED_ATTEMPTS = 12
+"""After this many attempts, a page is retried only when it is due itself, instead of with every other page.
+
+The page may be what makes the service fail, for example with status 500, and newer pages must still get through.
+"""
 _NEVER = datetime.min.replace(tzinfo=UTC)
 
 
@@ -82,7 +87,8 @@ class Pace:
         ready = {number: delivery for number, (each, delivery) in waiting.items() if each.urgent not in paused}
         due = {n for n, each in ready.items() if not each.refused and (self.works or is_due(each, now))}
         if combines and any(waiting[number][0].urgent for number in due):
-            due |= {number for number, each in ready.items() if waiting[number][0].urgent and not each.refused}
+            joining = (n for n, each in ready.items() if not each.refused and each.attempts < MOST_SHARED_ATTEMPTS)
+            due.update(number for number in joining if waiting[number][0].urgent)
         refused = [number for number, each in ready.items() if each.refused and is_due(each, now)]
         if refused and not now < self.refused_at <= now + PAUSE:
             due.add(min(refused, key=lambda number: ready[number].next_at))
