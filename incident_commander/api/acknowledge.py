@@ -98,7 +98,7 @@ def _state(incident: Incident, share: Share, person: str, newest: int, *, confir
     if share.others:
         for_whom = "for your team"
         others = (
-            f"<p>Other teams are being paged for {escape(some_of(share.others, MOST_ALERTS))}.</p>"
+            f"<p>This incident also pages {escape(some_of(share.others, MOST_ALERTS))}.</p>"
             f'<form method="post" action="?seen={newest}&amp;all_teams=true">'
             '<button class="secondary">Acknowledge for all teams</button></form>'
         )

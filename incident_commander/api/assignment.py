@@ -70,7 +70,7 @@ class TakeAsked(_ShareAsked):
 class Taken(BaseModel):
     """The person that an incident is assigned to. The name is empty if the incident is unassigned.
 
-    `still_paging` lists the services for which other teams are still being paged.
+    `still_paging` lists the people, channels and schedules of other teams that are still being paged.
     """
 
     incident_id: str

@@ -183,15 +183,21 @@ def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tup
     return tuple(names)
 
 
-def mistakes(matcher: Matcher) -> list[str]:
-    """Return a message for each pattern that cannot match what its author meant. It says what to write instead."""
+def mistakes(matcher: Matcher, remedy: str = "use the matcher {}") -> list[str]:
+    """Return a message for each pattern that cannot match what its author meant. It says what to write instead.
+
+    Args:
+        remedy: How to recommend a matcher, with a placeholder for it.
+    """
     label = {SERVICES: "service", SERVICE_OR_MACHINE: "service", ENVIRONMENTS: "env"}.get(matcher.label, matcher.label)
-    return [f"{pattern!r} {advice}" for pattern in matcher.patterns if (advice := _advice(matcher, label, pattern))]
+    return [
+        f"{pattern!r} {advice}" for pattern in matcher.patterns if (advice := _advice(matcher, label, pattern, remedy))
+    ]
 
 
-def _advice(matcher: Matcher, label: str, pattern: str) -> str:
+def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     def instead(regular: str) -> str:
-        return f"use the matcher {LabelMatcher(label, '!~' if matcher.negated else '=~', regular)}"
+        return remedy.format(LabelMatcher(label, "!~" if matcher.negated else "=~", regular))
 
     as_expression = re.sub(r"(?<!\.)\*", ".*", "|".join(part.strip() for part in pattern.split(",")))
     if matcher.syntax == "expression":
@@ -212,7 +218,7 @@ def _advice(matcher: Matcher, label: str, pattern: str) -> str:
         return f"begins or ends with a space; write {pattern.strip()!r}"
     if matcher.syntax == "strict wildcard" and (usual := _normalised(matcher.label, pattern)) != pattern:
         other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
-        return f"mutes only alerts with exactly this spelling; write {usual!r}, or use the matcher {other}"
+        return f"mutes only alerts with exactly this spelling; write {usual!r}, or {remedy.format(other)}"
     return ""
 
 

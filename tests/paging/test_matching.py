@@ -129,7 +129,7 @@ def test_a_better_service_name_is_routed_under_both_names_but_widens_no_mute():
 async def test_a_pattern_that_cannot_match_gets_a_warning_that_says_what_to_write(tmp_path, condition, advice):
     async with team(tmp_path, f'[[routes]]\n{condition}\nnotify = "ben"\n{EVERYTHING_ELSE}') as shop:
         (row,) = (each for each in notification_rows(shop.notifications.routing, {}) if each.state == "degraded")
-        assert f"use the matcher {advice}" in row.detail
+        assert f"replace it with matchers = '{advice}'" in row.detail
 
 
 @pytest.mark.parametrize(

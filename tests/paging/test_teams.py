@@ -80,7 +80,7 @@ async def test_anybody_else_acknowledges_for_the_services_of_their_role(tmp_path
     async with team(tmp_path, TWO_TEAMS) as shop:
         await both_teams_are_paged(shop)
         arguments = shop.database, shop.notifications.routing, (await shop.incident("Errors")).id
-        assert (await acknowledge(*arguments, Responder("bot", services=("orders-db",)))).others == ("checkout",)
+        assert (await acknowledge(*arguments, Responder("bot", services=("orders-db",)))).others == ("ana",)
         assert await shop.wait(60) == repeated("ben")
         assert await shop.acknowledge_for_team("Errors", "manager") == await shop.wait(3600) == []
 

@@ -19,7 +19,7 @@ class Share:
 
     Attributes:
         scope: The part, or None if it is the whole incident.
-        others: The services, or the alerts if they have no service, for which other teams are still being paged.
+        others: The people, channels and schedules at the start of the chains that go on paging for other alerts.
         holder: The person who has acknowledged this part, or an empty string if nobody has.
     """
 
@@ -72,13 +72,19 @@ def share_in(plan: PagingPlan, responder: Responder) -> Share:
         return Share(holder=plan.holder)
     routes = [key for key, each in teams.items() if own.issuperset(each.active)]
     services = {each.condition.service for each in own} - {"", *(each.condition.service for each in alerts - own)}
-    unseen = [episode for each in teams.values() if wakes_somebody(each) for episode in each.unseen]
-    holders = {each.holder for each in teams.values() if own.intersection(each.active)}
+    paging = [each for each in teams.values() if wakes_somebody(each) and not own.issuperset(each.unseen)]
+    holders = {
+        "" if own.intersection(each.unseen) else each.holder for each in teams.values() if own.intersection(each.active)
+    }
     return Share(
         Scope(routes=tuple(sorted(routes)), services=tuple(sorted(services))),
-        tuple(dict.fromkeys(each.condition.service or each.condition.name for each in unseen if each not in own)),
-        holders.pop() if len(holders) == 1 and not own.intersection(unseen) else "",
+        tuple(dict.fromkeys(name for each in paging for name in _first_names(each))),
+        holders.pop() if len(holders) == 1 else "",
     )
+
+
+def _first_names(routed: RouteAlerts) -> tuple[str, ...]:
+    return (routed.handover.to,) if routed.handover else routed.route.notify or routed.route.then[:1]
 
 
 def _notifies(routed: RouteAlerts) -> bool:

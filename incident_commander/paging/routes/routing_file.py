@@ -167,7 +167,7 @@ class RoutingFile(Value):
             f"In route {number}, {mistake}."
             for number, route in enumerate(self.routes, 1)
             for matcher in route.alert_matchers
-            for mistake in mistakes(matcher)
+            for mistake in mistakes(matcher, "replace it with matchers = '{}'")
         )
 
     @model_validator(mode="after")

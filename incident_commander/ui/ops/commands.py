@@ -171,9 +171,7 @@ async def _assign(
         return Done(f"Handed over to {name}. {paged}", undo)
     await take(database, key, name, by, reason, share=share)
     if share.others:
-        return Done(
-            f"Acknowledged for your team. Other teams are still being paged for {some_of(share.others, 3)}.", undo
-        )
+        return Done(f"Acknowledged for your team. Paging continues for {some_of(share.others, 3)}.", undo)
     return Done("Acknowledged." if name == by else f"Returned the incident to {name}.", undo)
 
 
