@@ -103,7 +103,10 @@ class FilePolicy(Value):
                 notice
                 for notice in notices
                 if notice.kind == "maintenance"
-                and any(notice.concerns(service) for service in (action.target, *incident.services))
+                and any(
+                    notice.concerns(service)
+                    for service in (action.target, *incident.services, *incident.established_services)
+                )
             ),
             None,
         )

@@ -61,10 +61,12 @@ class Rule(Value):
 
     def speaks_of(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool | None:
         """Return whether the rule's conditions are met, or None if that depends on unknown facts about the target."""
+        # A former name can make the policy stricter, but must not allow an action that was not allowed before.
+        names = (action.target,) if self.decision == "allow" else incident.names_of(action.target)
         if not (
             self.incidents in (incident.traits.world, "any")
             and action.name in self.actions
-            and any(fnmatchcase(action.target, pattern) for pattern in self.services)
+            and any(fnmatchcase(name, pattern) for name in names for pattern in self.services)
             and (self.verdicts is None or incident.verdict in self.verdicts)
             and (self.hours is None or any(circumstances.now in hours for hours in self.hours))
         ):

@@ -1,15 +1,17 @@
 """Provides the steps that all alert endpoints share: reading alerts, storing them and building the response."""
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
+from starlette.requests import ClientDisconnect
 
 from ..ingest import BadAlert, Outcome, Parsed, TooManyAlerts, shown
 from ..ingest.truncated import record_truncated
 from .body import read_parsed
+from .guards.gate import UNPROVEN
 from .json_size import TooManyValues
 from .problems import Fault, Problem, Refused, TooLarge, fault_of
 from .services import ApiServices
@@ -18,6 +20,7 @@ T = TypeVar("T")
 
 MAX_NOTES = 100
 """The maximum number of notes in one response."""
+_READ_AFTER_ROUTING_KEY = ("event_action", "dedup_key", "payload")
 
 _log = logging.getLogger(__name__)
 
@@ -84,17 +87,42 @@ async def take(
 async def read_alerts(
     request: Request, services: ApiServices, parse: Callable[[JsonValue], T], *, may_block: bool = False
 ) -> T:
-    """Parse the body with `parse`. People are notified if alerts are lost because the body is too large."""
-    sender = request.client.host if request.client else "an unknown sender"
+    """Parse the body with `parse`. People are notified if alerts are lost because the body is refused."""
     try:
         return await read_parsed(request, parse, may_block=may_block)
-    except (TooLarge, TooManyValues, TooManyAlerts) as error:
-        problem = error.fault.problem if isinstance(error, Refused) else error.problem
-        services.lost_alerts.report(request.url.path, sender, problem)
-        raise
     except (BadAlert, Refused) as error:
+        sender = sender_of(request)
         _log.warning("path=<%s> sender=<%s> | a request was refused: %s", shown(request.url.path), sender, error)
+        if _loses_alerts(request, error):
+            report_refusal(request, services, error.fault if isinstance(error, Refused) else fault_of(error))
         raise
+
+
+def report_refusal(request: Request, services: ApiServices, fault: Fault) -> None:
+    """Notify people that an endpoint refused alerts. The refused value is left out, because it may be a secret."""
+    problem = f"{fault.field}: {fault.problem}"
+    services.lost_alerts.report(request.scope["path"], sender_of(request), problem, fault.remedy)
+
+
+def report_failed(request: Request, services: ApiServices, failed: Sequence[Outcome]) -> None:
+    """Notify people if valid alerts could not be stored."""
+    if failed:
+        report_refusal(request, services, _not_stored(failed[0].updated({"reason": "it could not be stored"})))
+
+
+def sender_of(request: Request) -> str:
+    """Return the address that a request came from."""
+    return request.client.host if request.client else "an unknown sender"
+
+
+def _loses_alerts(request: Request, error: BadAlert | Refused) -> bool:
+    """Return whether to report a refusal. A sender without credentials must not be able to page people."""
+    if isinstance(error, TooLarge | TooManyValues | TooManyAlerts):
+        return True
+    if request.scope["path"] == "/v2/change/enqueue" or isinstance(error.__cause__, ClientDisconnect):
+        return False  # changes are not alerts, and a sender retries if its connection breaks
+    is_proven = isinstance(error, BadAlert) and error.field.startswith(_READ_AFTER_ROUTING_KEY)
+    return is_proven or not request.scope.get(UNPROVEN)
 
 
 async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> AlertsAnswer | AlertsRefused:
@@ -103,9 +131,11 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
     if rejected:
         counts = len(rejected), len(rejected) + len(parsed.alerts)
         _log.warning("path=<%s> | %d of %d alerts refused: %s", shown(request.url.path), *counts, parsed.bad[0])
+        report_refusal(request, services, rejected[0])
     if rejected and not parsed.alerts and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
     acceptance = await services.intake.accept(parsed.alerts)
+    report_failed(request, services, acceptance.failed)
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)

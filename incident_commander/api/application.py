@@ -69,7 +69,7 @@ def build_api(services: ApiServices) -> FastAPI:
     )
     map_errors(app)
     opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
-    app.add_middleware(NearMisses, plugins=services.plugin_endpoints)
+    app.add_middleware(NearMisses, services=services, gate=gate)
     app.add_middleware(OpsgeniePaths, routers=opsgenie)
     app.add_middleware(SecurityHeaders)
     shortcut = app.state.alert_shortcut = AlertShortcut(app, services, gate)

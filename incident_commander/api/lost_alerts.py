@@ -1,65 +1,103 @@
-"""Notifies people when alerts are lost because a request was too large. Senders do not retry such requests."""
+"""Notifies people when alerts are refused. Senders do not retry such requests, so nobody else would notice the loss."""
 
 import asyncio
 import logging
-from collections import Counter
+import re
+import time
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
-from ..domain.alert import Severity
+from ..domain.texts.wording import counted
 
-QUIET_SECONDS = 600.0
-"""The minimum time between two notifications. The later notification reports all alerts that were lost in between."""
+QUIET_SECONDS = 3600.0
+"""The minimum time between two notifications about one endpoint. The later one reports the refusals in between."""
+RETRY_SECONDS = 30.0
+"""The delay before trying again if the database failed, or if another worker has recently reported the endpoint."""
+_LOOK_SECONDS = 1.0
+_MOST_REASONS, _LONGEST_TEXT = 5, 300
+_QUOTED = re.compile(r"""(?<!\w)(['"])(?:\\.|(?!\1).)*(?:\1|$)""")
+"""Matches a quotation. The descriptions of errors contain a sender's text only in quotation marks."""
+_NOT_PLAIN = re.compile(r"[^A-Za-z0-9 _.,:;/'=\[\]-]")
 
-Notify = Callable[[str, str, Severity], Awaitable[None]]
+Notify = Callable[[str, str, str, float], Awaitable[bool]]
+"""A function that takes a topic, a subject, a body and a number of seconds, like `Notifications.warn`."""
 
 _log = logging.getLogger(__name__)
 
 
+@dataclass
+class _Refusals:
+    """The refusals at one endpoint that have not been reported yet."""
+
+    last_at: datetime
+    count: int = 0
+    reasons: dict[str, None] = field(default_factory=dict)
+
+
 class LostAlerts:
-    """Counts requests that were rejected because of their size, and notifies people.
+    """Collects the refusals of each endpoint or queue, and notifies people.
 
     Args:
-        notify: A function that sends a notification with a subject, a body and a severity. If None, the loss is only
-            logged.
+        notify: The function that sends a notification, unless any worker has recently sent one on the same topic. If
+            None, the loss is only logged.
     """
 
     def __init__(self, notify: Notify | None = None, quiet_seconds: float = QUIET_SECONDS) -> None:
         self._notify = notify
         self._quiet_seconds = quiet_seconds
-        self._lost: Counter[str] = Counter()
+        self._lost: dict[str, _Refusals] = {}
+        self._not_before: dict[str, float] = {}
         self._any = asyncio.Event()
 
-    def report(self, path: str, sender: str, problem: str) -> None:
-        """Record that a request to `path` was refused because of its size."""
-        _log.error("path=<%s> sender=<%s> | alerts were lost: %s", path, sender, problem)
-        self._lost[f"{path} from {sender}: {problem}"] += 1
+    def report(self, endpoint: str, sender: str, problem: str, remedy: str = "") -> None:
+        """Record that alerts were refused. Whatever `problem` quotes is left out, because it may be a secret."""
+        reason = f"From {_plain(sender)}: {_plain(_QUOTED.sub('...', problem[: 4 * _LONGEST_TEXT]))}."
+        _log.error("endpoint=<%s> | alerts were lost. %s", endpoint, reason)
+        if self._notify is None:
+            return
+        lost = self._lost.setdefault(endpoint, _Refusals(datetime.now(UTC)))
+        lost.count, lost.last_at = lost.count + 1, datetime.now(UTC)
+        if len(lost.reasons) < _MOST_REASONS:
+            lost.reasons[f"{reason} To fix this, {_plain(remedy)}." if remedy else reason] = None
         self._any.set()
 
     async def run(self) -> None:
-        """Notify people of lost alerts until the task is cancelled.
+        """Notify people until the task is cancelled. The first refusal at an endpoint is reported immediately."""
+        while self._notify is not None and await self._any.wait():
+            for endpoint in [each for each in self._lost if self._not_before.get(each, 0.0) <= time.monotonic()]:
+                wait = self._quiet_seconds if await self._sent(self._notify, endpoint) else RETRY_SECONDS
+                self._not_before[endpoint] = time.monotonic() + min(wait, self._quiet_seconds)
+            if not self._lost:
+                self._any.clear()
+            await asyncio.sleep(min(_LOOK_SECONDS, self._quiet_seconds))
 
-        The first loss is reported immediately. Further notifications are sent at most once every `quiet_seconds`.
-        """
-        while True:
-            await self._any.wait()
-            lost, self._lost = self._lost, Counter()
-            self._any.clear()
-            if self._notify is not None:
-                try:
-                    await self._notify(*_message(lost), "critical")
-                except Exception:  # noqa: BLE001 - the next notification may succeed
-                    _log.exception("people could not be notified that alerts were lost")
-            await asyncio.sleep(self._quiet_seconds)
+    async def _sent(self, notify: Notify, endpoint: str) -> bool:
+        lost = self._lost[endpoint]
+        count, topic = lost.count, f"lost alerts/{endpoint}"
+        try:
+            if not await notify(topic, *_message(endpoint, lost), self._quiet_seconds):
+                return False
+        except Exception:  # noqa: BLE001 - it is logged, and tried again
+            _log.exception("people could not be notified that alerts were lost")
+            return False
+        lost.count -= count  # more may have been refused while the notification was stored
+        if not lost.count:
+            del self._lost[endpoint]
+        return True
 
 
-def _message(lost: Counter[str]) -> tuple[str, str]:
+def _message(endpoint: str, lost: _Refusals) -> tuple[str, str]:
     """Return the subject and body of a notification."""
-    count = lost.total()
-    requests = "1 request was" if count == 1 else f"{count} requests were"
-    listed = "\n".join(f"- {what}" + (f" ({times} times)" if times > 1 else "") for what, times in lost.most_common(10))
+    reasons = "\n".join(f"- {reason}" for reason in lost.reasons)
     return (
-        f"Alerts were lost: {requests} too large",
-        f"{requests} refused, and senders do not retry such requests:\n{listed}\n\nCheck your monitoring tool to see "
-        "which alerts are firing. To prevent this, send fewer alerts in one request: set `max_alerts` in "
-        "Alertmanager's webhook configuration, or group by more labels.",
+        f"Alerts were lost at {endpoint}",
+        f"Incident Commander refused alerts in {counted(lost.count, 'request')}, most recently at {lost.last_at:%H:%M} "
+        f"UTC. Nobody was paged for these alerts.\n{reasons}\nCheck your monitoring tool to see which alerts are "
+        "firing. The server's log has the details. Further refusals here are reported at most once an hour.",
     )
+
+
+def _plain(text: str) -> str:
+    """Remove the characters that a channel could read as markup, a link or a mention."""
+    return _NOT_PLAIN.sub("", text[:_LONGEST_TEXT]).replace("://", " ")

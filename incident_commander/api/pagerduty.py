@@ -21,7 +21,7 @@ from ..ingest.sources.pagerduty import (
     SEVERITY_WORDS,
     PagerDutyEvent,
 )
-from .alert_requests import any_body, read_alerts
+from .alert_requests import any_body, read_alerts, report_failed
 from .guards.gate import HAS_SECRET
 from .problems import Fault, Problem, Refused, fault_of
 from .services import ApiServices
@@ -181,7 +181,7 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
         if event.alert is None:
             await services.intake.acknowledge(event.fingerprint, "pagerduty")
         else:
-            await services.intake.accept((event.alert,))
+            report_failed(request, services, (await services.intake.accept((event.alert,))).failed)
         return JSONResponse(EventTaken(dedup_key=event.dedup_key, notes=event.notes).model_dump(), status_code=202)
 
     @router.post(

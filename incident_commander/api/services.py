@@ -51,7 +51,7 @@ class ApiServices:
         pagerduty_integrations: The integrations that may use the PagerDuty endpoints. If empty, any integration may use
             them.
         pagerduty_webhooks: Handles PagerDuty's webhooks. It is None if no signing secret is set.
-        lost_alerts: Notifies people if a request is too large.
+        lost_alerts: Notifies people if alerts are refused.
         leads: Whether this worker is the leader.
         assistance: Backs the MCP endpoint. If None, the endpoint is omitted.
         notifications: Backs test pages and acknowledgement links. If None, their routes are omitted.

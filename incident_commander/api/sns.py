@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from fastapi import APIRouter, Request, Response
 from pydantic import JsonValue
 
-from ..ingest import Parsed, read_envelope, read_notification
-from .alert_requests import REFUSALS, AlertsAnswer, answer_taken, any_body, read_alerts, take_in
-from .problems import Problem
+from ..ingest import BadAlert, Parsed, read_envelope, read_notification
+from .alert_requests import REFUSALS, AlertsAnswer, answer_taken, any_body, read_alerts, report_refusal, take_in
+from .problems import Problem, fault_of
 from .services import ApiServices
 
 _ENVELOPE: JsonValue = {
@@ -51,7 +51,11 @@ def sns_router(services: ApiServices) -> APIRouter:
         now = datetime.now(UTC)
         await services.sns.verify(envelope, now)
         if envelope.type == "Notification":
-            parsed = read_notification(envelope, now)
+            try:
+                parsed = read_notification(envelope, now)
+            except BadAlert as error:
+                report_refusal(request, services, fault_of(error))
+                raise
         elif envelope.type == "UnsubscribeConfirmation":
             # Do not open its SubscribeURL: that would renew the subscription that was just ended.
             parsed = Parsed((), notes=(f"{envelope.topic_arn} sends nothing here any more",))

@@ -1,15 +1,18 @@
 """Accepts alerts sent to a path with an extra slash or prefix. For other wrong paths, suggests the right endpoint."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
 from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from ..ingest import Overloaded, shown, sources
 from ..ingest.other_formats import recognise
+from .alert_requests import sender_of
 from .body import read_parsed
+from .guards.gate import RequestGate
 from .opsgenie.protocol import BEGAN
 from .problems import Fault, Refused, answer
+from .services import ApiServices
 
 ENDPOINTS = {endpoint.path: endpoint.takes for endpoint in sources.ENDPOINTS} | {
     "/api/alerts/sns": "CloudWatch alarms by SNS",
@@ -29,8 +32,9 @@ class NearMisses:
     It does not redirect, because some senders omit the body when they follow a redirect.
     """
 
-    def __init__(self, app: ASGIApp, plugins: Sequence[sources.Endpoint] = ()) -> None:
-        self._endpoints = ENDPOINTS | {endpoint.path: endpoint.takes for endpoint in plugins}
+    def __init__(self, app: ASGIApp, services: ApiServices, gate: RequestGate) -> None:
+        self._lost_alerts, self._gate = services.lost_alerts, gate
+        self._endpoints = ENDPOINTS | {endpoint.path: endpoint.takes for endpoint in services.plugin_endpoints}
         self._app = app
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -43,19 +47,23 @@ class NearMisses:
             if path in self._endpoints:
                 scope = {**scope, "path": path, "raw_path": path.encode()}
             if f"{path}/".startswith(_NEAR) and (path not in self._endpoints or scope["method"] != "POST"):
-                await _refuse(path, self._endpoints, scope, receive, send)
+                request = Request(scope, receive)
+                fault = await _refuse(path, self._endpoints, scope, receive, send)
+                if fault and scope["method"] == "POST" and await self._gate.has_sender_secret(request):
+                    self._lost_alerts.report("an unknown path", sender_of(request), fault.problem, fault.remedy)
                 return
         await self._app(scope, receive, send)
 
 
-async def _refuse(path: str, endpoints: Mapping[str, str], scope: Scope, receive: Receive, send: Send) -> None:
+async def _refuse(path: str, endpoints: Mapping[str, str], scope: Scope, receive: Receive, send: Send) -> Fault | None:
+    """Reject a request. Return the error if the body has the format of one of the endpoints."""
     request = Request(scope, receive)
     asked = shown(f"{request.method} {request.url.path}")
     if path in endpoints:
         remedy = f"send {endpoints[path]} by POST; GET /api/incidents lists the resulting incidents"
         fault = Fault(field="request", value=asked, problem="Method Not Allowed", remedy=remedy)
         await answer(405, fault, {"Allow": "POST"})(scope, receive, send)
-        return
+        return None
     try:
         what, remedy = await read_parsed(request, recognise)
     except (Refused, Overloaded):
@@ -65,3 +73,4 @@ async def _refuse(path: str, endpoints: Mapping[str, str], scope: Scope, receive
     every += "; Opsgenie alerts to /v2/alerts"
     fault = Fault(field="request", value=asked, problem=problem, remedy=remedy or f"send {every}")
     await answer(404, fault)(scope, receive, send)
+    return fault if remedy else None

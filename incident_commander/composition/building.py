@@ -61,7 +61,9 @@ def build(
     response = build_response(base, environments, models, memory or settings.memory)
     operations, slack = build_operations(base, environments, models, response)
     permission = Permission(Identity(settings, base.database, access))
-    lost_alerts = LostAlerts(operations.notifications.notice)
+    lost_alerts = LostAlerts(operations.notifications.warn)
+    if response.queues is not None:
+        response.queues.report_refusals(lost_alerts.report)
     api = build_api(api_services(base, environments, response, operations, access, permission, lost_alerts, slack, sns))
     api.routes.append(ManualRoute(settings))
     environments.own_endpoint.open(api)

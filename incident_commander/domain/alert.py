@@ -22,6 +22,9 @@ URGENT: tuple[Severity, ...] = ("critical", "high")
 PRACTICE_RUN_LABEL = "practice_run"
 """The label that holds the ID of the practice run in a simulated alert."""
 
+FORMER_SERVICE = "former_service"
+"""The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
+
 _NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
 
@@ -61,6 +64,7 @@ class Alert(Value):
         expires_after_seconds: For a sender that never resolves its alerts, how long the alert keeps firing after it was
             last received.
         earlier_fingerprints: The fingerprints that earlier versions computed for this alert. They are not stored.
+        earlier_labels: The labels that earlier versions read, if they named another service. They are not stored.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
     """
@@ -83,6 +87,7 @@ class Alert(Value):
     resolves: bool | None = Field(default=None, exclude_if=lambda stated: stated is None)
     expires_after_seconds: int | None = Field(default=None, exclude_if=lambda seconds: seconds is None)
     earlier_fingerprints: tuple[Fingerprint, ...] = Field(default=(), exclude=True)
+    earlier_labels: dict[str, str] | None = Field(default=None, exclude=True)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
 
@@ -91,6 +96,12 @@ class Alert(Value):
         """The ID of the practice run in the alert's labels, or None. The caller must check that the run exists."""
         run = self.labels.get(PRACTICE_RUN_LABEL)
         return RunId(run) if run else None
+
+    @property
+    def established_services(self) -> tuple[ServiceName, ...]:
+        """The service, if any, under the name that earlier versions gave it."""
+        name = self.labels.get(FORMER_SERVICE, self.service)
+        return (ServiceName(name),) if name else ()
 
     @property
     def traits(self) -> Traits:

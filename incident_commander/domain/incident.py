@@ -3,6 +3,8 @@
 from datetime import timedelta
 from typing import Literal, Self
 
+from pydantic import Field
+
 from .alert import AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
 from .findings import Verdict
@@ -61,6 +63,7 @@ class Incident(Value):
         held_open: Whether a person reopened the incident although no alert was firing. Such an incident does not end
             automatically.
         public: Whether /transparency lists the incident for visitors who are not signed in.
+        former_services: The services under the names that earlier versions gave them, or None if no name has changed.
     """
 
     id: IncidentId
@@ -87,11 +90,22 @@ class Incident(Value):
     public: bool = False
     silenced_until: UtcDatetime | None = None
     fixed_by_hand: bool = False
+    former_services: tuple[ServiceName, ...] | None = Field(default=None, exclude_if=lambda names: names is None)
+
+    @property
+    def established_services(self) -> tuple[ServiceName, ...]:
+        """The names that roles are checked against. A better name for a service must not widen anybody's rights."""
+        return self.services if self.former_services is None else self.former_services
 
     @property
     def traits(self) -> Traits:
         """The traits of the environment, live or practice, in which the incident happened."""
         return traits_of(self.practice_run)
+
+    def names_of(self, service: ServiceName) -> tuple[ServiceName, ...]:
+        """Return a service's name, followed by the former names that it may have had in this incident."""
+        former = (self.former_services or ()) if service in self.services else ()
+        return (service, *(name for name in former if name not in self.services))
 
     def reopened(self, *, held_open: bool = False) -> Self:
         """Return a reopened copy of this ended incident."""

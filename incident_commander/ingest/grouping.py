@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 
-from ..domain.alert import Alert
+from ..domain.alert import FORMER_SERVICE, Alert
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident
 from ..domain.traits import Traits
@@ -27,6 +27,8 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
         about = Identity(names, about.namespace, about.node, about.environment, about.scope)
     named = {"service": about.service, "namespace": about.namespace, "environment": about.environment}
     alert = sent.updated(named)
+    if sent.earlier_labels and (former := identify(sent.earlier_labels, paths.services).service) in paths.services:
+        alert = alert.updated({"labels": alert.labels | {FORMER_SERVICE: former}})
     neighbours = list(paths.within_reach(about.service))[:_MOST_NEIGHBOURS]
     return Subject(alert, about, keys_of(alert, about, neighbours))
 

@@ -92,6 +92,8 @@ class IdentityReading(Value):
     machine_tools: tuple[str, ...]
     kinds_of_servers: tuple[str, ...]
     proxies: tuple[str, ...]
+    everyday_kinds: frozenset[str]
+    kinds: dict[str, str]
     environment: Environments
 
 

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from cachetools import TTLCache
 from prometheus_client import Counter, Histogram
 
-from ..domain.alert import Alert, AlertSource
+from ..domain.alert import FORMER_SERVICE, Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, Value
 from ..domain.change import ReportedChange
 from ..domain.ports import Environment, Environments, NotConfigured, SourceUnavailable, UnknownPracticeRun
@@ -238,6 +238,8 @@ class Intake:
 
     def _named(self, alert: Alert) -> Alert:
         """Return the alert with its service renamed to the name that telemetry and actions use."""
+        if former := self._names.get(alert.labels.get(FORMER_SERVICE, "")):
+            return alert.updated({"service": former, "labels": alert.labels | {FORMER_SERVICE: former}})
         known = self._names.get(alert.service or "")
         return alert.model_copy(update={"service": known}) if known and alert.traits.own_monitoring else alert
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Literal
 
-from ..domain.alert import SEVERITIES, Alert, AlertSource, is_worse
+from ..domain.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
 from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from ..domain.reason_codes import ReasonCode
@@ -325,6 +325,7 @@ class Placement:
             status="open",
             severity=alert.severity,
             services=(alert.service,) if alert.service else (),
+            former_services=alert.established_services if FORMER_SERVICE in alert.labels else None,
             sources=(alert.source,),
             clock=self._context.clock.kind,
             practice_run=run,
@@ -455,6 +456,9 @@ class Placement:
             if alert.service is not None and alert.service not in incident.services:
                 changes.append(f"{alert.service} is also affected.")
                 update["services"] = (*incident.services, alert.service)
+            if FORMER_SERVICE in alert.labels or incident.former_services is not None:
+                established = (*incident.established_services, *alert.established_services)
+                update["former_services"] = tuple(dict.fromkeys(established))
             if incident.namespace != new.about.namespace:
                 update["namespace"] = None
             update["scope"] = {**new.about.scope, **incident.scope}

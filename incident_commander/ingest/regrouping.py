@@ -4,6 +4,7 @@ Each decision is remembered for future grouping.
 """
 
 from collections.abc import Collection, Iterable, Sequence
+from datetime import datetime
 from itertools import product
 
 from ..domain.alert import is_worse
@@ -160,6 +161,8 @@ async def split_left_over(unit: Unit, context: Context, incidents: Collection[In
         await _record_moved(
             unit, context, source, left, to, by="ingest", reason=_OUTLASTED, any_left=True, outlasted=True
         )
+        if source.silenced_until is not None:
+            await _keep_silenced(unit, context, await unit.incidents.get(to), source.silenced_until)
         any_moved = True
     return any_moved
 
@@ -169,7 +172,7 @@ async def _left_over(unit: Unit, incident: Incident) -> Sequence[StoredAlert]:
 
     An alert is left over if it started before the incident and is less severe than the incident.
     """
-    if incident.ended_at is not None or not incident.traits.staffed:
+    if (incident.ended_at is not None and incident.silenced_until is None) or not incident.traits.staffed:
         return ()
     firing = await unit.alerts.firing_of(incident.id)
     if not all(
@@ -181,6 +184,17 @@ async def _left_over(unit: Unit, incident: Incident) -> Sequence[StoredAlert]:
     # An outage that returns may join the incident of the alerts that outlasted it, and must be able to end again.
     by_hand = any(code in ("outlasted_outage", "merged_by_person") for code in codes)
     return firing if by_hand else ()
+
+
+async def _keep_silenced(unit: Unit, context: Context, incident: Incident, until: datetime) -> None:
+    """Close an incident that was split from a closed one, so that it opens when the silence of its alerts ends."""
+    await unit.incidents.update(
+        incident.updated({"status": "closed", "ended_at": context.now, "silenced_until": until})
+    )
+    reason = "Its alerts are still silenced, because a person closed the incident that they came from."
+    payload: JsonObject = {"from": "open", "to": "closed", "reason": reason, "reason_code": ""}
+    payload["silenced_until"] = until.isoformat()
+    AlertEvents(unit, context).append(f"{incident.id}/silenced", "incident.status_changed", incident.id, payload)
 
 
 async def _real(unit: Unit, incident_id: IncidentId) -> Incident:

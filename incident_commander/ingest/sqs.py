@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
@@ -39,6 +39,9 @@ AT_ONCE = 10
 """The maximum number of messages that are processed at once. Further messages stay in the queue."""
 DROPPED_AFTER = 5
 """The number of delivery attempts after which an unreadable message is dropped, if there is no dead-letter queue."""
+
+ReportRefusal = Callable[[str, str, str, str], None]
+"""A function that takes the queue, the sender, the problem and the remedy, like `LostAlerts.report`."""
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 1.0, 30.0
 _AGAIN_SECONDS, _LONGEST_AGAIN_SECONDS = 10, 300
@@ -130,6 +133,7 @@ class SqsConsumer:
         self._extend_seconds = extend_seconds
         self._work_seconds = work_seconds
         self._pause_seconds = pause_seconds
+        self.report_refusal: ReportRefusal | None = None
         self._has_dead_letters: bool | None = None
         self._places = asyncio.Semaphore(AT_ONCE)
         self._state = QueueState(self._queue.title, "ok", "not asked yet")
@@ -236,6 +240,7 @@ class SqsConsumer:
             else:
                 for bad in parsed.bad:
                     _log.warning("queue=<%s>, error=<%s> | a part of a message was refused", self._queue.url, bad)
+                    self._report(bad)
                 self._note("ok", "the last message was processed")
                 return True
             await asyncio.sleep(pause)
@@ -250,7 +255,14 @@ class SqsConsumer:
         what = "dropped" if dropped else "left for the dead-letter queue" if self._has_dead_letters else "tried again"
         _log.warning("queue=<%s>, error=<%s> | a message cannot be read and is %s", self._queue.url, error, what)
         self._note("degraded", f"a message cannot be read and is {what}: {error}")
+        if message.receives == 1:
+            self._report(error)
         return dropped
+
+    def _report(self, bad: BadAlert) -> None:
+        # A topic that is not allowed is like a wrong secret.
+        if self.report_refusal is not None and bad.field != "TopicArn":
+            self.report_refusal(self._queue.title, "the queue", f"{bad.field}: {bad.problem}", bad.remedy)
 
     @contextlib.asynccontextmanager
     async def _hidden(self, message: Message) -> AsyncIterator[None]:
@@ -283,6 +295,11 @@ class SqsConsumers:
     def __init__(self, ways: Sequence[tuple[Queue, Aws]], intake: Intake, topics: Collection[str] = ()) -> None:
         self._ways = ways
         self._consumers = [SqsConsumer(queue, intake, aws, topics) for queue, aws in ways]
+
+    def report_refusals(self, report: ReportRefusal) -> None:
+        """Set the function that is called when a message, or a part of one, is refused."""
+        for consumer in self._consumers:
+            consumer.report_refusal = report
 
     def seen(self) -> tuple[QueueState, ...]:
         """Return the last known health of each queue."""

@@ -7,15 +7,12 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from ..domain.alert import Alert, Severity
+from ..domain.alert import FORMER_SERVICE, Alert, Severity
 from ..domain.matchers import LabelMatcher, expression, parse_matchers
 from ..domain.telemetry import PRODUCTION
 from ..ingest.identity import identify, identity_reading, stage_in, usual_label
 from ..ingest.labels import short_host
 from ..ingest.words.severity import severity_of
-
-FORMER_SERVICE = "former_service"
-"""The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"

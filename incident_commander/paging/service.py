@@ -143,19 +143,39 @@ class Notifications:
         return results
 
     async def notice(self, subject: str, body: str, severity: Severity) -> None:
-        """Queue a message that belongs to no incident, such as a warning about lost alerts.
-
-        The message is stored before this method returns.
-        """
-        now = self._database.now()
-        channels = self.routing.recipients(RouteCriteria(severity), now).first
-        notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
-        async with self._database.write(urgent=notification.urgent) as unit:
-            if channels:
-                await unit.outbox.add(notification)
-            else:
-                publish(unit, notification, now)
+        """Queue a message that belongs to no incident. The message is stored before this method returns."""
+        async with self._database.write(urgent=severity in URGENT) as unit:
+            await self._notice(unit, subject, body, severity)
         self.courier.wake()
+
+    async def warn(self, topic: str, subject: str, body: str, quiet_seconds: float) -> bool:
+        """Queue a critical notice, unless any worker has queued one on this topic within `quiet_seconds`.
+
+        Return whether it was queued.
+        """
+        name, now = f"warned/{topic}", self._database.now().timestamp()
+        async with self._database.write(urgent=True) as unit:
+            last = (await unit.values.get(name) or {}).get("at")
+            if isinstance(last, float) and abs(now - last) < quiet_seconds:
+                return False
+            await unit.values.put(name, {"at": now})
+            await self._notice(unit, subject, body, "critical")
+        self.courier.wake()
+        return True
+
+    async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity) -> None:
+        """Queue a message for the route of an alert without a service, or for all routes if that one is muted."""
+        now, routing = self._database.now(), self.routing
+        channels = routing.recipients(RouteCriteria(severity), now).first
+        if severity in URGENT and set(channels) <= set(routing.always) and routing.file is not None:
+            routes = (each for each in routing.file.routes if severity in (each.severities or (severity,)))
+            first = (each for route in routes for each in routing.chain(route, now).steps[0])
+            channels = tuple(dict.fromkeys((*first_channels(first), *channels)))
+        notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
+        if channels:
+            await unit.outbox.add(notification)
+        else:
+            publish(unit, notification, now)
 
     async def report(self, unit: Unit, subject: str, body: str) -> bool:
         """Queue a report for the channels that receive low-severity notifications, in the caller's transaction.

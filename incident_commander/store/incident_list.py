@@ -9,6 +9,7 @@ from sqlalchemy import (
     BindParameter,
     ColumnElement,
     Select,
+    and_,
     bindparam,
     case,
     false,
@@ -29,6 +30,9 @@ from .tables import IncidentRow
 Group = Literal["needs_you", "taken", "working", "low", "quiet", "over"]
 GROUPS: tuple[Group, ...] = get_args(Group)
 Sorting = Literal["urgent", "newest", "oldest"]
+
+FORMER = "\x1f"
+"""Separates the former names of an incident's services in the column `services`."""
 
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _OPEN = _INCIDENT.ended_at.is_(None)
@@ -127,11 +131,22 @@ def scanned(query: Select[str]) -> Select[str]:
     return select(query.cte().prefix_with("MATERIALIZED")).execution_options(**{SCANS: True})
 
 
+def services_column(incident: Incident) -> str:
+    """Return an incident's services between line breaks, followed by their former names between `FORMER` marks."""
+    former = "" if incident.former_services is None else FORMER.join(("", *incident.former_services, ""))
+    return ("\n".join(("", *incident.services, "")) + former).lower()
+
+
 def of_services(names: Sequence[str] | None) -> ColumnElement[bool]:
-    """Return the SQL condition that an incident has one of these services. None matches all incidents."""
+    """Return the SQL condition that a role for these services covers an incident. None matches all incidents."""
     if names is None:
         return true()
-    return or_(false(), *(_INCIDENT.services.contains(f"\n{name.lower()}\n", autoescape=True) for name in names))
+    return or_(_lists(names, FORMER), and_(_lists(names, "\n"), ~_INCIDENT.services.contains(FORMER)))
+
+
+def _lists(names: Sequence[str], mark: str) -> ColumnElement[bool]:
+    found = (_INCIDENT.services.contains(f"{mark}{name.lower()}{mark}", autoescape=True) for name in names)
+    return or_(false(), *found)
 
 
 def _options(filters: Filters) -> dict[str, bool]:
@@ -164,7 +179,7 @@ def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
     if filters.severity:
         yield _INCIDENT.severity == filters.severity
     if filters.service:
-        yield of_services([filters.service])
+        yield _lists([filters.service], "\n")
     yield of_services(filters.within)
     if filters.environment:
         yield _INCIDENT.environment == filters.environment.lower()

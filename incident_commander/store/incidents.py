@@ -11,7 +11,7 @@ from ..domain.base import IncidentId, RunId
 from ..domain.incident import TEST_SOURCE, Incident, IncidentStatus
 from ..domain.telemetry import Window
 from .dialect import insert_all
-from .incident_list import of_services, scanned
+from .incident_list import of_services, scanned, services_column
 from .search.finding import matching
 from .search.words import folded
 from .sqlite import SCANS
@@ -228,7 +228,7 @@ def _columns(incident: Incident) -> dict[str, object]:
     return {
         **{name: getattr(incident, name) for name in _AS_THEY_ARE},
         "environment": environment,
-        "services": "\n".join(("", *incident.services, "")).lower(),
+        "services": services_column(incident),
         "words": folded(" ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services))),
         "document": incident.model_dump_json(),
     }

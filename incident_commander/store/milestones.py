@@ -10,6 +10,7 @@ from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, 
 from ..domain.alert import Severity
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
+from .incident_list import FORMER
 from .incidents import IS_TEST
 from .repository import Repository
 from .tables import EventRow, IncidentRow
@@ -75,7 +76,7 @@ class Milestones(Repository):
         query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services, IS_TEST).where(_INCIDENT.id.in_(changed))
         rows = await self._session.execute(query)
         return [
-            Scope(key, severity, tuple(filter(None, names.split("\n"))), bool(is_test))
+            Scope(key, severity, tuple(filter(None, names.partition(FORMER)[0].split("\n"))), bool(is_test))
             for key, severity, names, is_test in rows
         ]
 

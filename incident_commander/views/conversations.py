@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Self
 
 from ..access import Operator
 from ..domain.base import Value
+from ..domain.incident import Incident
 from ..domain.questions import LONGEST_QUESTION, Answer, Exchange, Fact, Inquiry, ModelReply
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
@@ -36,11 +37,14 @@ class Asker:
         key: Identifies this person's conversation about an incident. It is empty if the conversation is not stored.
         may_spend: Whether this person's questions may be sent to a language model, which costs money.
         within: The lower-case names of the services that this person may read, or None for all services.
+        responds_to: The lower-case names of the services whose incidents this person may ask a model about, or None for
+            all services.
     """
 
     key: str
     may_spend: bool = False
     within: tuple[str, ...] | None = None
+    responds_to: tuple[str, ...] | None = None
 
     @classmethod
     def of(cls, who: Operator) -> Self:
@@ -50,7 +54,13 @@ class Asker:
         """
         within = who.rights.within("read")
         key = hashlib.sha256(json.dumps((who.name, who.has_account, within)).encode()).hexdigest()[:32]
-        return cls(key if who.name else "", bool(who.name) and who.rights.has_somewhere("respond"), within)
+        may_spend = bool(who.name) and who.rights.has_somewhere("respond")
+        return cls(key if who.name else "", may_spend, within, who.rights.within("respond"))
+
+    def may_spend_on(self, incident: Incident) -> bool:
+        """Return whether this person's questions about an incident may be sent to a language model."""
+        services = (name.lower() for name in incident.established_services)
+        return self.may_spend and (self.responds_to is None or any(name in self.responds_to for name in services))
 
     def conversation(self, incident: str) -> str:
         """Return the key under which this person's conversation about an incident is stored.
@@ -93,7 +103,9 @@ class Conversations:
         question = _plain(question)
         asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))
         name, model = asker.conversation(data.name), self._model
-        is_for_model = model is not None and asker.may_spend and model.covers(data.record.incident)
+        is_for_model = (
+            model is not None and asker.may_spend_on(data.record.incident) and model.covers(data.record.incident)
+        )
         if model is None or not is_for_model or asker.key in self._answering:
             asked = asked.updated({"note": _ONE_AT_A_TIME if is_for_model else ""})
             await self._add(name, asked)

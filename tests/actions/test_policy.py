@@ -485,3 +485,19 @@ def test_whoever_may_answer_is_named_by_every_rule_that_names_anybody(
     named = [set(rule.approvers) for rule in rules if rule.approvers and rule.speaks_of(*asked)]
     if answer.decision != "deny" and named:
         assert set(answer.approvers) == set.intersection(*named) != set()
+
+
+@pytest.mark.parametrize(
+    ("more", "target", "decision"),
+    [
+        ("", "search", "allow"),
+        ("", "lifts", "deny"),
+        ('[[rules]]\nid = "old"\ndecision = "deny"\nactions = ["restart"]\nservices = ["core-*"]', "search", "deny"),
+    ],
+)  # fmt: skip
+def test_a_former_service_name_still_restricts_actions_but_allows_none(
+    tmp_path: Path, more: str, target: str, decision: str
+) -> None:
+    renamed = incident().updated({"services": (target,), "former_services": (f"core-shop/Deployment/{target}",)})
+    policy = load_policy(written(tmp_path, f"{RULES}\n{more}\n".replace('kinds = ["database"]', 'services = ["x"]')))
+    assert policy.authorise(renamed, plan(target=target), Circumstances(NOW, None, ())).decision == decision

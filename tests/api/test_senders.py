@@ -10,9 +10,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.api import LostAlerts
 from incident_commander.api import body as reading
-from incident_commander.domain.alert import Severity
 from incident_commander.domain.base import JsonObject
 from incident_commander.ingest.limits import MAX_ALERTS
 
@@ -177,28 +175,5 @@ async def test_too_many_alerts_are_refused_and_people_are_notified(tmp_path: Pat
                 answer = await client.post("/api/v2/alerts", json=[{}] * (MAX_ALERTS + 1))
             assert str(MAX_ALERTS + 1) in assert_refused(answer, 413, "body")["problem"]
             (message,) = await asyncio.to_thread(wait_until, lambda: receiver.posted("/"), 60, "the notification")
-    assert "Alerts were lost: 1 request was too large" in message["title"]
-    assert "/api/v2/alerts" in message["message"]
-
-
-async def test_people_are_notified_of_lost_alerts_at_once_and_then_together() -> None:
-    messages: asyncio.Queue[tuple[str, str]] = asyncio.Queue()
-
-    async def notify(subject: str, body: str, severity: Severity) -> None:
-        await messages.put((subject, body))
-
-    lost = LostAlerts(notify, quiet_seconds=0.05)
-    running = asyncio.create_task(lost.run())
-    try:
-        lost.report("/api/v2/alerts", "10.0.0.7", "the body is too large")
-        subject, body = await messages.get()
-        assert subject == "Alerts were lost: 1 request was too large"
-        assert "/api/v2/alerts from 10.0.0.7: the body is too large" in body
-        for _ in range(3):
-            lost.report("/api/v2/alerts", "10.0.0.7", "the body is too large")
-        subject, _ = await messages.get()
-        assert subject == "Alerts were lost: 3 requests were too large"
-        assert messages.empty()
-    finally:
-        running.cancel()
-        await asyncio.gather(running, return_exceptions=True)
+    assert "Alerts were lost at /api/v2/alerts" in message["title"]
+    assert str(MAX_ALERTS + 1) in message["message"]

@@ -98,6 +98,21 @@ async def test_an_old_alert_that_outlasts_a_merged_outage_pages_with_its_own_sev
         assert not [each for each in shop.attempts if re.match("CRITICAL.*Disk", each.message.subject)]
 
 
+async def test_an_old_alert_that_outlasts_a_closed_outage_returns_with_its_own_severity(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Disk", "medium", "search")
+        await shop.wait(86400)
+        await shop.fire("Errors")
+        await shop.merge("Errors", "Disk")
+        await shop.close("Errors", silence=timedelta(minutes=15))
+        assert await shop.resolve("Errors") + await shop.wait(600) == []
+        sent = await shop.wait(600)
+        outage, left = await shop.incident("Errors"), await shop.incident("Disk")
+        assert (outage.status, left.severity, left.ended_at) == ("closed", "medium", None)
+        assert sent
+        assert all("MEDIUM" in each for each in sent)
+
+
 async def test_more_alerts_of_the_same_outage_do_not_release_an_acknowledgement(tmp_path):
     async with team(tmp_path, CHAIN) as shop:
         await shop.fire("Errors")

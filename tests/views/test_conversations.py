@@ -161,7 +161,8 @@ async def test_the_time_limit_ends_the_wait_for_a_model(tmp_path, model):
 
 async def test_only_responders_spend_money_and_a_long_question_is_refused(ask, model):
     visitor = Asker.of(Operator("", "", Rights.everywhere("browse", "read")))
-    for asker in (visitor, person(role="viewer")):
+    other_team = Asker.of(Operator("Lin", "proof", Rights.of(["viewer", "responder:search"], {}), has_account=True))
+    for asker in (visitor, person(role="viewer"), other_team):
         assert (await ask("Is orders ok?", asker)).stored.text == "orders has 1 firing alert."
     assert (await ask("x" * 301)).stored.text == "This question has 301 characters. Shorten it to 300 or fewer."
     assert model.sent == []

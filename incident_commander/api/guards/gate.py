@@ -29,6 +29,9 @@ HAS_SECRET = "incident_commander.has_secret"
 If routing keys are required, this value authenticates senders that do not have a routing key.
 """
 
+UNPROVEN = "incident_commander.unproven"
+"""The ASGI scope key that marks a request whose credentials are in its body, and have therefore not been checked."""
+
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
 _ANY_SOURCE = "/api/alerts/{source}"
 _BY_ANY_NAME = frozenset((
@@ -87,6 +90,10 @@ class RequestGate:
             who = request.scope["user"] = await self._caller(request, rule)
             await self._permission.require(who, rule, partial(_fields, request), client_of(request))
 
+    async def has_sender_secret(self, request: Request) -> bool:
+        """Return whether a request's headers or URL have the secret that alerts need, if they need one."""
+        return "origin" not in request.headers and await self._senders.admit(request, _no_body)
+
     def _check_site(self, request: Request, rule: Rule) -> None:
         headers = request.headers
         host, origin = headers.get("host", ""), headers.get("origin")
@@ -121,6 +128,7 @@ class RequestGate:
     async def _check_sender(self, request: Request, path: str) -> None:
         body = partial(read_bytes, request)
         if self._checks_its_senders.get(path):
+            request.scope[UNPROVEN] = True
             if path == "/v2/change/enqueue" and self._deployers is not None:
                 request.scope[HAS_SECRET] = await self._deployers.admit(request, body)
             return
@@ -145,6 +153,10 @@ def rule_of(method: str, path: str) -> Rule | None:
     """Return the access rule of a route, given the route's declared path."""
     path = _ANY_SOURCE if path in _SOURCES else path
     return rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
+
+
+async def _no_body() -> bytes:
+    return b""
 
 
 def _unknown_host(host: str) -> Refused:

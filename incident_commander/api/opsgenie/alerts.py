@@ -16,7 +16,7 @@ from ...ingest.fields import as_text, read_object
 from ...ingest.opsgenie.actions import IdentifierType, OwnAlerts, id_of
 from ...ingest.opsgenie.alerts import ALIAS, fields_of, read_alert, tiny_id
 from ...store import StoredAlert
-from ..alert_requests import any_body, read_alerts
+from ..alert_requests import any_body, read_alerts, report_failed
 from ..body import read_json
 from ..problems import Refused
 from ..services import ApiServices
@@ -40,7 +40,6 @@ _FIELDS: JsonObject = {
 }
 _ALERT: JsonValue = {
     "type": "object",
-    "required": ["message"],
     "properties": {
         **_FIELDS,
         **dict.fromkeys(("alias", "entity", "source"), _TEXT),
@@ -70,6 +69,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
 
         alert = await read_alerts(request, services, parse)
         if failed := (await services.intake.accept((alert,))).failed:
+            report_failed(request, services, failed)
             raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
         return _accepted(request, alert.fingerprint, "create", "done", *notes)
 

@@ -15,6 +15,8 @@ from ..fields import as_text, identifying, read_annotations, read_object, shorte
 from ..identity import identity_reading, says_something, says_where, stage_in, usual_label
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..sources.alertmanager import UNNAMED
+from ..stated import name_from, stated_labels, with_stated
 from ..words.severity import UNSTATED, note_severity, severity_of, stated_severity
 
 SOURCE = "opsgenie"
@@ -60,13 +62,11 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
         key: The SHA-256 hash of the sender's API key.
 
     Raises:
-        BadAlert: The body is not an object, or has no message.
+        BadAlert: The body is not an object, or has neither a message nor anything else that describes the alert.
     """
     fields = read_object(body, "body")
     texts = {name: shorten(as_text(fields.get(name))).strip() for name in _TEXTS}
-    message = texts["message"] = shorten(texts["message"], _MAX_MESSAGE_CHARACTERS)
-    if not message:
-        raise BadAlert("message", fields.get("message"), "an alert needs a message", "send a text that is not empty")
+    texts["message"] = shorten(texts["message"], _MAX_MESSAGE_CHARACTERS)
     alias = _alias(as_text(fields.get("alias")))
     identity = identity_of(key, alias)
     details = read_annotations(fields.get("details"), "details", notes)
@@ -81,15 +81,19 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
             priority = "Not classified"
     labels = {**common, **dict(_tag_labels(lists["tags"])), **_detail_labels(details)}
     labels = _of_entity(texts["entity"], labels, group) | labels
+    stated = stated_labels({**fields, "description": None if group else texts["description"]})
+    message = texts["message"] or name_from(stated | labels, texts["description"], UNNAMED if labels else "")
+    if not message:
+        raise BadAlert("message", fields.get("message"), "an alert needs a message", "send a text that is not empty")
     # The ID keeps the labels of different aliases apart, and an alert without labels would only name another.
     labels = dict(list(labels.items())[: MAX_LABELS - 1]) | {"opsgenie_tiny_id": tiny_id(identity)}
     listed = {**lists, "responders": _responders(fields.get("responders"))}
     links = [text for name, text in details.items() if name.lower() in _LINKS]
-    return Alert(
+    alert = Alert(
         fingerprint=identity,
         name=labels.get("alertname", message),
         service=next(filter(None, map(service, (labels, *group))), None),
-        severity=_severity(priority, ({"alertname": message} | labels, *group), notes),
+        severity=_severity(priority, ({"alertname": message} | stated | labels, *group), notes),
         status="firing",
         labels=labels,
         annotations={
@@ -105,6 +109,7 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
         generator_url=next((text for text in (*links, texts["source"]) if re.match(r"https?://", text)), ""),
         received_at=received_at,
     )
+    return with_stated(alert, stated)
 
 
 def fields_of(alert: Alert) -> JsonObject:

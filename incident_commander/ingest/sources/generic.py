@@ -27,6 +27,7 @@ from ..labels import fingerprint, fingerprint_at, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..lists import read_alerts
 from ..other_formats import recognise
+from ..stated import name_from, stated_labels, with_stated
 from ..webhooks.conversion import convert, recognise_sender
 from ..webhooks.sender_file import Sender, built_in_senders
 from ..words.severity import (
@@ -39,6 +40,7 @@ from ..words.severity import (
 )
 from ..words.status import read_status
 from ..words.word_table import plain
+from .alertmanager import UNNAMED
 from .extra_labels import as_labels, holds_fields, told_besides
 from .field_names import Renamed, with_usual_names
 from .generic_identity import recognition_of
@@ -48,6 +50,8 @@ GENERIC_FIELDS = (
     "url", "expires_after", "resolves", "environment", "tags", "details", "earlier_id", "scope",
 )  # fmt: skip
 """The fields of an alert. Any other field is stored as an annotation."""
+_DESCRIPTIONS = ("summary", "description", "text", "details")
+"""The fields that name an alert which has neither a name nor an ID."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,6 +148,11 @@ def _read(
     only_over = stated == "resolved" and bool(id) and not labels
     # An alert with an ID is not identified by its name, so any text can be the name.
     otherwise = carrier.name or (id and (as_text(fields.get("summary")) or id))
+    nested = stated_labels({**fields, "labels": None})
+    if not (otherwise or only_over or "alertname" in labels):
+        described = (each.get(name) for each in _described_in(fields) for name in _DESCRIPTIONS)
+        otherwise = name_from(nested, *described, UNNAMED if nested or fields.get("labels") else "")
+        labels = nested | labels
     if not only_over and not labels.setdefault("alertname", shorten(otherwise, MAX_NAME_CHARACTERS)):
         remedy = (
             "send the rule's or check's name, or describe this format in a sender file (docs/how-to/sender-files.md)"
@@ -168,11 +177,11 @@ def _read(
         labels["service"] = told["service"]
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
     begins = starts_or_received(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
-    return Alert(
+    alert = Alert(
         fingerprint=identity,
         name=labels.get("alertname", id),
         service=service(labels),
-        severity=_read_severity(fields, path, source, labels, status, notes),
+        severity=_read_severity(fields, path, source, nested | labels, status, notes),
         status=status,
         labels=labels,
         annotations=_read_annotations(sent, besides, path, source, notes),
@@ -186,6 +195,13 @@ def _read(
         resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )
+    return with_stated(alert, nested)
+
+
+def _described_in(fields: dict[str, JsonValue]) -> list[dict[str, JsonValue]]:
+    """Return the body and its objects of annotations, such as `commonAnnotations`."""
+    annotations = (each for name, each in fields.items() if name.lower().endswith("annotations"))
+    return [fields, *(each for each in annotations if isinstance(each, dict))]
 
 
 def _identity(id: str, source: str, labels: dict[str, str]) -> Fingerprint:
@@ -250,9 +266,16 @@ def _read_annotations(sent: Renamed, told: dict[str, str], path: str, source: st
     others = {name: value for name, value in fields.items() if name not in GENERIC_FIELDS}
     for name, value in others.items():
         is_id = sent.other_id.startswith(f"{plain(name)}=")
-        if name in told or is_id or holds_fields(name, value) or (sent.scope and value == sent.scope):
+        if (
+            name in told
+            or is_id
+            or holds_fields(name, value)
+            or stated_labels({name: value})
+            or (sent.scope and value == sent.scope)
+        ):
             continue
         notes.append(f"{path}{ascii(name[:40])[1:-1]} is not a field of an alert, and was kept as an annotation")
     kept = {name: fields.get(name) for name in ("tags", "details", "scope")}
-    own: dict[str, JsonValue] = {**others, **kept, "summary": fields.get("summary"), "source": source}
+    summary = next((each["summary"] for each in _described_in(fields) if as_text(each.get("summary"))), None)
+    own: dict[str, JsonValue] = {**others, **kept, "summary": summary, "source": source}
     return read_annotations(fields.get("annotations"), f"{path}annotations", notes) | read_annotations(own, path, notes)

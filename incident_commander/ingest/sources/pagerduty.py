@@ -3,7 +3,7 @@
 import hashlib
 import secrets
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal
 
@@ -19,7 +19,9 @@ from ..fields import as_text, identifying, read_annotations, read_object, read_t
 from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS
 from ..stages import stage_named
+from ..stated import name_from, stated_labels, with_stated
 from ..words.severity import UNSTATED, note_severity, note_unknown_severity, severity_of, stated_severity
+from .alertmanager import UNNAMED
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
 
@@ -33,6 +35,8 @@ SEVERITY_WORDS = ("critical", "error", "warning", "info")
 _GRAFANA = "Grafana"
 _REQUIRED = ("summary", "source", "severity")
 _PLACES = ("source", "component", "group", "class")
+_DESCRIPTIONS = ("summary", "title", "message", "description", "Description", "details")
+"""The details that name an alert whose summary is empty."""
 _CHANGE_REFERENCES = ("commit", "revision", "sha", "deployment", "deployment_id", "version", "build_number", "build")
 """The details that can identify a change. The first one that is present is used."""
 _CHANGE_KINDS: Mapping[str, ChangeKind] = {
@@ -109,7 +113,7 @@ def parse_pagerduty(
         generator_url=url,
         received_at=received_at,
     )
-    return PagerDutyEvent(action, dedup_key, identity, alert, tuple(notes))
+    return PagerDutyEvent(action, dedup_key, identity, with_stated(alert, said.stated), tuple(notes))
 
 
 def parse_pagerduty_change(
@@ -165,19 +169,24 @@ class _Said:
     severity: Severity
     labels: dict[str, str]
     annotations: dict[str, str]
+    stated: Mapping[str, str] = field(default_factory=dict)
 
 
 def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: list[str], *, required: bool) -> _Said:
     payload = read_object({} if value is None else value, "payload")
-    summary = _read_summary(payload) if required else shorten(as_text(payload.get("summary")), MAX_SUMMARY_CHARACTERS)
+    summary = shorten(as_text(payload.get("summary")), MAX_SUMMARY_CHARACTERS)
     places = {name: _read_place(payload, name) for name in _PLACES}
     word = as_text(payload.get("severity"))
-    stated = severity_of(word, places["source"]) or UNSTATED
-    note_severity(word, "payload.severity", stated, notes, places["source"])
     at = starts_or_received(payload.get("timestamp"), "payload.timestamp", received_at, notes)
     custom = payload.get("custom_details")
     details = _read_details(custom, notes)
     group = _read_group(custom, resolved=not required)
+    nested = {} if group else stated_labels(custom if isinstance(custom, dict) else {"details": custom})
+    stated = severity_of(word, places["source"]) or stated_severity(nested | details) or UNSTATED
+    note_severity(word, "payload.severity", stated, notes, places["source"])
+    if required and not summary.strip():
+        texts = (*map(details.get, _DESCRIPTIONS), places["class"], UNNAMED if details or places["component"] else "")
+        summary = name_from(group.common if group else nested | details, *texts) or _read_summary({})
     if not required and not all(payload.get(name) for name in _REQUIRED):
         return _Said(at, summary, None, stated, {}, {})
     annotations = {"summary": summary, **details}
@@ -197,7 +206,7 @@ def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: l
             annotations={**annotations, **listed},
         )
     labels = {name: text for name, text in details.items() if _fits_label(custom, name)} | places
-    return _Said(at, summary, service(labels), stated, labels, annotations)
+    return _Said(at, summary, service(labels), stated, labels, annotations, nested)
 
 
 def _worst(group: AlertGroup, of_event: Severity, notes: list[str]) -> Severity:

@@ -7,10 +7,10 @@ from datetime import datetime
 from functools import lru_cache
 from typing import NamedTuple, cast
 
-from ...domain.alert import Severity
+from ...domain.alert import FORMER_SERVICE, Severity
 from ...domain.base import JsonObject
 from ...ingest.identity import identify
-from ..matching import ENVIRONMENTS, FORMER_SERVICE, SERVICES, Matcher, RouteCriteria, places_of
+from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria, places_of
 
 
 @dataclass(frozen=True, slots=True)

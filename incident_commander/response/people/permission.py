@@ -130,9 +130,9 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: 
             targets.append(plan.action.target if plan and plan.action else "")
         return not fields.get("class") and all(rights.has(right, [target]) for target in targets)
     other = incident_named(fields.get("other", "")) if rule.over == "both incidents" else None
-    if other and not rights.has(right, (await _incident(unit, other)).services):
+    if other and not rights.has(right, (await _incident(unit, other)).established_services):
         return False
-    return rights.has(right, incident.services) or (right == "read" and incident.public)
+    return rights.has(right, incident.established_services) or (right == "read" and incident.public)
 
 
 async def _incident(unit: Unit, written: str) -> Incident:

@@ -54,7 +54,7 @@ async def _title(operations: Operations, name: str) -> str:
     with contextlib.suppress(UnknownIncident):
         async with operations.database.read() as unit:
             incident = await unit.incidents.get(IncidentId(name if name.isprintable() else ""))
-        return incident.title if CALLER.get().rights.has("read", incident.services) else ""
+        return incident.title if CALLER.get().rights.has("read", incident.established_services) else ""
     return ""
 
 

@@ -102,7 +102,7 @@ def incident_href(incident: str, tab: str = "") -> str:
 
 def is_within(incident: Incident, within: tuple[str, ...] | None) -> bool:
     """Return whether the incident involves at least one of the services that a viewer may read."""
-    return within is None or any(service.lower() in within for service in incident.services)
+    return within is None or any(service.lower() in within for service in incident.established_services)
 
 
 def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:

@@ -262,11 +262,13 @@ async def test_without_a_dead_letter_queue_what_cannot_be_read_is_dropped_after_
     url = context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-plain")["QueueUrl"]
     context.queue = Queue.at(str(url))
     context.send("poison")
-    consumer = context.consumer()
+    consumer, reported = context.consumer(), []
+    consumer.report_refusal = lambda *refusal: reported.append(refusal)
     async with running(consumer):
         await until(lambda: context.left() == 0)
     assert context.asked("ChangeMessageVisibility") == 4
     assert "is dropped" in consumer.state.detail
+    assert [(queue, problem) for queue, _, problem, _ in reported] == [(context.queue.title, "body: this is not JSON")]
 
 
 async def test_a_reader_that_ends_in_the_middle_loses_nothing(context: Desk, monkeypatch: pytest.MonkeyPatch) -> None:

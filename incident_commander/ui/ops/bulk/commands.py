@@ -76,7 +76,7 @@ async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[s
         try:
             incident = await _readable(operations, who, key)
             name = f"“{incident.title}”"
-            if not who.rights.has("respond", incident.services):
+            if not who.rights.has("respond", incident.established_services):
                 raise NotPossible("you need the responder role for one of its services")
             if command.undo and incident.ended_at is not None:
                 raise NotPossible("it is already resolved or closed")
@@ -91,7 +91,7 @@ async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[s
 async def _readable(operations: Operations, who: Operator, key: str) -> Incident:
     async with operations.database.read() as unit:
         incident = await unit.incidents.find(IncidentId(key)) if key.isprintable() else None
-    if incident is None or not who.rights.has("read", incident.services):
+    if incident is None or not who.rights.has("read", incident.established_services):
         raise UnknownIncident("it does not exist, or you have no access to it")
     return incident
 

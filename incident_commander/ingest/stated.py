@@ -1,0 +1,125 @@
+"""Reads what a sender states outside the usual fields: nested labels, Kubernetes objects and lines of a description.
+
+The results never change an alert's fingerprint, so an alert that was firing during an upgrade is still resolved.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import cache
+from itertools import chain, islice
+
+from pydantic import JsonValue
+
+from ..domain.alert import FORMER_SERVICE, Alert
+from .fields import as_text, identifying, shorten
+from .identity import identify, identity_reading, says_something, usual_label
+from .limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from .tags import tag_pairs
+from .words.word_table import plain
+
+_DEEPEST = 2
+"""How many levels of nested objects are searched for labels."""
+_NAME = r"[a-z](?:[a-z0-9.-]{0,251}[a-z0-9])?"
+_LINE = re.compile(
+    r"^[ *-]{0,4}(service|app|namespace|severity)\**[:=]\** {0,4}([\w./-]+)\r?$", re.IGNORECASE | re.MULTILINE
+)
+_TEXTS = ("description", "details")
+
+
+def stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
+    """Return the labels in objects such as `commonLabels`, in Kubernetes object references, and in description lines.
+
+    A description counts only for lines such as `Service: cart`, and has the lowest precedence.
+    """
+    texts = (text[:MAX_LABEL_CHARACTERS] for name in _TEXTS if isinstance(text := fields.get(name), str))
+    lines: list[tuple[str, JsonValue]] = [
+        (name.lower(), value) for text in texts for name, value in _LINE.findall(text)
+    ]
+    found: dict[str, str] = {}
+    for name, value in chain(islice(_nested(fields, _DEEPEST), MAX_LABELS // 2), lines):
+        if name and isinstance(value, str | int) and says_something(text := as_text(value).strip()):
+            found.setdefault(identifying(name, MAX_NAME_CHARACTERS), identifying(text, MAX_LABEL_CHARACTERS))
+    return found
+
+
+def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
+    """Return the alert with the stated labels, and with the service that a Kubernetes object reference names.
+
+    If this changes the service, the label `former_service` keeps the name that earlier versions gave it.
+    """
+    if not alert.labels and alert.status != "firing":
+        return alert  # it only identifies the alert that it resolves
+    taken = {usual_label(name) for name, text in alert.labels.items() if says_something(text)}
+    if not taken.isdisjoint(identity_reading().service):
+        taken.update(identity_reading().service)
+    labels = alert.labels | {name: text for name, text in stated.items() if usual_label(name) not in taken}
+    service = identify(labels).service if len(labels) > len(alert.labels) else None
+    service = service or alert.service
+    if found := _object_named(service or "", labels, whole=True):
+        labels = {name: text for name, text in labels.items() if text != service}
+    elif service is None:
+        whole = (_object_named(text, labels, whole=True) for text in labels.values())
+        found = next((each for each in whole if each), {}) or _object_named(alert.name, labels, whole=False)
+    if found:
+        labels = found | labels
+        service = identify(labels).service
+    if service == alert.service:
+        return alert.updated({"labels": labels})
+    labels = labels | {FORMER_SERVICE: alert.service or ""}
+    return alert.updated({"service": service, "labels": labels, "earlier_labels": alert.labels})
+
+
+def name_from(labels: Mapping[str, str], *texts: JsonValue) -> str:
+    """Return a name for an alert that has none: the name of its rule, or else the first line of one of the texts."""
+    lines = (text.strip().partition("\n")[0] for text in (labels.get("alertname"), *texts) if isinstance(text, str))
+    return shorten(next(filter(None, lines), "").strip(), MAX_NAME_CHARACTERS)
+
+
+def _nested(fields: Mapping[str, JsonValue], depth: int) -> Iterator[tuple[str, JsonValue]]:
+    for name, value in islice(fields.items(), MAX_LABELS):
+        if plain(name[:100]).endswith("labels"):
+            yield from tag_pairs(value)
+        elif isinstance(value, dict) and (label := identity_reading().kinds.get(as_text(value.get("kind")).lower())):
+            yield from ((label, value.get("name")), ("namespace", value.get("namespace")))
+        elif isinstance(value, dict) and depth:
+            yield from _nested(value, depth - 1)
+
+
+def _object_named(text: str, labels: Mapping[str, str], *, whole: bool) -> dict[str, str]:
+    """Return the labels for a Kubernetes object that a text names, such as `shop/Deployment/cart`.
+
+    Args:
+        whole: Whether the reference must be the whole text.
+    """
+    text = text[:MAX_NAME_CHARACTERS]
+    if "/" not in text and "namespace" not in text and ".svc" not in text:
+        return {}
+    known = identify(labels).namespace
+    if whole and text.partition("/")[0] == known and re.fullmatch(_NAME, name := text.partition("/")[2]):
+        return {"workload": name}
+    for pattern in _references():
+        if match := pattern.fullmatch(text) if whole else pattern.search(text):
+            parts = match.groupdict()
+            label = identity_reading().kinds[parts.get("kind", "service").lower()]
+            name, namespace = parts["name"], parts.get("namespace")
+            if namespace is None and label == "workload":  # Flux writes `helmrelease/cart.shop`
+                name, _, namespace = name.partition(".")
+            return {label: name, **({"namespace": namespace} if namespace and not known else {})}
+    return {}
+
+
+@cache
+def _references() -> tuple[re.Pattern[str], ...]:
+    kinds = identity_reading().kinds.keys()
+    kind = rf"(?P<kind>(?i:{'|'.join(kinds)}))s?(?:\.[a-z0-9.]{{1,60}})?"
+    noun = rf"(?P<kind>(?i:{'|'.join(each for each in kinds if each not in identity_reading().everyday_kinds)}))"
+    name, namespace = f"(?P<name>{_NAME})", r"(?P<namespace>[a-z0-9][a-z0-9-]{0,62})"
+    forms = (
+        rf"(?:[\w.-]{{1,100}}/)??{namespace}/{kind}/{name}",
+        rf"{kind}[/:]{namespace}/{name}",
+        rf"{noun} {namespace}/{name}",
+        rf"{kind}[/ ]{name} in (?:the )?namespace {namespace}",
+        rf"(?!application/){kind}/{name}",
+        rf"{name}\.{namespace}\.svc(?:\.cluster\.local)?(?::\d+)?",
+    )
+    return tuple(re.compile(rf"(?<![\w./-]){form}(?![\w/-])") for form in forms)
