@@ -31,7 +31,7 @@ def stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
 
     A description counts only for lines such as `Service: cart`, and has the lowest precedence.
     """
-    texts = (text[:MAX_LABEL_CHARACTERS] for name in _TEXTS if isinstance(text := fields.get(name), str))
+    texts = (each[:MAX_LABEL_CHARACTERS] for each in map(fields.get, _TEXTS) if isinstance(each, str))
     lines: list[tuple[str, JsonValue]] = [
         (name.lower(), value) for text in texts for name, value in _LINE.findall(text)
     ]
