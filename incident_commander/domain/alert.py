@@ -24,6 +24,8 @@ PRACTICE_RUN_LABEL = "practice_run"
 
 FORMER_SERVICE = "former_service"
 """The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
+FORMER_PLACES = "former_places"
+"""The label with the environment that an earlier version read, followed by its other names, separated by commas."""
 
 _NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 

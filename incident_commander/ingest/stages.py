@@ -3,13 +3,13 @@ alerts.
 """
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from ..domain.alert import Alert
 from ..domain.telemetry import PRODUCTION, Change
 from .identity import identify, identity_reading, stage_in
 
-__all__ = ["PREVIEW", "PRODUCTION", "changes_for", "stage_named"]
+__all__ = ["PREVIEW", "PRODUCTION", "changes_for", "places_of", "stage_named"]
 
 PREVIEW = "preview"
 """The stage of a temporary environment that is created for a branch."""
@@ -35,3 +35,15 @@ def changes_for(alerts: Sequence[Alert], changes: Iterable[Change]) -> tuple[Cha
     stages = {stage_named(identify(alert.labels).scope.get("environment", "")) for alert in alerts}
     known = (stages - {""}) or {PRODUCTION}
     return tuple(change for change in changes if not alerts or any(map(change.is_in, known)))
+
+
+def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the names of an alert's environment, which are matched against a route's `environments`.
+
+    If the alert is from production, names that suggest another stage are omitted, such as the namespace
+    `staging-uploads`.
+    """
+    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
+    if stage_in(scope.get("environment", "")) == PRODUCTION:
+        names = [name for name in names if stage_in(name) in (None, PRODUCTION)]
+    return tuple(names)

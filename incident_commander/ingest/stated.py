@@ -10,10 +10,11 @@ from itertools import chain, islice
 
 from pydantic import JsonValue
 
-from ..domain.alert import FORMER_SERVICE, Alert
+from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, Alert
 from .fields import as_text, identifying, shorten
 from .identity import identify, identity_reading, says_something, usual_label
 from .limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from .stages import places_of
 from .tags import tag_pairs
 from .words.word_table import plain
 
@@ -45,7 +46,8 @@ def stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
 def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
     """Return the alert with the stated labels, and with the service that a Kubernetes object reference names.
 
-    If this changes the service, the label `former_service` keeps the name that earlier versions gave it.
+    If this changes the service, the label `former_service` keeps the name that earlier versions gave it. Likewise,
+    `former_places` keeps the names of its environment, so that a new name does not match an existing mute.
     """
     if not alert.labels and alert.status != "firing":
         return alert  # it only identifies the alert that it resolves
@@ -63,6 +65,8 @@ def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
     if found:
         labels = found | labels
         service = identify(labels).service
+    if len(labels) > len(alert.labels) or found:
+        labels = labels | ({FORMER_PLACES: before} if (before := _places(alert.labels)) != _places(labels) else {})
     if service == alert.service:
         return alert.updated({"labels": labels})
     labels = labels | {FORMER_SERVICE: alert.service or ""}
@@ -73,6 +77,12 @@ def name_from(labels: Mapping[str, str], *texts: JsonValue) -> str:
     """Return a name for an alert that has none: the name of its rule, or else the first line of one of the texts."""
     lines = (text.strip().partition("\n")[0] for text in (labels.get("alertname"), *texts) if isinstance(text, str))
     return shorten(next(filter(None, lines), "").strip(), MAX_NAME_CHARACTERS)
+
+
+def _places(labels: Mapping[str, str]) -> str:
+    about = identify(labels)
+    environment = about.environment or ""
+    return ",".join(dict.fromkeys((environment, *places_of(environment, about.namespace or "", about.scope))))
 
 
 def _nested(fields: Mapping[str, JsonValue], depth: int) -> Iterator[tuple[str, JsonValue]]:

@@ -7,11 +7,12 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from ..domain.alert import FORMER_SERVICE, Alert, Severity
+from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, Alert, Severity
 from ..domain.matchers import LabelMatcher, expression, parse_matchers
 from ..domain.telemetry import PRODUCTION
 from ..ingest.identity import identify, identity_reading, stage_in, usual_label
 from ..ingest.labels import short_host
+from ..ingest.stages import places_of
 from ..ingest.words.severity import severity_of
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
@@ -63,6 +64,12 @@ class RouteCriteria:
         former = self.labels.get(FORMER_SERVICE)
         return self.services if former is None else (former,) if former else ()
 
+    @property
+    def established_environments(self) -> tuple[str, ...]:
+        """The environment and its other names, as earlier versions read them. The first name is empty if unknown."""
+        former = self.labels.get(FORMER_PLACES)
+        return (self.environment, *self.environments) if former is None else tuple(former.split(","))
+
     def values(self, label: str) -> tuple[str, ...]:
         """Return the values that a matcher is compared with: the label as it was sent, and as it was understood."""
         if label == ENVIRONMENTS:
@@ -113,7 +120,8 @@ class Matcher:
     def matches(self, alert: RouteCriteria) -> bool:
         """Return whether the condition holds for an alert."""
         if self.syntax == "strict wildcard":
-            values = alert.established_services if self.label == SERVICES else alert.environments
+            names = alert.established_services if self.label == SERVICES else alert.established_environments
+            values = tuple(filter(None, names))
         else:
             values = alert.values(self.label)
         return self.holds_for(values, alert.is_from_production)
@@ -166,18 +174,6 @@ def label_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...
         Matcher(label, (value,), "expression" if "~" in operator else "literal", "!" in operator, mutes)
         for label, operator, value in parse_matchers(written)
     )
-
-
-def places_of(environment: str, namespace: str, scope: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the names of an alert's environment, which are matched against a route's `environments`.
-
-    If the alert is from production, names that suggest another stage are omitted, such as the namespace
-    `staging-uploads`.
-    """
-    names = [name for name in dict.fromkeys((environment, namespace, *scope.values())) if name]
-    if stage_in(scope.get("environment", "")) == PRODUCTION:
-        names = [name for name in names if stage_in(name) in (None, PRODUCTION)]
-    return tuple(names)
 
 
 def mistakes(matcher: Matcher, remedy: str = "use the matcher {}") -> list[str]:

@@ -6,6 +6,9 @@ import pytest
 
 from incident_commander.api.preview import preview
 from incident_commander.ingest import parse_generic
+from incident_commander.ingest.opsgenie.alerts import read_alert
+from incident_commander.paging.matching import RouteCriteria
+from incident_commander.paging.routes.routing_file import Route
 
 from ..store.databases import opened
 from .intake_bench import IntakeBench
@@ -93,6 +96,13 @@ def test_the_service_namespace_and_severity_are_read_where_the_sender_put_them(e
 def test_ordinary_text_names_no_service(message):
     alert = read(OPSGENIE, message=message)
     assert (alert.service, "former_service" in alert.labels) == (None, False)
+
+
+def test_a_newly_read_namespace_is_routed_but_does_not_match_an_existing_mute():
+    body = {"message": "Crashing", "entity": "halls/Deployment/seat-map", "details": {"cluster": "lon1"}}
+    alert = read_alert(body, "key", NOON, [])
+    for place, notify, matches in (("halls", "ana", True), ("halls", (), False), ("lon1", (), True)):
+        assert Route(environments=place, notify=notify).covers(RouteCriteria.of(alert), NOON) == matches
 
 
 def test_a_service_in_the_usual_place_takes_precedence():

@@ -190,3 +190,18 @@ async def test_test_pages_are_limited_for_each_recipient(tmp_path):
         shop.clock.at += timedelta(minutes=5)
         await shop.notifications.send_test("ana", "ben")
     assert [each.to for each in shop.attempts] == ["ana", "ana", "ana", "ben", "ana"]
+
+
+async def test_pushover_stops_repeating_only_for_the_team_that_has_acknowledged(tmp_path, server, monkeypatch):
+    monkeypatch.setattr(NotifyPushover, "notify_url", f"{server.url}/1/messages.json")
+    monkeypatch.setattr(RealAna, "send", lambda _, channel, message: SEND(channel, message))
+    people = 'people.ana.notify = "pover://ana@token"\npeople.ben.notify = "pover://ben@token"\n'
+    routes = '[[routes]]\nlabels.team = "db"\nnotify = "ben"\n[[routes]]\nnotify = "ana"'
+    async with team(tmp_path, routes, people=people, kind=RealAna) as shop:
+        await shop.fire("Down")
+        await shop.fire("Locks", team="db")
+        await shop.acknowledge_for_team("Down", "ana")
+    tags = {each.parameters["user"]: each.parameters["tags"] for each in server.requests if "tags" in each.parameters}
+    assert tags["ana"] != tags["ben"]
+    cancelled = [each.path for each in server.requests if "receipts" in each.path]
+    assert cancelled == [f"/1/receipts/cancel_by_tag/{tags['ana']}.json"]

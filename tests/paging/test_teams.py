@@ -101,3 +101,16 @@ async def test_a_handover_within_one_team_leaves_the_other_team_s_acknowledgemen
         assert await shop.hand_over("Errors", "ben", "ana") == HANDED
         assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("ana")]
         assert await shop.acknowledge_for_team("Errors", "ben") == await shop.wait(3600) == []
+
+
+async def test_only_the_pager_of_the_team_that_has_acknowledged_is_acknowledged(tmp_path):
+    routes = 'channels.pager = "pagerduty://key@api"\n' + TWO_TEAMS.replace(
+        'notify = "dba"', 'notify = ["dba", "pager"]'
+    )
+    async with team(tmp_path, routes) as shop:
+        await both_teams_are_paged(shop)
+        await shop.acknowledge_for_team("Errors", "ana")
+        assert not any(each.message.acknowledging for each in shop.attempts)
+        await shop.release("Errors", "ana")
+        await shop.acknowledge_for_team("Locks", "dba")
+        assert [each.to for each in shop.attempts if each.message.acknowledging] == ["pagerduty"]

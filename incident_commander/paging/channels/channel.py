@@ -16,7 +16,7 @@ from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 
 from ...domain.alert import Severity
 from .answers import observed
-from .followups import followup
+from .followups import followup, pushover_tag
 from .message import COMMAND, LINK, NO_COMMAND, fits, fitted
 from .message import Message as Message
 from .probes import Probed, probe
@@ -137,7 +137,10 @@ class Channel:
 
         The reason never contains the channel's URL. It can be a `Refusal` or a `RateLimit`.
         """
-        send = partial(observed, partial(self._send, message), {"tags": message.key} if self.repeats(message) else {})
+        fields = {}
+        if isinstance(self._plugin, NotifyPushover) and self.repeats(message):
+            fields["tags"] = pushover_tag(self._plugin, message)
+        send = partial(observed, partial(self._send, message), fields)
         try:
             async with asyncio.timeout(self._timeout_seconds):
                 return await asyncio.get_running_loop().run_in_executor(self._threads, send)

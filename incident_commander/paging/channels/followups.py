@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
+from hashlib import sha256
 from urllib.parse import quote
 
 import requests
@@ -22,7 +23,9 @@ def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Res
         event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": key}
         return partial(post, PAGERDUTY_API_LOOKUP[service.region_name], json=event)
     if message.acknowledging and isinstance(service, NotifyPushover):
-        url = service.notify_url.replace("messages.json", f"receipts/cancel_by_tag/{quote(message.key, safe='')}.json")
+        url = service.notify_url.replace(
+            "messages.json", f"receipts/cancel_by_tag/{pushover_tag(service, message)}.json"
+        )
         return partial(post, url, data={"token": service.token})
     if message.ending and message.key and isinstance(service, NotifyOpsgenie | NotifyJira):
         alerts = (JIRA_API_LOOKUP if isinstance(service, NotifyJira) else OPSGENIE_API_LOOKUP)[str(service.region_name)]
@@ -33,3 +36,8 @@ def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Res
             json={"source": "Incident Commander", "note": message.body},
         )
     return None
+
+
+def pushover_tag(service: NotifyPushover, message: Message) -> str:
+    """Return the tag that cancels the repeats of a page. People who share an application token get different tags."""
+    return f"{quote(message.key, safe='')}-{sha256(service.user_key.encode()).hexdigest()[:8]}"

@@ -12,14 +12,19 @@ from ...store import Database, Unit
 from .updates import ENDED
 
 NEWEST_EVENTS = 100
-_KINDS: tuple[EventKind, ...] = ("incident.taken", "incident.released", "incident.status_changed")
+_KINDS: tuple[EventKind, ...] = (
+    "incident.taken",
+    "incident.released",
+    "incident.handed_over",
+    "incident.status_changed",
+)
 
 
 async def queue_acknowledgement(database: Database, incident_id: IncidentId, pagers: Collection[str]) -> bool:
     """Queue one message per acknowledgement of an incident. Return whether this call queued a message.
 
     Args:
-        pagers: The names of the channels that accept acknowledgements.
+        pagers: The names of the channels that accept acknowledgements, and whose pages have been acknowledged.
     """
     async with database.read() as unit:
         if await _due(unit, incident_id, pagers) is None:
@@ -36,7 +41,7 @@ async def _due(
     unit: Unit, incident_id: IncidentId, pagers: Collection[str]
 ) -> tuple[Notification, NotifiedState] | None:
     incident = await unit.incidents.get(incident_id)
-    known = await unit.outbox.known(incident_id) if incident.taken_by and incident.ended_at is None else None
+    known = await unit.outbox.known(incident_id) if incident.ended_at is None else None
     if known is None or known.phase in ENDED:
         return None
     # An incident that comes back must page again, even if somebody had taken it before.
@@ -47,7 +52,7 @@ async def _due(
     channels = [name for name in known.channels if name in pagers]
     if not channels or (len(channels) == 1 and coded_reason(last.kind, last.payload).via_pagerduty):
         return None
-    now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by}."
+    now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by or last.payload['by']}."
     notification = Notification(
         incident_id=incident_id,
         audience="on_call",

@@ -7,10 +7,11 @@ from datetime import datetime
 from functools import lru_cache
 from typing import NamedTuple, cast
 
-from ...domain.alert import FORMER_SERVICE, Severity
+from ...domain.alert import Severity
 from ...domain.base import JsonObject
 from ...ingest.identity import identify
-from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria, places_of
+from ...ingest.stages import places_of
+from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +84,7 @@ class Conditions:
 
     def _matched(self, alert: RouteCriteria) -> Hashable:
         holding = (self._holding(label, alert.values(label), alert.is_from_production) for label in self._by_label)
-        return alert.labels.get(FORMER_SERVICE), alert.environment_labels, *holding
+        return alert.established_services, alert.established_environments, alert.environment_labels, *holding
 
     def _evaluate(self, label: str, values: tuple[str, ...], is_from_production: bool) -> tuple[bool, ...]:
         return tuple(each.holds_for(values, is_from_production) for each in self._by_label[label])

@@ -84,9 +84,9 @@ async def prepare(
     if addressed:
         shown = incident.updated({"title": title, "taken_by": paging.holder})
         found.notifications = await written(unit, shown, addressed, ops, now)
-    if found.known is not None and found.known.repeating and not paging.is_unanswered:
-        found.notifications.insert(0, _stop_repeating(incident, found.known.repeating, now))
-        found.known = found.known.updated({"repeating": ()})
+    if (known := found.known) and (answered := [n for n in known.repeating if n not in paging.unanswered_channels]):
+        found.notifications.insert(0, _stop_repeating(incident, answered, now))
+        found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
     return found
 
 

@@ -59,6 +59,7 @@ class PagingPlan:
         ends_snooze: Whether an alert that the snooze does not cover is paging someone.
         reopens: Whether the incident was closed while its alerts fired, and their silence has ended.
         is_unanswered: Whether someone is or will be notified of an alert that no acknowledgement covers.
+        unanswered_channels: The channels that have been paged for such alerts.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
     """
@@ -73,6 +74,7 @@ class PagingPlan:
     ends_snooze: bool = False
     reopens: bool = False
     is_unanswered: bool = False
+    unanswered_channels: set[str] = field(default_factory=set)
     look_again_at: datetime | None = None
 
     def wait_until(self, deadline: datetime | None) -> None:
@@ -120,6 +122,7 @@ def page(
             running = _inherited(known, chain, routing.always, history, now)
         if escalation := _escalate(found, incident, history, routed, chain, routing.always, running, now):
             escalations[key] = escalation
+            found.unanswered_channels.update(escalation.channels if routed.unseen else ())
     if escalations != before.escalations or (known is not None and known.paged is None):
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:

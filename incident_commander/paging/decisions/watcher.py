@@ -132,7 +132,10 @@ class Watcher:
         await self._apply([each for each in dispatches if each.changes_something], now)
         pagers = {name for name, channel in self._routing.channels.items() if channel.acknowledges}
         for each in dispatches:
-            if pagers and each.paging.holder and await queue_acknowledgement(self._database, each.incident.id, pagers):
+            plan = each.paging
+            is_held = plan.holder or any(routed.holder and not routed.unseen for routed in plan.routes.values())
+            answered = pagers if plan.holder else pagers - plan.unanswered_channels
+            if is_held and answered and await queue_acknowledgement(self._database, each.incident.id, answered):
                 self._queued()
         self.looked_at = time.monotonic()
 
