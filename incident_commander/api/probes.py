@@ -18,6 +18,7 @@ from ..store.upkeep.readiness import ANSWER_SECONDS, Readiness
 from .practice import EXPOSITION
 from .problems import Problem
 from .results import WindowQuery, period, result_gauges
+from .scraped_results import ScrapedResults
 from .services import ApiServices
 
 WINDOWS = ("7d", "30d", "all")
@@ -47,7 +48,7 @@ class Ready(BaseModel):
 def probes_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /health/live`, `GET /health/ready` and `GET /metrics`."""
     router = APIRouter(tags=["operations"])
-    readiness = Readiness(services.database)
+    readiness, scraped = Readiness(services.database), ScrapedResults()
 
     @router.get("/health/live", summary="200 while the process answers; does not use the database")
     async def live() -> Live:
@@ -74,7 +75,7 @@ def probes_router(services: ApiServices) -> APIRouter:
             async with asyncio.timeout(ANSWER_SECONDS):
                 gauges += await _stored_gauges(services)
                 results = services.operations.results
-                gauges += result_gauges({name: await results.of(p, amounts="all") for name, p in periods.items()})
+                gauges += result_gauges({name: await scraped.of(results, each) for name, each in periods.items()})
         except (SQLAlchemyError, DatabaseClosed, TimeoutError) as error:
             _log.warning("error=<%s> | the metrics from the database are left out", brief(error))
         return Response(generate_latest() + generate_latest(_Collected(gauges)), media_type=EXPOSITION)

@@ -47,6 +47,7 @@ from .paging import PagingFacts
 from .passages import Passages
 from .practice import PracticeRuns
 from .search.finding import Matches
+from .search.indexed_words import IndexedWords
 from .senders import Senders
 from .tables import EventRow, PracticeRunRow
 from .ties import Ties
@@ -255,12 +256,15 @@ class Database:
             last = None if since is None else after
             session = last._session if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
-                await session.connection(execution_options={WRITES: True})
+                # A rollback or a new connection, which may follow a failover, forgets which words are indexed.
+                kept = (await session.connection(execution_options={WRITES: True})).info
+                session.info[IndexedWords] = kept.pop(IndexedWords, None) or IndexedWords()
                 unit = await last.resumed(since or ()) if last else Unit(session, key, self.now)
                 yield unit
                 await unit.flush()
                 await unit.ledger.sign_head()
                 await session.commit()  # also returns the connection
+                kept[IndexedWords] = session.info[IndexedWords]
             except BaseException as error:
                 if is_outage(error):
                     self.failed_at = time.monotonic()

@@ -23,7 +23,7 @@ from ..domain.alert import SEVERITIES, URGENT
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from .repository import Repository
-from .search.finding import matching, matching_few
+from .search.finding import matching
 from .sqlite import SCANS
 from .tables import IncidentRow
 
@@ -74,19 +74,19 @@ class IncidentList(Repository):
 
     async def counts(self, filters: Filters, moment: Moment, *, over: bool = True) -> dict[Group, int]:
         """Count the incidents in each group. If `over` is False, ended incidents are not counted."""
-        grouped = select(_group(moment).label("name")).where(*_few(filters, _OPEN)).subquery()
+        grouped = select(_group(moment).label("name")).where(*await self._where(filters, _OPEN)).subquery()
         query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
         options = _options(filters)
         found = dict.fromkeys(GROUPS, 0)
         found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
         if over:
-            ended = select(func.count()).where(*self._ended(filters))
+            ended = select(func.count()).where(*await self._where(filters, ~_OPEN))
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
     async def ended_since(self, filters: Filters, since: datetime) -> int:
         """Return the number of incidents that have ended since the given time."""
-        query = select(func.count()).where(*_few(filters, _INCIDENT.ended_at >= since))
+        query = select(func.count()).where(*await self._where(filters, _INCIDENT.ended_at >= since))
         return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
 
     async def page(
@@ -97,7 +97,7 @@ class IncidentList(Repository):
         With the `urgent` sorting, open incidents are sorted by severity and then newest first, and ended incidents are
         sorted by their end time.
         """
-        chosen = self._ended(filters) if group == "over" else [*_few(filters, _OPEN), _group(moment) == group]
+        chosen = await self._where(filters, ~_OPEN if group == "over" else _OPEN & (_group(moment) == group))
         query = select(_INCIDENT.document).where(*chosen)
         if sorting == "urgent":
             query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _URGENCY)
@@ -110,7 +110,7 @@ class IncidentList(Repository):
 
         Each incident is paired with the real (not simulated) time at which it was opened.
         """
-        where = _few(replace(filters, practice=True), or_(_OPEN, _INCIDENT.recorded_at >= since))
+        where = await self._where(replace(filters, practice=True), or_(_OPEN, _INCIDENT.recorded_at >= since))
         query = select(_INCIDENT.document, _INCIDENT.recorded_at).where(*where)
         query = query.order_by(_OPEN.desc(), _INCIDENT.recorded_at.desc()).limit(limit)
         rows = await self._session.execute(query, execution_options=_options(filters))
@@ -122,8 +122,8 @@ class IncidentList(Repository):
         group: Group = (await self._session.execute(query)).scalar_one()
         return group
 
-    def _ended(self, filters: Filters) -> list[ColumnElement[bool]]:
-        return [~_OPEN, *_filtered(filters), *matching(self._dialect, filters.text)]
+    async def _where(self, filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:
+        return [which, *_filtered(filters), await matching(self._session, filters.text)]
 
 
 def scanned(query: Select[str]) -> Select[str]:
@@ -167,10 +167,6 @@ def _group(moment: Moment) -> ColumnElement[Group]:
 def _literals(incidents: frozenset[IncidentId]) -> BindParameter[list[IncidentId]]:
     """Return the ids as part of the statement, because a statement can have only a limited number of parameters."""
     return bindparam(None, sorted(incidents), expanding=True, literal_execute=True)
-
-
-def _few(filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:
-    return [which, *_filtered(filters), *matching_few(filters.text)]
 
 
 def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:

@@ -179,7 +179,7 @@ class Incidents:
         """
         query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run), of_services(within))
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
-        return await self._read(scanned(query.where(*self._matching(search))) if search else query)
+        return await self._read(scanned(query.where(await self._matching(search))) if search else query)
 
     async def count(
         self,
@@ -191,11 +191,10 @@ class Incidents:
         search: str = "",
     ) -> int:
         """Return how many incidents match the filters of `page`."""
-        await self._flush_all()
         query = (
             select(func.count())
             .select_from(IncidentRow)
-            .where(*_filters(statuses, practice, practice_run), of_services(within), *self._matching(search))
+            .where(*_filters(statuses, practice, practice_run), of_services(within), await self._matching(search))
         )
         return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
 
@@ -215,8 +214,9 @@ class Incidents:
         query = query.order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
         return await self._read(query)
 
-    def _matching(self, search: str) -> Iterable[ColumnElement[bool]]:
-        return matching(self._session.get_bind().dialect.name, search)
+    async def _matching(self, search: str) -> ColumnElement[bool]:
+        await self._flush_all()
+        return await matching(self._session, search)
 
     async def _read(self, query: Select[str]) -> tuple[Incident, ...]:
         await self._flush_all()

@@ -89,7 +89,11 @@ class AlertRow(SQLModel, table=True):
 
 
 class SearchTextRow(SQLModel, table=True):
-    """The words in an incident's alert or note, as produced by `search.words`. They have a full-text index."""
+    """The words in an incident's alert or note, as produced by `search.words`.
+
+    Only `words` has a full-text index. Each of the `repeated_words` is among the `words` of an earlier row of the same
+    incident. A row therefore stays when its alert is moved or reworded, and its `source` becomes empty.
+    """
 
     __tablename__ = "search_texts"
     __table_args__ = (Index("ix_search_texts_source", "incident_id", "source"),)
@@ -98,6 +102,7 @@ class SearchTextRow(SQLModel, table=True):
     incident_id: str = Field(sa_column=Column(Text, nullable=False))
     source: str = Field(sa_column=Column(Text, nullable=False))
     words: str = Field(sa_column=Column(Text, nullable=False))
+    repeated_words: str = Field(default="", sa_column=Column(Text, nullable=False, server_default=""))
 
 
 class IncidentTieRow(SQLModel, table=True):

@@ -1,12 +1,15 @@
 """The page, the API, /metrics, CloudWatch, the report and /demo show the same figures."""
 
+import asyncio
 import re
+from datetime import timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from incident_commander.api import scraped_results
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults, Results
 from incident_commander.domain.event import NewEvent
@@ -206,6 +209,35 @@ async def test_a_damaged_event_is_left_out_and_the_others_count(served: Served, 
     tamper(served.folder, [(damage, (payload,))])
     cost = (await served.client.get("/api/results")).json()["live"]["figures"]["cost"]
     assert (cost["high"], cost["detail"]) == (12.5, "Covers 1 of 4 incidents.")
+
+
+async def test_scrapes_of_a_large_installation_reuse_the_results(
+    served: Served, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = Mock(monotonic=Mock(return_value=0))
+    monkeypatch.setattr(scraped_results, "time", clock)
+
+    async def scrape() -> list[str]:
+        lines = (await served.client.get("/metrics", params={"window": "all"})).text.splitlines()
+        return [line for line in lines if line.startswith("ic_result_")]
+
+    await write(served.database, *(event for number in range(50) for event in incident(f"i{number}", -3000, 5)))
+    first = await scrape()
+    await write(served.database, *incident("long", -3000, 500))
+    assert await scrape() == first != []
+    clock.monotonic.return_value = 1
+    assert await scrape() != first
+
+
+async def test_results_that_one_scrape_cannot_wait_for_are_ready_for_the_next(served: Served) -> None:
+    await write(served.database, *month())
+    scraped, period = scraped_results.ScrapedResults(), period_of("all", START + timedelta(days=30))
+    results = Mock(of=AsyncMock(wraps=LedgerResults(served.database).of))
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await scraped.of(results, period)
+    assert (await scraped.of(results, period)).live.incidents == 4
+    assert results.of.call_count == 1
 
 
 async def test_a_wrong_window_is_refused_everywhere(served: Served) -> None:

@@ -6,16 +6,18 @@ import io
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from sqlalchemy import Engine, event
+from sqlalchemy import Engine, event, select
 
 from incident_commander.response.people.edits import note
 from incident_commander.response.people.requests import NoteAsked
 from incident_commander.store.incident_list import Filters, Moment
 from incident_commander.store.migrations import downgrade, migrate
-from incident_commander.store.search.words import indexed, terms
+from incident_commander.store.search import finding
+from incident_commander.store.search.index import TEXTS
+from incident_commander.store.search.words import indexed, label_word, terms
 from incident_commander.store.upkeep.dump import dump, load
 
-from .databases import NOON, Home, alert, incident, opened, url_of
+from .databases import NOON, Home, alert, connected, incident, opened, url_of
 
 ALERTS = {
     "queue": {
@@ -30,11 +32,15 @@ FOUND = {
         "rabbitmq", "RabbitmqNodeDown", "node down", "NODEDOWN", "runn", '"no running node"', "fail → 5 % are", "%",
         "4812", "inc-4812", "rabbitmq 4812", "pool_size=20", "ueu", "rabbitmq\0",
     ),
-    "pods": ("crash loop", "crashloop", "payments-api", "10.0.3", "10.0.3.7:9100", "pod=payments-api-7d9f", "Zurich"),
+    "pods": (
+        "crash loop", "crashloop", "payments-api", "10.0.3", "10.0.3.7:9100", "pod=payments-api-7d9f", "Zurich",
+        'POD="Payments-API-7d9f"', "name=KubePodCrashLooping", "fingerprint=pods", "status=firing crash",
+    ),
     "world": ("CAFE", "café", "strasse", "очередь", "连接", "数据库", "败", "डेटा"),
     "": (
         "abbitmq", "rabbitmq crash", "10.0.7.3", "rabbitmq OR crash", "rabbitmq NOT x", "NEAR(a", "_", "*", '"', "'",
-        "\\", "z:*&!q", "连库", "pool_size=2", "\N{COMBINING ACUTE ACCENT}",
+        "\\", "z:*&!q", "连库", "pool_size=2",
+        "pod=payments-api", "pods=payments-api-7d9f", "status=resolved", "\N{COMBINING ACUTE ACCENT}",
     ),
 }  # fmt: skip
 
@@ -54,7 +60,7 @@ async def found(database, search, **filters):
         ids = sorted(each.id for each in await unit.incidents.page(limit=10, search=search, **filters))
         assert await unit.incidents.count(search=search, **filters) == len(ids)
         listed = await unit.incident_list.page(Filters(text=search, **filters), Moment(NOON), "working", "newest", 10)
-        assert sorted(each.id for each in listed) == ids, "open incidents are searched without the index"
+        assert sorted(each.id for each in listed) == ids
     return " ".join(ids)
 
 
@@ -92,6 +98,64 @@ async def test_the_index_follows_moved_reworded_and_archived_alerts(database):
         await unit.archive.remove(["pods"])
         await unit.incidents.add(incident("pods"))
     assert await found(database, "partition") == ""
+
+
+@pytest.mark.parametrize("few", [0, finding._FEW], ids=["from the index", "from the rows"])
+async def test_words_that_alerts_repeat_are_indexed_once_and_found_while_any_alert_has_them(
+    database, home, monkeypatch, few
+):
+    monkeypatch.setattr(finding, "_FEW", few)
+    for name, summary in (("one", "Replica lagging"), ("two", "Replica stopped"), ("three", "Primary stopped")):
+        async with database.write() as unit:
+            await unit.alerts.save(saying(name, summary), "world")
+
+    async def finds(*searches):
+        return [await found(database, search) == "world" for search in searches]
+
+    async def is_indexed_once():
+        with connected(home) as connection:
+            words = " ".join(connection.scalars(select(TEXTS.c.words))).split()
+        assert words.count("replica") == words.count(label_word("team", "data")) == 1
+        assert all(await finds("team=data", "replica-stopped", "primary-stopped", "lagging primary"))
+        assert not any(await finds("primary-lagging", "outage primary-lagging", "owner=data"))
+
+    await is_indexed_once()
+    await asyncio.to_thread(downgrade, home.url, "0018")
+    await asyncio.to_thread(migrate, home.url)
+    await is_indexed_once()
+
+    for name, expected in (("one", [True, True, False]), ("two", [False, True, False]), ("three", [False] * 3)):
+        async with database.write() as unit:
+            await unit.alerts.remove(name, "world")
+        assert await finds("replica", "team=data", "lagging") == expected
+    async with database.write() as unit:
+        await unit.alerts.save(saying("four", "Replica lagging"), "world")
+    assert all(await finds("replica", "team=data", "lagging"))
+
+
+async def test_words_are_indexed_again_after_a_rollback(database):
+    async def fail():
+        async with database.write() as unit:
+            await unit.alerts.save(saying("one", "Replica lagging"), "world")
+            await unit.flush()
+            raise TimeoutError
+
+    with pytest.raises(TimeoutError):
+        await fail()
+    async with database.write() as unit:
+        await unit.alerts.save(saying("one", "Replica lagging"), "world")
+    assert await found(database, "replica") == await found(database, "team=data") == "world"
+
+
+async def test_a_word_that_begins_a_different_value_in_most_alerts_is_found(database):
+    async with database.write() as unit:
+        for number in range(20):
+            await unit.alerts.save(saying(f"host-{number}", f"192.168.0.{number} is down"), "world")
+    assert await found(database, "192.168") == "world"
+
+
+def saying(fingerprint, summary):
+    return alert(fingerprint).updated({"labels": {"team": "data"}, "annotations": {"summary": summary}})
 
 
 async def test_a_repeated_alert_does_not_write_to_the_index(database):

@@ -1,21 +1,42 @@
 """Finds the incidents that match a search, and the alert or note that contains each match."""
 
 import json
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable
 
-from sqlalchemy import ColumnElement, ScalarSelect, exists, func, select, union_all
+from sqlalchemy import (
+    JSON,
+    ColumnElement,
+    FromClause,
+    Text,
+    and_,
+    case,
+    cast,
+    exists,
+    false,
+    func,
+    literal,
+    select,
+    true,
+)
+from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...domain.alert import Alert
 from ...domain.base import IncidentId
 from ..repository import Repository
 from ..sqlite import SCANS
-from .index import TEXTS, has_terms
-from .words import Term, folded, pair_term, terms
+from .index import TEXTS, has_term
+from .words import Term, folded, label_word, pair_term, terms
 from .writing import NOTE
 
 LONGEST_SEARCH, MOST_WORDS = 200, 8
 _INCIDENTS, _ALERTS, _EVENTS = (TEXTS.metadata.tables[name] for name in ("incidents", "alerts", "ledger_events"))
 _OWN = TEXTS.alias()
+_FEW = 200
+"""The number of incidents whose texts can be read in less time than it may take to look up a common word."""
+_SAMPLE, _MOST_ROWS = 100, 0.75
+"""The number of rows in a sample, and the share of them at which reading rows was measured to beat the index."""
+_COLUMNS = ("status", "fingerprint")
+"""The fields of an alert that can be searched for like labels, but are found through their own columns."""
 
 
 def search_words(text: str) -> list[str]:
@@ -29,29 +50,20 @@ def is_label(word: str) -> bool:
     return "=" in word[1:]
 
 
-def matching(dialect: str, text: str) -> Iterator[ColumnElement[bool]]:
-    """Yield the SQL conditions that an incident matches each word of a search. Run the query with the SCANS option.
+async def matching(session: AsyncSession, text: str) -> ColumnElement[bool]:
+    """Return the SQL condition that an incident matches each word of a search. Each session searches only once.
 
     A word matches any part of the id, title, services, environment or assignee, or the beginning of a word in an alert
     or a note. `name=value` matches a label, or the same pair in a text.
     """
-    for word in search_words(text):
-        direct = select(_ALERTS.c.incident_id) if is_label(word) else select(_INCIDENTS.c.id).correlate(None)
-        indexed = select(TEXTS.c.incident_id).where(has_terms(dialect, _terms(word)))
-        yield _INCIDENTS.c.id.in_(union_all(direct.where(_directly(word)), indexed))
-
-
-def matching_few(text: str) -> Iterator[ColumnElement[bool]]:
-    """Yield conditions equivalent to `matching`, for a query that selects few incidents, such as the open ones.
-
-    These conditions scan the texts of the selected incidents, which is faster than looking up a common word in the
-    whole index.
-    """
-    for word in search_words(text):
-        direct = _directly(word)
-        if is_label(word):
-            direct = exists().where(_ALERTS.c.incident_id == _INCIDENTS.c.id, direct)
-        yield direct | (_first_text(_INCIDENTS.c.id, _terms(word)).correlate(_INCIDENTS).is_not(None))
+    if (matching, text) not in session.info:
+        found: set[str] | None = None
+        # Long words tend to be rare, and leave few incidents to check for the other words.
+        for word in sorted(dict.fromkeys(search_words(text)), key=len, reverse=True):
+            found = await _with_word(session, word, found)
+        session.info[matching, text] = true() if found is None else _among(session, found)
+    condition: ColumnElement[bool] = session.info[matching, text]
+    return condition
 
 
 class Matches(Repository):
@@ -59,7 +71,9 @@ class Matches(Repository):
 
     async def first(self, incident_id: IncidentId, words: Collection[str]) -> Alert | str | None:
         """Return an incident's first alert or note that contains all these words. A note is returned as its text."""
-        first = _first_text(incident_id, [term for word in words for term in _terms(word)])
+        has_all = _has_all(_OWN, [term for word in words for term in _terms(word)])
+        # With min(id) alone, PostgreSQL may walk through all texts in the order of their ids.
+        first = select(func.min(_OWN.c.id + 0)).where(_OWN.c.incident_id == incident_id, has_all).scalar_subquery()
         is_alert = (_ALERTS.c.incident_id == TEXTS.c.incident_id) & (_ALERTS.c.fingerprint == TEXTS.c.source)
         query = select(TEXTS.c.source, _ALERTS.c.document).outerjoin(_ALERTS, is_alert)
         query = query.where(TEXTS.c.id == first)
@@ -72,22 +86,92 @@ class Matches(Repository):
         return str(json.loads(await self._session.scalar(query) or "{}").get("text", ""))
 
 
+async def _with_word(session: AsyncSession, word: str, among: set[str] | None) -> set[str]:
+    """Return the incidents that match a word. If `among` is given, only those incidents are considered."""
+    certain: set[str] = set()
+    to_read: ColumnElement[bool] = true()
+    if (among is None or len(among) > _FEW) and not await _is_in_most_rows(session, word):
+        certain, possible = await _look_up(session, word)
+        to_read = _among(session, possible - certain)
+    has_word: ColumnElement[bool] = exists().where(_OWN.c.incident_id == _INCIDENTS.c.id, _has_all(_OWN, _terms(word)))
+    directly: ColumnElement[bool] = _INCIDENTS.c.words.contains(folded(word) or word, autoescape=True)
+    if is_label(word):
+        name, value = _label(word)
+        alerts = exists().where(_ALERTS.c.incident_id == _INCIDENTS.c.id)
+        stored = json.dumps({name: value}, ensure_ascii=False, separators=(",", ":"))[1:-1]
+        has_word |= alerts.where(_ALERTS.c.document.icontains(stored, autoescape=True))
+        directly = alerts.where(_ALERTS.c[name] == value.lower()) if name in _COLUMNS else false()
+    matches = directly | case((to_read, has_word), else_=false())
+    if among is not None:
+        certain, matches = certain & among, _among(session, among - certain) & matches
+    query = select(func.aggregate_strings(_INCIDENTS.c.id, "\n")).where(matches)
+    return certain | _ids(await session.scalar(query, execution_options={SCANS: True}))
+
+
+async def _is_in_most_rows(session: AsyncSession, word: str) -> bool:
+    """Return whether a sample shows that most rows index a word, so that reading each incident's first rows is faster.
+
+    This happens if a value that differs in every alert begins with the word, as IP addresses begin with `10.0`.
+    """
+    last = await session.scalar(select(func.max(TEXTS.c.id))) or 0
+    sample = range(1, last + 1, last // _SAMPLE + 1)
+    has_all = _has_all(TEXTS, _terms(word), indexed_only=True)
+    count = await session.scalar(select(func.count()).where(TEXTS.c.id.in_(sample), has_all))
+    return (count or 0) > _MOST_ROWS * len(sample)
+
+
+async def _look_up(session: AsyncSession, word: str) -> tuple[set[str], set[str]]:
+    """Return the incidents that certainly match a word, and those that may match it, according to the index.
+
+    A match is uncertain if its row is outdated, or if the terms of the word were indexed with different rows.
+    """
+    first, *others = wanted = sorted(_terms(word), key=lambda each: len(each.word), reverse=True)
+    certain, possible = await _indexed(session, first, others)
+    if is_label(word):
+        labelled, was_labelled = await _indexed(session, Term(label_word(*_label(word)), is_prefix=False), ())
+        return certain | labelled, possible | was_labelled
+    for term in others:
+        if len(possible - certain) > _FEW:
+            with_all, with_term = await _indexed(session, term, wanted)
+            certain, possible = certain | with_all, possible & with_term
+    return certain, possible
+
+
+async def _indexed(session: AsyncSession, term: Term, others: Iterable[Term]) -> tuple[set[str], set[str]]:
+    """Look up a term. Return the incidents whose row is current and has the other terms too, and then all incidents."""
+    rows = select(TEXTS.c.incident_id, _has_all(TEXTS, others).label("is_match")).distinct()
+    found = rows.where(has_term(session.get_bind().dialect.name, term)).subquery().c
+    ids = func.aggregate_strings(found.incident_id, "\n")
+    query = select(ids.filter(found.is_match), ids)
+    matched, every = (await session.execute(query, execution_options={SCANS: True})).one()
+    return _ids(matched), _ids(every)
+
+
+def _ids(lines: str | None) -> set[str]:
+    """Split a list of incidents, which is read as one text because reading thousands of rows is slower."""
+    return set(lines.split("\n")) if lines else set()
+
+
+def _among(session: AsyncSession, ids: Collection[str]) -> ColumnElement[bool]:
+    """Return the condition that an incident has one of these ids. They are sent as one parameter."""
+    listed = json.dumps(list(ids))
+    is_sqlite = session.get_bind().dialect.name == "sqlite"
+    rows = func.json_each(listed) if is_sqlite else func.json_array_elements_text(cast(literal(listed, Text), JSON))
+    return _INCIDENTS.c.id.in_(select(rows.table_valued("value").c.value)) if ids else false()
+
+
 def _terms(word: str) -> list[Term]:
     return [pair_term(word)] if is_label(word) else terms(word)
 
 
-def _directly(word: str) -> ColumnElement[bool]:
-    """Return the condition that an alert has a label, or that an incident's own fields contain a word."""
-    if not is_label(word):
-        return _INCIDENTS.c.words.contains(folded(word) or word, autoescape=True)
+def _label(word: str) -> tuple[str, str]:
     name, _, value = word.partition("=")
-    label = json.dumps({name: value.strip('"')}, ensure_ascii=False, separators=(",", ":"))[1:-1]
-    return _ALERTS.c.document.icontains(label, autoescape=True)
+    return name, value.strip('"')
 
 
-def _first_text(incident: ColumnElement[str] | IncidentId, wanted: Iterable[Term]) -> ScalarSelect[int]:
-    """Return the id of an incident's first text that has all these terms, found without the full-text index."""
-    spaced = " " + _OWN.c.words + " "
-    has_all = (spaced.contains(f" {term.word}{'' if term.is_prefix else ' '}") for term in wanted)
-    # With min(id) alone, PostgreSQL may walk through all texts in the order of their ids.
-    return select(func.min(_OWN.c.id + 0)).where(_OWN.c.incident_id == incident, *has_all).scalar_subquery()
+def _has_all(texts: FromClause, wanted: Iterable[Term], *, indexed_only: bool = False) -> ColumnElement[bool]:
+    """Return the condition that a row of `search_texts` is current and has all these terms, without using the index."""
+    spaced = " " + texts.c.words + " " + ("" if indexed_only else texts.c.repeated_words) + " "
+    return and_(
+        texts.c.source != "", *(spaced.contains(f" {each.word}{'' if each.is_prefix else ' '}") for each in wanted)
+    )

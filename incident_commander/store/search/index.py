@@ -3,9 +3,7 @@
 The database keeps the index up to date, so code that copies or deletes rows of that table can ignore it.
 """
 
-from collections.abc import Sequence
-
-from sqlalchemy import ColumnElement, Connection, cast, column, func, literal_column, select, table
+from sqlalchemy import ColumnElement, Connection, cast, column, func, literal_column, table
 from sqlalchemy.dialects.postgresql import TSQUERY
 
 from ..tables import SearchTextRow
@@ -29,12 +27,11 @@ _CREATE = {
 }
 
 
-def has_terms(dialect: str, terms: Sequence[Term]) -> ColumnElement[bool]:
-    """Return the condition that a row of `search_texts` has all these terms, which contain no ASCII punctuation."""
+def has_term(dialect: str, term: Term) -> ColumnElement[bool]:
+    """Return the condition that a row of `search_texts` is indexed under a term, which has no ASCII punctuation."""
     if dialect == "sqlite":
-        query = " ".join(f'"{term.word}"{"*" * term.is_prefix}' for term in terms)
-        return TEXTS.c.id.in_(select(_FTS5.c.rowid).where(_FTS5.c[_NAME].match(query)))
-    query = " & ".join(f"'{term.word}'{':*' * term.is_prefix}" for term in terms)
+        return (TEXTS.c.id == _FTS5.c.rowid) & _FTS5.c[_NAME].match(f'"{term.word}"{"*" * term.is_prefix}')
+    query = f"'{term.word}'{':*' * term.is_prefix}"
     words = func.array_to_tsvector(func.string_to_array(TEXTS.c.words, literal_column("' '")))
     return words.bool_op("@@")(cast(query, TSQUERY))
 
@@ -46,8 +43,11 @@ def create_index(connection: Connection) -> None:
 
 
 def drop_index(connection: Connection) -> None:
-    """Drop the index, before its table is dropped."""
-    connection.exec_driver_sql(f"DROP {'TABLE' if connection.dialect.name == 'sqlite' else 'INDEX'} {_NAME}")
+    """Drop the index, and the triggers that update it."""
+    is_sqlite = connection.dialect.name == "sqlite"
+    for trigger in ("insert", "update", "delete") if is_sqlite else ():
+        connection.exec_driver_sql(f"DROP TRIGGER {_NAME}_{trigger}")
+    connection.exec_driver_sql(f"DROP {'TABLE' if is_sqlite else 'INDEX'} {_NAME}")
 
 
 def is_part_of_index(name: str | None) -> bool:

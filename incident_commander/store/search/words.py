@@ -1,10 +1,11 @@
 """Splits texts into words to index, and splits search queries into words to look up."""
 
+import hashlib
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 MOST_CHARACTERS = 8_000
 """The maximum number of characters indexed per alert. Its name and summary come first, then labels, then description.
@@ -24,6 +25,8 @@ _SYMBOLS = "\N{SECTION SIGN}"
 
 This applies to `name=value` pairs, and to words that have no letters or digits.
 """
+FIELDS = ("name", "service", "severity", "source", "namespace", "environment")
+"""The fields of an alert that can be searched for like labels."""
 _DOT_IN_NUMBER = re.compile(r"\.(?<=\d\.)(?=\d)")
 _ASCII_WORD = re.compile(f"[a-z0-9{_DOT}]+")
 _PART_OF_NAME = re.compile(r"(?<=[a-z0-9])[A-Z]|(?<=[A-Z])[A-Z](?=[a-z]{2})|(?<=[A-Za-z])\d(?=\d\d+\b|\d*\.\d)")
@@ -83,6 +86,19 @@ def terms(word: str) -> list[Term]:
 def pair_term(word: str) -> Term:
     """Return the term that matches `name=value` in a text, such as a note about a setting."""
     return Term(_symbols(folded(word).strip(".,;()")), is_prefix=False)
+
+
+def label_words(alert: Mapping[str, Any]) -> list[str]:
+    """Return one word for each `name=value` pair that finds an alert, which is given as a mapping of its fields."""
+    fields = ((name, alert.get(name)) for name in FIELDS)
+    pairs = dict.fromkeys((*alert.get("labels", {}).items(), *alert.get("annotations", {}).items(), *fields))
+    return [label_word(name, value) for name, value in pairs if value is not None and " " not in value]
+
+
+@lru_cache(maxsize=8192)
+def label_word(name: str, value: str) -> str:
+    """Return the word that represents a label in the index. It is a hash, because labels can be long."""
+    return _SYMBOLS * 2 + hashlib.blake2b(f"{name}={value}".lower().encode(errors="replace"), digest_size=6).hexdigest()
 
 
 def _indexed(chunk: str) -> tuple[str, ...]:

@@ -1,8 +1,9 @@
 """Writes the words of alerts and notes to the table that the full-text index covers."""
 
 from collections.abc import Sequence
+from operator import attrgetter
 
-from sqlalchemy import bindparam, delete, update
+from sqlalchemy import bindparam, update
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...domain.alert import Alert
@@ -10,7 +11,8 @@ from ...domain.base import Fingerprint, IncidentId
 from ...domain.event import Event
 from ..dialect import insert_all
 from .index import TEXTS
-from .words import alert_texts, indexed
+from .indexed_words import IndexedWords
+from .words import FIELDS, alert_texts, indexed, label_words
 
 NOTE = "note/"
 """The prefix of a note's sequence number in the `source` column.
@@ -19,26 +21,27 @@ In rows for alerts, `source` holds the alert's fingerprint instead.
 """
 
 _ONE = TEXTS.c.incident_id == bindparam("incident"), TEXTS.c.source == bindparam("fingerprint")
-_UPDATE, _DELETE = update(TEXTS).where(*_ONE), delete(TEXTS).where(*_ONE)
+_OUTDATE = update(TEXTS).where(*_ONE).values(source="", repeated_words="")
+_SEARCHED = attrgetter(*FIELDS)
 
 
 async def add_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, Alert]]) -> None:
     """Index alerts that are new in their incidents."""
     if alerts:
-        rows = [{"incident_id": key, "source": alert.fingerprint, "words": _words(alert)} for key, alert in alerts]
-        await insert_all(session, TEXTS, rows)
+        known = indexed_words(session)
+        await insert_all(session, TEXTS, [_row(known, key, alert) for key, alert in alerts])
 
 
 async def replace_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, Alert]]) -> None:
     """Reindex alerts whose text has changed."""
     if alerts:
-        rows = [{"incident": key, "fingerprint": alert.fingerprint, "words": _words(alert)} for key, alert in alerts]
-        await session.execute(_UPDATE, rows)
+        await session.execute(_OUTDATE, [{"incident": key, "fingerprint": alert.fingerprint} for key, alert in alerts])
+        await add_alerts(session, alerts)
 
 
 async def remove_alert(session: AsyncSession, incident_id: IncidentId, fingerprint: Fingerprint) -> None:
-    """Remove an alert from the index after it has left an incident."""
-    await session.execute(_DELETE, {"incident": incident_id, "fingerprint": fingerprint})
+    """Mark an alert's words as outdated after it has left an incident."""
+    await session.execute(_OUTDATE, {"incident": incident_id, "fingerprint": fingerprint})
 
 
 async def add_notes(session: AsyncSession, notes: Sequence[Event]) -> None:
@@ -50,10 +53,18 @@ async def add_notes(session: AsyncSession, notes: Sequence[Event]) -> None:
 
 def reads_differently(before: Alert, after: Alert) -> bool:
     """Return whether an alert's words have changed, ignoring changed numbers in its annotations."""
-    if before.labels != after.labels or before.name != after.name or before.service != after.service:
+    if before.labels != after.labels or _SEARCHED(before) != _SEARCHED(after):
         return True
     return before.annotations != after.annotations and before.wording != after.wording
 
 
-def _words(alert: Alert) -> str:
-    return indexed(alert_texts(alert.name, alert.service, alert.labels, alert.annotations))
+def indexed_words(session: AsyncSession) -> IndexedWords:
+    """Return the words that a session knows to be indexed. `Database.write` passes them on after each commit."""
+    known: IndexedWords = session.info.get(IndexedWords) or IndexedWords()
+    return known
+
+
+def _row(known: IndexedWords, incident_id: IncidentId, alert: Alert) -> dict[str, str]:
+    words = indexed(alert_texts(alert.name, alert.service, alert.labels, alert.annotations))
+    columns = known.columns(incident_id, words, label_words(vars(alert)))
+    return {"incident_id": incident_id, "source": alert.fingerprint, **columns}

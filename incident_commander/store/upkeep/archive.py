@@ -12,6 +12,7 @@ from ..chain import Gap
 from ..dialect import allow_deletes, snapshot
 from ..repository import Repository
 from ..search.index import TEXTS
+from ..search.writing import indexed_words
 from ..tables import EventRow
 from .rows import to_line
 
@@ -54,6 +55,7 @@ class Archive(Repository):
         await self._session.execute(delete(_EVENTS).where(_events_of(incidents), _EVENTS.c.kind.not_in(_LASTING)))
         await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, False))
         await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
+        indexed_words(self._session).clear()
         for table, condition in _other_rows(incidents):
             await self._session.execute(delete(table).where(condition))
 
