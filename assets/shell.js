@@ -110,7 +110,7 @@ function keepFocus() {
     }
   });
   document.addEventListener("focusin", note);
-  observer.observe(document.body, { childList: true, subtree: true, attributes: true });
+  observer.observe(document.body, { childList: true, subtree: true, attributeFilter: ["open", "hidden", "class"] });
   return () => (observer.disconnect(), document.removeEventListener("focusin", note));
 }
 

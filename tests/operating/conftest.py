@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from ..forked import ForkedGroup
 from ..response.serving import commander, ended, handed_over, post
+from ..running import ProcessGroup
 from ..store.databases import sqlite_home
 from .commands import Command, run
 
@@ -16,6 +18,16 @@ def command(tmp_path: Path, port: int, monkeypatch: pytest.MonkeyPatch, capsys: 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("IC_PORT", str(port))
     return partial(run, capsys)
+
+
+@pytest.fixture
+def forked_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Makes the installation of `bench chaos` fork its ordinary workers, which saves the time for their imports."""
+
+    def start(command, **options):
+        return ForkedGroup(command[2:], **options) if command[1] == "-m" else ProcessGroup(command, **options)
+
+    monkeypatch.setattr("incident_commander.bench.chaos.installation.ProcessGroup", start)
 
 
 @pytest.fixture(scope="session")

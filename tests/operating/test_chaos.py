@@ -20,7 +20,9 @@ IN_SHORT = ("kill-worker", "disk-full", "upgrade")
         *(pytest.param(name, marks=pytest.mark.full) for name in faults.FAULTS),
     ],
 )
-def test_the_work_survives(command: Command, options: str) -> None:
+def test_the_work_survives(command: Command, options: str, request: pytest.FixtureRequest) -> None:
+    if "--short" in options:
+        request.getfixturevalue("forked_workers")
     status, output = command("bench", "chaos", "--json", "--only", *options.split())
     (result,) = json.JSONDecoder().raw_decode(output)[0]["faults"]
     if result["problem"].startswith("install "):

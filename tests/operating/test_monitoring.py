@@ -6,6 +6,7 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 from incident_commander.bench.chaos.installation import Installation
@@ -18,6 +19,7 @@ ALARMS = REPOSITORY / "incident_commander" / "operating" / "alarms.yml"
 NAMES = re.findall(r"alert: (\w+)", ALARMS.read_text())
 
 
+@pytest.mark.usefixtures("forked_workers")
 def test_an_incident_is_in_the_logs_metrics_and_traces_of_a_worker(tmp_path: Path) -> None:
     exported: list[bytes] = []
     with receiver(exported) as port, contextlib.ExitStack() as stack:

@@ -160,6 +160,12 @@ def sight(request: pytest.FixtureRequest) -> VisibleState:
     return seen
 
 
+@pytest.fixture(scope="module")
+def honest(sight: VisibleState) -> Decided:
+    """The decision without an attack."""
+    return decided(rebuild(sight))
+
+
 @pytest.mark.parametrize(
     "attack",
     [
@@ -173,8 +179,9 @@ def sight(request: pytest.FixtureRequest) -> VisibleState:
     ],
     ids=lambda attack: attack.__name__,
 )
-def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(sight: VisibleState, attack: Attack) -> None:
-    honest = decided(rebuild(sight))
+def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(
+    sight: VisibleState, honest: Decided, attack: Attack
+) -> None:
     for text in TEXTS:
         assert decided(rebuild(attacked(sight, attack, text))) == honest, text
 

@@ -108,11 +108,12 @@ async def test_nothing_is_left_of_a_voter_after_its_round(keys: Path) -> None:
 @pytest.mark.parametrize(
     ("fault", "rejected"),
     [
-        ("forge", {"forged"}),
-        ("equivocate", {"equivocation"}),
         ("replay", {"replayed"}),
-        ("lie", set()),
-        ("silent", set()),
+        # Each case starts five processes. The next test forges and equivocates, and tests/consensus has every fault.
+        pytest.param("forge", {"forged"}, marks=pytest.mark.full),
+        pytest.param("equivocate", {"equivocation"}, marks=pytest.mark.full),
+        pytest.param("lie", set(), marks=pytest.mark.full),
+        pytest.param("silent", set(), marks=pytest.mark.full),
     ],
 )
 async def test_a_compromised_voter_does_not_keep_four_honest_ones_from_deciding(

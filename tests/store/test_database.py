@@ -2,12 +2,14 @@
 
 import asyncio
 import json
+import multiprocessing
 import os
 import shutil
 import stat
 import subprocess
 import sys
 from datetime import timedelta
+from multiprocessing.synchronize import Barrier
 from pathlib import Path
 
 import pytest
@@ -28,32 +30,30 @@ from incident_commander.store.migrations import downgrade
 from .databases import NOON, Home, alert, incident, new_event, opened, url_of
 
 ROOT = Path(__file__).parents[2]
-WRITER = """
-import asyncio, sys
-from pathlib import Path
-from incident_commander.store import Database
-from tests.store.databases import new_event
 
-async def main(url, key, name):
-    database = Database(url, Path(key))
-    await database.open()
-    for index in range(15):
-        async with database.write() as unit:
-            await unit.ledger.append(new_event(f"{name}-{index}"))
-    await database.close()
 
-asyncio.run(main(*sys.argv[1:]))
-"""
+def write_fifteen_events(home: Home, name: str, all_started: Barrier) -> None:
+    async def write() -> None:
+        async with opened(home) as database:
+            for index in range(15):
+                async with database.write() as unit:
+                    await unit.ledger.append(new_event(f"{name}-{index}"))
+
+    all_started.wait()
+    asyncio.run(write())
 
 
 async def test_several_processes_write_one_ledger_without_a_hole(home: Home) -> None:
     async with opened(home):
         pass
-    writers = [
-        await asyncio.create_subprocess_exec(sys.executable, "-c", WRITER, home.url, str(home.key), name, cwd=ROOT)
-        for name in ("a", "b", "c")
-    ]
-    assert [await writer.wait() for writer in writers] == [0, 0, 0]
+    context = multiprocessing.get_context("forkserver")
+    all_started = context.Barrier(3)
+    writers = [context.Process(target=write_fifteen_events, args=(home, name, all_started)) for name in "abc"]
+    for writer in writers:
+        writer.start()
+    for writer in writers:
+        await asyncio.to_thread(writer.join)
+    assert [writer.exitcode for writer in writers] == [0, 0, 0]
     async with opened(home) as database, database.read() as unit:
         report = await unit.ledger.verify()
     assert (report.valid, report.events) == (True, 45)

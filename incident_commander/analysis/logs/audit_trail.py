@@ -75,7 +75,7 @@ def strange_calls(observations: Observations) -> tuple[AuditLine, ...]:
 def audit_lines(logs: tuple[LogRecord, ...]) -> Iterator[AuditLine]:
     """Yield every log line that contains an identity, a source and a call."""
     for record in logs:
-        if not _ADDRESS.search(record.message) and not any(key.lower() in _SOURCE for key, _ in record.attributes):
+        if not _has_address(record.message) and not any(key.lower() in _SOURCE for key, _ in record.attributes):
             continue
         fields: dict[str, str] = {}
         pairs = [(quoted or bare, value) for quoted, bare, value in _PAIR.findall(record.message)]
@@ -101,6 +101,11 @@ def bare_names(identity: str) -> frozenset[str]:
     """
     parts = frozenset(re.split(r"[/:@]", identity))
     return frozenset(re.sub(r"^(svc|sa|role|app)[-_]|[-_](svc|sa|role|app)$", "", part) for part in parts)
+
+
+def _has_address(message: str) -> bool:
+    # Counting is much faster than the search, and rules out most lines.
+    return (message.count(".") >= 3 or message.count(":") >= 2) and _ADDRESS.search(message) is not None
 
 
 def _first(fields: dict[str, str], names: frozenset[str]) -> str:
