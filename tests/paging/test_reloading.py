@@ -1,8 +1,13 @@
 """A changed routes file takes effect without a restart, and an invalid one changes nothing."""
 
+import os
+import subprocess
+import sys
+
 import pytest
 
 from incident_commander.paging.routes.reloading import Reloader
+from incident_commander.paging.routes.routing_file import load_routing
 
 from .team import PEOPLE, team
 
@@ -62,3 +67,31 @@ async def test_the_old_routes_stay_while_the_file_is_invalid(tmp_path, content, 
         shop.file.write_text(PEOPLE + TO_ANA)
         await reload(reloader)
         assert (reloader.problem, await shop.settle()) == ("", [])
+
+
+ALL_KINDS = """
+[schedules.shop]
+time_zone = "Europe/Berlin"
+[[schedules.shop.layers]]
+people = ["ana", "ben", "cy"]
+rotation = "daily"
+start = 2026-01-05
+hours = "Mon-Fri 08:00-18:00 Europe/Berlin"
+[[routes]]
+labels = { team = ["pay", "shop-*"] }
+matchers = ['region=~"eu-.+"', 'tier!="test"']
+hours = "Sat-Sun 08:00-18:00 UTC"
+notify = "shop"
+"""
+
+
+def test_the_text_behind_the_digests_is_the_same_in_every_worker(tmp_path):
+    """Workers compare digests of `repr`, so it must not contain an object's address or depend on the hash seed."""
+    file = tmp_path / "notify.toml"
+    file.write_text(PEOPLE + ALL_KINDS + TO_ANA)
+    script = (
+        f"import pathlib, sys, {load_routing.__module__} as m; print(repr(m.load_routing(pathlib.Path(sys.argv[1]))))"
+    )
+    environment = os.environ | {"PYTHONHASHSEED": "random"}
+    other = subprocess.run([sys.executable, "-c", script, file], env=environment, capture_output=True, text=True)
+    assert other.stdout.strip() == repr(load_routing(file)), other.stderr
