@@ -116,7 +116,6 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         jobs.append(every(retention.EVERY_SECONDS, partial(_archive, commander, days)))
     if settings.ledger_mirror_table or settings.cloudwatch_installation:
         jobs.append(partial(optional.run_exports, commander))
-    await commander.company.lead(True)
     commander.leadership.leads = True
     try:
         async with in_background(*jobs):

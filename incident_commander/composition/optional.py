@@ -41,6 +41,7 @@ class Investigations:
 
     async def run(self) -> None:
         """Investigate incidents until cancelled. If the engine fails, stop it and launch it again."""
+        await self._commander.company.lead(True)
         await self._has_keys.wait()
         url = self._commander.lifecycle.engine.url
         await keep_running(

@@ -77,7 +77,7 @@ _CHANNELS = TypeAdapter(tuple[SavedChannel, ...])
 
 async def load_saved(database: Database, settings: Settings) -> Saved:
     """Read the saved settings in a separate transaction."""
-    async with database.read() as unit:
+    async with database.read(urgent=True) as unit:
         return await SavedValues(database, unit).read(settings)
 
 
