@@ -44,7 +44,7 @@ class ReleaseAsked(BaseModel):
 class _ShareAsked(ReleaseAsked):
     all_teams: bool | None = Field(
         default=None,
-        description="If several teams are being paged: `true` for all of them, or `false` for only the chains that "
+        description="Set to `true` for the escalations of all teams, or to `false` for only those that "
         "paged you. By default, a request with a token applies to all services that its role covers.",
     )
 
@@ -115,7 +115,7 @@ def taking_router(services: ApiServices) -> APIRouter:
         responses={
             **GUARDED,
             **missing,
-            409: {"model": Problem, "description": "It has ended, or the person cannot be paged."},
+            409: {"model": Problem, "description": "The incident has ended, or the person cannot be paged."},
         },
         summary="Page somebody else; escalation continues until somebody acknowledges",
         openapi_extra=body_of(HandOverAsked),

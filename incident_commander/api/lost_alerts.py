@@ -94,7 +94,7 @@ def _message(endpoint: str, lost: _Refusals) -> tuple[str, str]:
         f"Alerts were lost at {endpoint}",
         f"Incident Commander refused alerts in {counted(lost.count, 'request')}, most recently at {lost.last_at:%H:%M} "
         f"UTC. Nobody was paged for these alerts.\n{reasons}\nCheck your monitoring tool to see which alerts are "
-        "firing. The server's log has the details. Further refusals here are reported at most once an hour.",
+        "firing. The server's log has the details. You get at most one such message an hour.",
     )
 
 

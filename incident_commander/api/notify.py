@@ -31,7 +31,8 @@ def notify_router(notifications: Notifications) -> APIRouter:
 
     @router.post(
         "/api/notify/test",
-        responses=GUARDED | {429: {"model": Problem, "description": "Too many test pages or wrong tokens."}},
+        responses=GUARDED
+        | {429: {"model": Problem, "description": "Too many test pages were sent, or too many tokens were wrong."}},
         summary="Send a real test page, and report which channels accepted it",
         openapi_extra=body_of(TrialAsked),
     )

@@ -74,7 +74,7 @@ def weekly_hours(written: str) -> WeeklyHours:
     start, end = _minutes(written, parts["start"]), _minutes(written, parts["end"])
     if parts["last"]:
         if len(days) > 1:
-            raise ValueError(f"{written!r} begins on several days but ends on one; {_EXAMPLE}")
+            raise ValueError(f"{written!r} has several start days but only one end day; {_EXAMPLE}")
         end += (_day(written, parts["last"]) - min(days)) % 7 * _DAY
     elif start in (end, _DAY):
         raise ValueError(f"{written!r} begins and ends at the same time; a whole day is 00:00-24:00")

@@ -191,7 +191,7 @@ async def _keep_silenced(unit: Unit, context: Context, incident: Incident, until
     await unit.incidents.update(
         incident.updated({"status": "closed", "ended_at": context.now, "silenced_until": until})
     )
-    reason = "Its alerts are still silenced, because a person closed the incident that they came from."
+    reason = "These alerts were moved from an incident that somebody closed, so they are still silenced."
     payload: JsonObject = {"from": "open", "to": "closed", "reason": reason, "reason_code": ""}
     payload["silenced_until"] = until.isoformat()
     AlertEvents(unit, context).append(f"{incident.id}/silenced", "incident.status_changed", incident.id, payload)

@@ -211,7 +211,7 @@ def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
         return f"begins or ends with a space; write {pattern.strip()!r}"
     if matcher.syntax == "strict wildcard" and (usual := _normalised(matcher.label, pattern)) != pattern:
         other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
-        return f"mutes only alerts with exactly this spelling; write {usual!r}, or {remedy.format(other)}"
+        return f"matches only this exact spelling in a mute; write {usual!r}, or {remedy.format(other)}"
     return ""
 
 

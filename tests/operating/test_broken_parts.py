@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import socket
 import sqlite3
 import threading
 from datetime import timedelta
@@ -123,6 +124,20 @@ async def test_paging_works_while_a_part_hangs_at_its_start(tmp_path, pages, mon
         finally:
             answers.set()
         await until(lambda: serving.lifecycle.engine.launched and not serving.leadership.problems)
+
+
+async def test_a_telemetry_source_and_a_receiver_that_never_answer_stop_neither_paging_nor_the_leader(tmp_path, pages):
+    received, settings = pages
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        urls = [f"json://{address}", *settings["notify_urls"]]
+        async with commander(sqlite_home(tmp_path), notify_urls=urls, prometheus_url=f"http://{address}") as serving:
+            await post(serving, CRITICAL)
+            await until(lambda: received)
+            courier, looked_at = serving.notifications.courier, serving.notifications.courier.looked_at
+            await until(lambda: courier.wake() or courier.looked_at > looked_at)
+            assert (serving.leadership.leads, serving.notifications.is_stalled()) == (True, False)
+            silent.close()
 
 
 async def test_finished_workflows_are_deleted_without_retention_and_their_work_is_not_repeated(tmp_path, monkeypatch):

@@ -102,7 +102,7 @@ def test_another_spelling_matches_in_a_route_but_only_gets_a_warning_in_a_mute(t
     file = load_routing(path)
     assert [each.covers(alert("service=checkout env=prod"), MONDAY_NOON) for each in file.routes] == [False, True, True]
     (warning,) = file.warnings
-    assert warning.startswith(f"In route 1, {pattern!r} mutes only alerts with exactly this spelling; write")
+    assert warning.startswith(f"In route 1, {pattern!r} matches only this exact spelling in a mute; write")
 
 
 def test_a_better_service_name_is_routed_under_both_names_but_widens_no_mute():

@@ -5,7 +5,7 @@ from . import wording as text
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
 """The suggested next step when the alert is the only evidence."""
-ONLY_A_TEST = "This is a test alert, so it is not investigated. It ends by itself."
+ONLY_A_TEST = "This is a test alert, so it is not investigated. It resolves automatically."
 
 
 def place_text(place: Location, *, ended: bool = False) -> str:

@@ -20,8 +20,8 @@ from urllib3.util import Retry
 
 _ABOUT_THE_MESSAGE = frozenset({400, 413, 414, 422, 431})
 _REMEDIES = {
-    (301,): "put the new address in its URL, which may need the scheme for HTTPS",
-    (400,): "it does not accept this message, or a value in its URL",
+    (301,): "update the address in its URL, or use the HTTPS form of its scheme, such as jsons",
+    (400,): "it rejected either the message or a value in its URL",
     (401, 403): "check the credentials and the recipients in its URL",
     (404, 410): "check its URL",
 }

@@ -127,7 +127,7 @@ def _known(
 
 
 def _stop_repeating(incident: Incident, channels: Sequence[str], now: datetime) -> Notification:
-    line = "Pushover no longer needs to repeat its page."
+    line = "Pushover is asked to stop repeating its page."
     return Notification(
         incident_id=incident.id,
         audience="on_call",

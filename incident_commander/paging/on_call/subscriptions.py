@@ -55,8 +55,8 @@ async def revocation_reminder(database: Database) -> str:
     if await _existing(database) is None:
         return ""
     return (
-        "Any on-call calendar addresses that they copied still work. "
-        "To invalidate everybody's addresses, select Reset calendar links on the On call page."
+        "Any on-call calendar links that this person copied still work. "
+        "To revoke everybody's links, select Reset calendar links on the On call page."
     )
 
 
@@ -76,7 +76,7 @@ async def _stored(database: Database, unit: Unit) -> SubscriptionKeys | None:
     try:
         return SubscriptionKeys(str(stored.get("secret") or database.cipher.decrypt(str(stored["encrypted"])).decode()))
     except InvalidToken:
-        log.warning("the secret of the calendar addresses cannot be decrypted, so everybody must subscribe again")
+        log.warning("the secret of the calendar links cannot be decrypted, so everybody must subscribe again")
         return None
 
 

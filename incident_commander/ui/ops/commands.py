@@ -167,12 +167,16 @@ async def _assign(
     name, reason = await operations.assignees.find(name, key, by), reason_of(form["reason"], required=False)
     if name != by and not form["restore"]:
         await hand_over(database, routing, key, name, by, reason, share=share)
-        paged = "They are being paged." if routing.person(name) else "They cannot be paged personally, so tell them."
+        paged = (
+            "They are being paged."
+            if routing.person(name)
+            else "They have no channel of their own, so notify them yourself."
+        )
         return Done(f"Handed over to {name}. {paged}", undo)
     await take(database, key, name, by, reason, share=share)
     if share.others:
         return Done(f"Acknowledged for your team. Paging continues for {some_of(share.others, 3)}.", undo)
-    return Done("Acknowledged." if name == by else f"Returned the incident to {name}.", undo)
+    return Done("Acknowledged." if name == by else f"The incident is assigned to {name} again.", undo)
 
 
 async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
