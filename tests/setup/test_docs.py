@@ -72,8 +72,10 @@ def test_the_notification_routes_shown_are_valid(tmp_path: Path) -> None:
 
 
 def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
-    for example in shown("how-to/schedules.md", "toml"):
-        (tmp_path / "notify.toml").write_text(example)
+    examples = shown("how-to/schedules.md", "toml")
+    for example in examples:
+        is_further_layer = example.startswith("[[schedules.")
+        (tmp_path / "notify.toml").write_text(examples[0] + example if is_further_layer else example)
         assert "shop" in load_routing(tmp_path / "notify.toml").schedules
 
 

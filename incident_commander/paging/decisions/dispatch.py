@@ -75,8 +75,8 @@ async def prepare(
         update = decide(before, incident, history, paging.active, now, at_once=bool(paging.due), in_pager=in_pager)
     if (assignment := _unannounced(history, before)) is not None:
         # The new holder is notified even if nobody else is, for example because the severity is low.
-        known = update.known or current_state(None, incident, history, paging.active)
-        update = replace(update, known=known.updated({"assigned": assignment.sequence}))
+        state = update.known or current_state(None, incident, history, paging.active)
+        update = replace(update, known=state.updated({"assigned": assignment.sequence}))
     addressed = envelopes(paging, update, before, history, routing, now, assignment)
     title = await _title(unit, incident, history)
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
