@@ -45,7 +45,7 @@ class _ShareAsked(ReleaseAsked):
     all_teams: bool | None = Field(
         default=None,
         description="Set to `true` for the escalations of all teams, or to `false` for only those that "
-        "paged you. By default, a request with a token applies to all services that its role covers.",
+        "paged you. By default, an acknowledgement with a token applies to all services that its role covers.",
     )
 
 
@@ -91,11 +91,12 @@ def taking_router(services: ApiServices) -> APIRouter:
         except UnknownPerson as error:
             raise Refused(422, field, name, str(error), "correct the name, or invite this person first") from error
 
-    async def share(incident_id: IncidentId, operator: Operator, all_teams: bool | None) -> Share:
-        within = None if all_teams else operator.rights.within("respond")
-        is_personal = operator.has_account if all_teams is None else not all_teams
-        responder = Responder(operator.name, routing.channels_of(operator.name) if is_personal else (), within)
-        return await share_of(database, routing, incident_id, responder)
+    async def share(
+        incident_id: IncidentId, name: str, operator: Operator, all_teams: bool | None, *, is_person: bool
+    ) -> Share:
+        within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
+        channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
+        return await share_of(database, routing, incident_id, Responder(name, channels, within))
 
     @router.post(
         "/api/incidents/{incident_id}/take",
@@ -106,7 +107,7 @@ def taking_router(services: ApiServices) -> APIRouter:
     async def take_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
         by = await person("by", asked.by or operator.name, key, operator)
-        own = await share(key, operator, asked.all_teams)
+        own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
         await take(database, key, by, operator.name, asked.reason, share=own)
         return Taken(incident_id=incident_id, taken_by=by, still_paging=list(own.others))
 
@@ -115,15 +116,19 @@ def taking_router(services: ApiServices) -> APIRouter:
         responses={
             **GUARDED,
             **missing,
-            409: {"model": Problem, "description": "The incident has ended, or the person cannot be paged."},
+            409: {"model": Problem, "description": "The incident has ended."},
         },
         summary="Page somebody else; escalation continues until somebody acknowledges",
         openapi_extra=body_of(HandOverAsked),
     )
     async def hand_over_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked, key = await read_as(HandOverAsked, request), IncidentId(incident_id)
-        to, own = await person("to", asked.to, key, operator), await share(key, operator, asked.all_teams)
-        await hand_over(database, routing, key, to, operator.name, asked.reason, share=own)
+        to = await person("to", asked.to, key, operator)
+        own = await share(key, operator.name, operator, asked.all_teams, is_person=True)
+        try:
+            await hand_over(database, routing, key, to, operator.name, asked.reason, share=own)
+        except UnknownPerson as error:
+            raise Refused(422, "to", to, str(error), "choose a person from the routes file") from error
         return Taken(incident_id=incident_id, taken_by="")
 
     @router.post(

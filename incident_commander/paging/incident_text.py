@@ -255,10 +255,11 @@ def assignment_line(record: IncidentRecord) -> str:
     reason = f" Reason: {text.full_stop(one_line(str(event.payload['reason'])))}" if event.payload.get("reason") else ""
     if event.kind == "incident.handed_over":
         return f"{actor} handed this incident over to {person}, who has not acknowledged it yet.{reason}"
-    if event.kind == "incident.taken" and "scope" in event.payload and not record.incident.taken_by:
-        return f"{person} has acknowledged for their own team only."
-    if event.payload.get("assigned") and record.incident.taken_by:
-        return f"{actor} acknowledged this incident on behalf of {person}, so it is not being escalated.{reason}"
+    is_for_team = "scope" in event.payload and not record.incident.taken_by
+    if event.payload.get("assigned") and (is_for_team or record.incident.taken_by):
+        return f"{actor} acknowledged this incident on behalf of {person}, so it will not page {person} again.{reason}"
+    if is_for_team:
+        return f"{person} has acknowledged for their own team, but another team is still being paged."
     return ""
 
 

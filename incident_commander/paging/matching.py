@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, Alert, Severity
+from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, SEVERITIES, Alert, Severity
 from ..domain.matchers import LabelMatcher, expression, parse_matchers
 from ..domain.telemetry import PRODUCTION
 from ..ingest.identity import identify, identity_reading, stage_in, usual_label
@@ -92,7 +92,8 @@ class RouteCriteria:
             return {"alertname": (self.name,), "severity": (self.severity,), "service": self.values(SERVICES)}[name]
         if name in ("instance", *reading.node):
             machine = identify(self.labels).node or ""
-            return machine, short_host(machine)
+            instance = re.sub(r":\d+$", "", self.labels.get("instance", "")) if name == "instance" else ""
+            return machine, short_host(machine), instance
         if name == "namespace":
             return (identify(self.labels).namespace,)
         if name == "environment" or name in reading.environment.places:
@@ -130,6 +131,8 @@ class Matcher:
         """Return whether the condition holds for the values of its label."""
         if not values and self.label not in (SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE):
             values = ("",)  # as in Alertmanager, a missing label is empty
+        if self.negated and is_from_production and _usual_name(self.label) == "environment":
+            values = (*values, PRODUCTION)  # `env!="production"` does not mean `prod-eu`
         return self.negated != any(
             self._fits(pattern, value) and not (is_from_production and self._is_for_other_stage(pattern))
             for pattern in self.patterns
@@ -192,13 +195,20 @@ def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     def instead(regular: str) -> str:
         return remedy.format(LabelMatcher(label, "!~" if matcher.negated else "=~", regular))
 
-    as_expression = re.sub(r"(?<!\.)\*", ".*", "|".join(part.strip() for part in pattern.split(",")))
+    names = re.split(r"\s*[,|]\s*", pattern.strip("{} ") if "," in pattern else pattern)
+    as_expression = re.sub(r"(?<![.\])])\*", ".*", "|".join(names))
     if matcher.syntax == "expression":
-        is_wildcard = re.search(r"(?:[-_/]|[A-Za-z]{2})\*(?:$|\|)", pattern)
-        fixed = re.sub(r"(?<=[\w/-])\*", ".*", pattern)
-        return (
-            f"is a regular expression, in which * only repeats one character; {instead(fixed)}" if is_wildcard else ""
-        )
+        if re.fullmatch(r"/.*/|.*( \||\| ).*", pattern):
+            tidy = re.sub(r"\s*\|\s*", "|", pattern.strip("/"))
+            return f"matches the slashes or spaces in it too; {instead(tidy)}"
+        if re.search(r"(?:[-_/]|[A-Za-z]{2})\*(?:$|\|)", pattern):
+            fixed = re.sub(r"(?<=[\w/-])\*", ".*", pattern)
+            return f"is a regular expression, in which * only repeats one character; {instead(fixed)}"
+        return ""
+    if pattern.startswith("!"):
+        return f"is not a negation; {remedy.format(LabelMatcher(label, '!~', as_expression.lstrip('!=~')))}"
+    if _usual_name(label) == "severity" and pattern.isalpha() and severity_of(pattern) is None:
+        return f"is not a known severity; write one of {', '.join(SEVERITIES)}"
     if matcher.syntax == "literal":
         is_pattern = "*" in pattern or "|" in pattern
         return f"is compared as plain text, not as a pattern; {instead(as_expression)}" if is_pattern else ""
@@ -210,8 +220,9 @@ def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     if pattern != pattern.strip():
         return f"begins or ends with a space; write {pattern.strip()!r}"
     if matcher.syntax == "strict wildcard" and (usual := _normalised(matcher.label, pattern)) != pattern:
+        missed = f"{label}={pattern if matcher.label == ENVIRONMENTS else usual}"
         other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
-        return f"matches only this exact spelling in a mute; write {usual!r}, or {remedy.format(other)}"
+        return f"does not mute an alert with the label {missed}; write {usual!r}, or {remedy.format(other)}"
     return ""
 
 

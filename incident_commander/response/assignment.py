@@ -14,6 +14,7 @@ from ..paging.routes.routing import Routing
 from ..paging.silences import active_silences
 from ..store import Database, Unit
 from ..store.manual_changes import NotPossible, unfinished
+from .people.assignees import UnknownPerson
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
 """The kinds of events that count as a change to an incident.
@@ -88,10 +89,11 @@ async def hand_over(
 
     Raises:
         UnknownIncident: There is no incident with this id.
-        NotPossible: The incident has ended or belongs to a practice run, or the new holder cannot be paged.
+        NotPossible: The incident has ended or belongs to a practice run.
+        UnknownPerson: The new holder cannot be paged.
     """
     if routing.file is not None and routing.file.people and routing.person(to) is None:
-        raise NotPossible(f"{to} cannot be paged, because the routes file has no such person; ask them to take over")
+        raise UnknownPerson(f"{to} cannot be paged, because the routes file has no person with this name")
     async with database.write(urgent=True) as unit:
         incident, events = await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id)
         payload: JsonObject = {"to": to, "reason": reason, **_scope(share)}

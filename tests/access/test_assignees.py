@@ -66,7 +66,11 @@ async def test_a_limited_role_acknowledges_for_its_own_services_unless_it_choose
     merged = await team.operator.post(f"/api/incidents/{incident}/merge", json={"incident_id": other, "reason": "same"})
     merged.raise_for_status()
     grace = await team.member("responder:checkout")
-    for body, still_paging, taken_by in (({}, ["benedikt"], ""), ({"all_teams": True}, None, "Grace")):
+    for body, still_paging, taken_by in (
+        ({"all_teams": False}, ["benedikt"], ""),
+        ({}, ["benedikt"], ""),
+        ({"all_teams": True}, None, "Grace"),
+    ):
         assert (await grace.post(f"/api/incidents/{incident}/take", json=body)).json().get(
             "still_paging"
         ) == still_paging

@@ -113,17 +113,21 @@ async def test_a_refused_message_holds_up_neither_its_list_nor_its_channel(tmp_p
         assert "400" in await shop.notifications.problem()
 
 
-async def test_a_page_that_crashes_the_receiver_does_not_block_newer_pages_for_ever(tmp_path, server):
-    server.answer = lambda request: Reply(status=500 if "Poison" in str(request.body) else 200)
+@pytest.mark.parametrize("poison_first", [True, False])
+async def test_a_page_that_crashes_the_receiver_does_not_block_other_pages(tmp_path, server, poison_first):
+    server.answer = lambda request: Reply(status=500)
     async with with_ana(tmp_path, webhook(server)) as shop:
+        if poison_first:
+            await shop.fire("Poison")
+        others = await shop.storm(2)
+        await shop.wait(1)
         await shop.fire("Poison")
-        for _ in range(12):
-            await shop.wait(15)
-        later = await shop.post("Later", "critical", "other", cluster="other")
-        await shop.wait(5)
-    assert acknowledgeable(each.body["message"] for each in server.requests if "Poison" not in str(each.body)) == [
-        later
-    ]
+        before = len(server.requests)
+        server.answer = lambda request: Reply(status=500 if "Poison" in str(request.body) else 200)
+        for _ in range(10):
+            await shop.wait(5)
+    accepted = (each.body["message"] for each in server.requests[before:] if "Poison" not in str(each.body))
+    assert acknowledgeable(accepted) == sorted(others)
 
 
 async def test_a_refused_message_is_retried_with_only_its_subject_and_links(tmp_path, server):

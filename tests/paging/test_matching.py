@@ -38,11 +38,15 @@ def alert(written):
         ('team="data", pod!~"canary-[0-9]{1,2}"', ["team=data pod=web-1"], ["team=data pod=canary-12"]),
         ('team="data", owner=""', ["team=data"], ["team=data owner=ana"]),
         ("env=prod", ["env=prod", "environment=Production", "cluster=prd-eu"], ["env=preprod", ""]),
-        ("team=a, env!=production", ["team=a env=dev", "team=a"], ["team=a env=prod"]),
+        ("team=a, env!=production", ["team=a env=dev", "team=a"], ["team=a env=prod", "team=a env=prod-eu"]),
         ("severity=warning", ["severity=warning", "severity=P3"], ["severity=critical"]),
         ("alertname=~'Disk.*'", ["alertname=DiskFull"], ["alertname=NoDisk"]),
         ("service=orders", ["service=orders", "app=orders"], ["service=orders-db"]),
-        ("instance=db-3", ["job=node instance=db-3:9100", "host=db-3.example.com"], ["job=node instance=db-30:9100"]),
+        (
+            "instance=db-3",
+            ["job=node instance=db-3:9100", "host=db-3.example.com", "service=shop instance=db-3:9187"],
+            ["job=node instance=db-30:9100"],
+        ),
     ],
 )
 def test_a_matcher_means_the_same_in_routes_mutes_and_silences(matchers, matching, others):
@@ -102,7 +106,13 @@ def test_another_spelling_matches_in_a_route_but_only_gets_a_warning_in_a_mute(t
     file = load_routing(path)
     assert [each.covers(alert("service=checkout env=prod"), MONDAY_NOON) for each in file.routes] == [False, True, True]
     (warning,) = file.warnings
-    assert warning.startswith(f"In route 1, {pattern!r} matches only this exact spelling in a mute; write")
+    assert warning.startswith(f"In route 1, {pattern!r} does not mute an alert with the label")
+
+
+def test_a_mute_gets_a_warning_if_it_also_covers_alerts_without_the_label_or_misspells_a_severity():
+    assert "without the label env" in Route(matchers='env!="production"', notify=()).warnings[0]
+    assert Route(matchers='env!="production", env!=""', notify=()).warnings == []
+    assert "not a known severity" in Route(matchers="severity=critcal", notify=()).warnings[0]
 
 
 def test_a_better_service_name_is_routed_under_both_names_but_widens_no_mute():
@@ -121,6 +131,9 @@ def test_a_better_service_name_is_routed_under_both_names_but_widens_no_mute():
     [
         ('services = "pay-.*|checkout"', 'service=~"pay-.*|checkout"'),
         ('services = "search, check*"', 'service=~"search|check.*"'),
+        ('services = "{auth,login}"', 'service=~"auth|login"'),
+        ('labels = { team = "!infra" }', 'team!~"infra"'),
+        ("matchers = 'team=~\"/a | b/\"'", 'team=~"a|b"'),
         ('labels = { team = "data|ml" }', 'team=~"data|ml"'),
         ("matchers = 'team=\"data-*\"'", 'team=~"data-.*"'),
         ("matchers = 'team=~\"data-*\"'", 'team=~"data-.*"'),

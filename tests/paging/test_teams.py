@@ -114,3 +114,10 @@ async def test_only_the_pager_of_the_team_that_has_acknowledged_is_acknowledged(
         await shop.release("Errors", "ana")
         await shop.acknowledge_for_team("Locks", "dba")
         assert [each.to for each in shop.attempts if each.message.acknowledging] == ["pagerduty"]
+
+
+async def test_the_person_who_hands_over_is_paged_last_even_if_their_step_has_a_shared_channel(tmp_path):
+    async with team(tmp_path, CHAIN.replace('"ana"', '["ana", "chat"]')) as shop:
+        await shop.fire("Errors")
+        await shop.hand_over("Errors", "ben", "ana")
+        assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("ana", "chat")]

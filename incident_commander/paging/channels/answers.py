@@ -33,6 +33,10 @@ class Refusal(str):
     """The reason for a failure that concerns only one message. The channel may still accept other messages."""
 
 
+class InternalError(str):
+    """The reason for a failure with status 500. Either the service is down, or one message makes it fail."""
+
+
 class RateLimit(str):
     """The reason for a failure whose response had a Retry-After header, which asks for a delay of `seconds`."""
 
@@ -103,6 +107,8 @@ def _http_failure(response: requests.Response) -> str:
     is_blocked = status == HTTPStatus.FORBIDDEN and "html" in response.headers.get("content-type", "")
     if status in _ABOUT_THE_MESSAGE or is_blocked:
         return Refusal(reason)
+    if status == HTTPStatus.INTERNAL_SERVER_ERROR and "retry-after" not in response.headers:
+        return InternalError(reason)
     try:
         limit = RateLimit(reason)
         limit.seconds = Retry().parse_retry_after(response.headers["retry-after"])

@@ -1,10 +1,11 @@
 """Decides when a channel may be sent its next request, from the results of its earlier requests."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
+from ...domain.base import IncidentId
 from ...domain.notification import Notification
-from ..channels.answers import RateLimit, Refusal
+from ..channels.answers import InternalError, RateLimit, Refusal
 from .attempts import GIVEN_UP_AFTER, is_due
 from .batch import MOST_TOGETHER, Waiting
 
@@ -15,11 +16,6 @@ LONGEST_URGENT_PAUSE = timedelta(seconds=18)
 LONGEST_PAUSE = timedelta(hours=1)
 MOST_REFUSALS = 10
 """A channel that refuses this many new requests in a row is failing. Some services answer 400 to a wrong token."""
-MOST_SHARED_ATTEMPTS = 12
-"""After this many attempts, a page is retried only when it is due itself, instead of with every other page.
-
-The page may be what makes the service fail, for example with status 500, and newer pages must still get through.
-"""
 _NEVER = datetime.min.replace(tzinfo=UTC)
 
 
@@ -44,6 +40,9 @@ class Pace:
     refused_at: datetime = _NEVER
     _failed_at: datetime = _NEVER
     _refusals: int = 0
+    _tries_one: bool = False
+    """Whether the next request is about a single incident, because another one may be what makes the service fail."""
+    _tried_alone: set[IncidentId] = field(default_factory=set)
 
     def note(self, failure: str, incidents: int, began_at: datetime, now: datetime, *, was_refused: bool) -> None:
         """Take the result of a request about some incidents into account.
@@ -51,6 +50,7 @@ class Pace:
         Args:
             was_refused: Whether the request was the retry of a refused message.
         """
+        self._tries_one = isinstance(failure, InternalError) and incidents > 1
         if not failure:
             if not began_at < self._failed_at <= now:  # a request that was already in flight does not end a pause
                 self.failure, self.works, self._refusals, self.refused_at = "", True, 0, _NEVER
@@ -85,14 +85,24 @@ class Pace:
         """
         paused = self._paused(now)
         ready = {number: delivery for number, (each, delivery) in waiting.items() if each.urgent not in paused}
+        if self._tries_one and ready:
+            return {self._next_alone({number: waiting[number][0] for number in ready})}
         due = {n for n, each in ready.items() if not each.refused and (self.works or is_due(each, now))}
         if combines and any(waiting[number][0].urgent for number in due):
-            joining = (n for n, each in ready.items() if not each.refused and each.attempts < MOST_SHARED_ATTEMPTS)
-            due.update(number for number in joining if waiting[number][0].urgent)
+            due.update(number for number, each in ready.items() if not each.refused and waiting[number][0].urgent)
         refused = [number for number, each in ready.items() if each.refused and is_due(each, now)]
         if refused and not now < self.refused_at <= now + PAUSE:
             due.add(min(refused, key=lambda number: ready[number].next_at))
         return due
+
+    def _next_alone(self, ready: dict[int, Notification]) -> int:
+        """Return the newest page, or else the newest update, of the incidents whose turn it is to be tried alone."""
+        if self._tried_alone >= {each.incident_id for each in ready.values()}:
+            self._tried_alone.clear()
+        untried = (number for number, each in ready.items() if each.incident_id not in self._tried_alone)
+        number = max(untried, key=lambda number: (ready[number].urgent, number))
+        self._tried_alone.add(ready[number].incident_id)
+        return number
 
     def _paused(self, now: datetime) -> set[bool]:
         """Return the values of `Notification.urgent` for which the channel is paused."""

@@ -151,7 +151,11 @@ class Routing:
         The new holder is paged first. The route's steps follow, and the person who handed over is paged last.
         """
         holder, giver = ((person,) if (person := self.person(name)) else () for name in (to, by))
-        steps = sorted((step for step in chain.steps if step and step != holder), key=lambda step: step == giver)
+
+        def is_giver(step: Step) -> bool:
+            return bool(giver) and tuple(each for each in step if each.is_person) == giver
+
+        steps = sorted((step for step in chain.steps if step and step != holder), key=is_giver)
         return Chain((holder, *steps), chain.wait, None)
 
     def person(self, *names: str) -> Recipient | None:

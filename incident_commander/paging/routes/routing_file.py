@@ -117,6 +117,17 @@ class Route(Value):
         )
 
     @property
+    def warnings(self) -> list[str]:
+        """A message for each condition that probably does not do what its author meant."""
+        found = [each for one in self.alert_matchers for each in mistakes(one, "replace it with matchers = '{}'")]
+        negated = next((each.label for each in self.alert_matchers if each.negated), None)
+        if negated and self.mutes and all(each.matches(RouteCriteria("critical")) for each in self.alert_matchers):
+            found.append(
+                f'alerts without the label {negated} are muted too; to exclude them, add the matcher {negated}!=""'
+            )
+        return found
+
+    @property
     def conditions(self) -> str:
         """The route's conditions as text, such as `services: checkout, pay-*; severities: critical`."""
         named = (
@@ -164,10 +175,7 @@ class RoutingFile(Value):
     def warnings(self) -> tuple[str, ...]:
         """A sentence for each pattern that cannot match what its author meant, which says what to write instead."""
         return tuple(
-            f"In route {number}, {mistake}."
-            for number, route in enumerate(self.routes, 1)
-            for matcher in route.alert_matchers
-            for mistake in mistakes(matcher, "replace it with matchers = '{}'")
+            f"In route {number}, {each}." for number, route in enumerate(self.routes, 1) for each in route.warnings
         )
 
     @model_validator(mode="after")

@@ -1,4 +1,4 @@
-"""Checks that an incident is assigned to a known person, because an assignment stops the escalation."""
+"""Checks that an incident is assigned to a known person, because somebody must be responsible for it."""
 
 from collections.abc import Callable, Iterable
 from difflib import get_close_matches
