@@ -13,6 +13,7 @@ from incident_commander.analysis.root_cause.leads import leads_in
 from incident_commander.domain.cluster import quantity, quantity_text
 from incident_commander.domain.cluster.revisions import RESTARTED
 from incident_commander.domain.telemetry import LogRecord, MetricSeries
+from incident_commander.telemetry.kubernetes.topology import topology_of
 
 from .shop import DAYS, NOW, Shop, condition, ended
 from .test_checks import REFUSED, pull, quota, scale_to_zero
@@ -246,7 +247,7 @@ def test_the_limits_of_the_pods_tell_busy_cpu_from_a_little_more_memory(shop):
     times = NOW.timestamp() - 15.0 * np.arange(120)[::-1]
     steps = {"cpu": (0.03, 0.198), "memory": (9e6, 23e6), "latency_p95": (5.0, 90.0)}
     metrics = [MetricSeries("cart", name, "", times, np.where(np.arange(120) < 100, *s)) for name, s in steps.items()]
-    seen = replace(shop.observations(), metrics=tuple(metrics))
+    seen = replace(shop.observations(), metrics=tuple(metrics), topology=topology_of(shop.state()))
     cause = diagnose(seen, {"web": seen.onset_hint}).diagnosis.hypotheses[0]
     assert (cause.service, cause.fault) == ("cart", "overload")
     assert "cart has reached its CPU limit of 200m, so it is throttled." in [each.what for each in cause.evidence]
