@@ -107,7 +107,9 @@ def people_router(services: ApiServices) -> APIRouter:
     )
     async def silence_all(incident_id: IncidentKey, request: Request, operator: Acting) -> Silence:
         asked = await read_as(IncidentSilenceAsked, request)
-        return await silence_incident(database, IncidentId(incident_id), operator.name, asked)
+        return await silence_incident(
+            database, IncidentId(incident_id), operator.name, asked, operator.rights.within("respond")
+        )
 
     @router.delete("/api/silences/{silence_id}", summary="End a silence now")
     async def end(silence_id: Annotated[str, Path(max_length=64)], operator: Acting) -> Silence:

@@ -8,7 +8,7 @@ from typing import Self
 from pydantic import model_validator
 
 from ..access.form_fields import Ahead, Line, Reason
-from ..domain.base import IncidentId, UtcDatetime, Value
+from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
 from ..domain.event import INSTALLATION
 from ..domain.manual import Silence, SilencedIncident, silenced_service
 from ..domain.matchers import Matchers, parse_matchers
@@ -133,13 +133,25 @@ async def set_silence(database: Database, by: str, asked: SilenceAsked, *, is_li
 
 
 async def silence_incident(
-    database: Database, incident_id: IncidentId, by: str, asked: IncidentSilenceAsked
+    database: Database,
+    incident_id: IncidentId,
+    by: str,
+    asked: IncidentSilenceAsked,
+    within: Collection[str] | None = None,
 ) -> Silence:
-    """Silence the alerts for every service in an open incident. Raises UnknownIncident or NotPossible."""
+    """Silence the alerts for every service in an open incident. Raises UnknownIncident or NotPossible.
+
+    Args:
+        within: The services to which the author's role is limited. Alerts of other services are not silenced.
+    """
     async with database.write() as unit:
         incident = await unfinished(unit, incident_id)
         rules = await unit.alerts.counts_by_rule(incident_id)
-        services = tuple(sorted({*incident.services, *(service for _, service, _ in rules)}))
+        services = tuple(
+            service
+            for service in sorted({*incident.services, *(service for _, service, _ in rules)})
+            if within is None or any(name.lower() in within for name in incident.names_of(ServiceName(service)))
+        )
         whole = SilencedIncident(id=incident.id, title=incident.title, severity=incident.severity, services=services)
         return await _add(unit, by, asked.model_dump() | {"incident": whole})
 

@@ -98,3 +98,15 @@ async def test_a_limited_role_can_silence_only_its_own_services(team):
     async with team.commander.database.read() as unit:
         assert (await moment(unit, datetime.now(UTC))).silenced == {own}
     assert_refused(await team.operator.post("/api/silences", json={"service": "a|b"} | period), 422, "body")
+
+
+async def test_a_limited_role_silences_only_its_own_services_in_a_shared_incident(team):
+    incident, other = await team.incident("checkout"), await team.incident("search")
+    await team.operator.post(f"/api/incidents/{incident}/merge", json={"incident_id": other, "reason": "same"})
+    period = {"ends_at": (datetime.now(UTC) + timedelta(hours=1)).isoformat(), "reason": "work"}
+    for client, services in (
+        (await team.member("responder:checkout"), ["checkout"]),
+        (team.operator, ["checkout", "search"]),
+    ):
+        silence = await client.post(f"/api/incidents/{incident}/silence", json=period)
+        assert silence.json()["incident"]["services"] == services

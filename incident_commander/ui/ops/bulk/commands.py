@@ -98,13 +98,12 @@ async def _readable(operations: Operations, who: Operator, key: str) -> Incident
 
 def _command(operations: Operations, who: Operator, form: Form) -> _Command:
     database, manual, routing, by = operations.database, operations.manual, operations.notifications.routing, who.name
+    within = who.rights.within("respond")
 
     async def acknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has already acknowledged it")
-        await assignment.acknowledge(
-            database, routing, incident.id, Responder.person(routing, by, who.rights.within("respond"))
-        )
+        await assignment.acknowledge(database, routing, incident.id, Responder.person(routing, by, within))
 
     async def unacknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
@@ -129,7 +128,7 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
             until = datetime.now(UTC) + timedelta(minutes=DURATIONS[form["lasts"]])
             asked = IncidentSilenceAsked(ends_at=until, reason=form["reason"])
             said = f"Silenced {{}} until {until:%d %b %H:%M} UTC."
-            return _Command(lambda each: silence_incident(database, each.id, by, asked), said, "unsilence")
+            return _Command(lambda each: silence_incident(database, each.id, by, asked, within), said, "unsilence")
         case "unsilence":
             return _Command(unsilence, "Ended the silence of {}.")
         case "close":
