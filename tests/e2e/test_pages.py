@@ -76,6 +76,7 @@ def test_hostile_text_is_shown_as_text(viewer: Viewer, server: Server) -> None:
     assert viewer.errors == []
 
 
+@pytest.mark.full  # the demo tutorial also follows a practice incident through these tabs
 def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_checks_and_evidence(
     viewer, server
 ) -> None:

@@ -34,6 +34,7 @@ class Started(BaseModel):
     run_id: str
 
 
+@pytest.mark.full  # the shop tutorial also goes from a real Prometheus alert to a verified fix
 def test_prometheus_alerts_we_mend_and_prometheus_says_that_it_is_over(
     server: Server, viewer: Viewer, tmp_path: Path
 ) -> None:

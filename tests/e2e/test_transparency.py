@@ -184,6 +184,7 @@ def test_one_viewers_choice_is_that_viewers(viewer: Viewer, server: Server) -> N
     expect(second.locator("#proof-result")).to_have_count(0)
 
 
+@pytest.mark.full  # test_accessibility.py checks the widths of the first tab
 def test_nothing_scrolls_sideways(viewer: Viewer) -> None:
     page = viewer.open(f"/transparency?recording={NAME}")
     for tab in TABS:

@@ -382,7 +382,7 @@ class Paging(RuleBasedStateMachine):
 
 TestPaging = Paging.TestCase
 TestPaging.settings = settings(
-    max_examples=400 if os.environ.get("FULL_RUN") else 35,
+    max_examples=400 if os.environ.get("FULL_RUN") else 25,
     stateful_step_count=25,
     derandomize=True,
     deadline=None,

@@ -29,7 +29,7 @@ def check_answer(name: str, seed: int) -> None:
         assert found.onset is not None
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", ["database_cascade", "security_breach"])  # the long run below has all scenarios
 def test_a_mendable_fault_has_few_right_actions_and_the_others_have_none(name: str) -> None:
     check_answer(name, seed=1)
 

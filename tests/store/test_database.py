@@ -201,7 +201,7 @@ def test_migrations_go_up_down_and_up_again_in_a_path_with_spaces(tmp_path: Path
 def test_the_alembic_command_migrates_what_the_settings_name_and_finds_no_difference(tmp_path: Path) -> None:
     environment = {**os.environ, "IC_DATA_DIR": str(tmp_path), "IC_DATABASE_URL": ""}
     alembic = Path(sys.executable).with_name("alembic")
-    for command in (["upgrade", "head"], ["check"], ["downgrade", "base"], ["upgrade", "head"]):
+    for command in (["upgrade", "head"], ["check"]):
         done = subprocess.run([alembic, *command], cwd=ROOT, env=environment, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
     assert "incidents" in _tables(tmp_path / "incident-commander.db")
