@@ -7,8 +7,7 @@ from ..domain.alert import Alert
 from ..domain.base import Fingerprint, IncidentId
 from ..domain.event import NewEvent
 from ..store import StoredAlert, Unit
-from .events import alert_payload
-from .merging import deliveries
+from .events import alert_key, alert_payload
 from .senders import resolving_sender_of
 
 _ENDPOINTS_THAT_RESOLVE = frozenset({"alertmanager", "prometheus", "sns", "eventbridge"})
@@ -46,7 +45,7 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
         await unit.alerts.save(alert, incident_id, tuple(each.updated({"status": "expired"}) for each in stored.doors))
         unit.ledger.queue(
             NewEvent(
-                key=f"{incident_id}/alert.expired/{alert.fingerprint}/{deliveries(stored.doors)}",
+                key=alert_key(incident_id, "alert.expired", alert, stored.doors),
                 incident_id=incident_id,
                 kind="alert.expired",
                 actor=by,

@@ -89,8 +89,7 @@ class AlertEvents:
             payload["changes"] = list(changes)
         if whole:
             payload["alert"] = alert.model_dump(mode="json")
-        # Each delivery leaves at most one event, and an expiry lies between two deliveries.
-        self.append(f"{incident_id}/{kind}/{alert.fingerprint}/{deliveries(doors)}", kind, incident_id, payload)
+        self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
 
     def reopened(self, incident: Incident, cause: Alert, reason: str) -> None:
         """Record that an ended incident was reopened."""
@@ -128,6 +127,18 @@ class AlertEvents:
         )
         # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
         self._unit.ledger.queue(event.model_copy(update={"payload": payload}))
+
+
+def alert_key(incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]) -> str:
+    """Return the unique key of an event about an alert.
+
+    Each delivery leaves at most one event, and an expiry lies between two deliveries. If a person moves an alert away
+    and it later returns to the incident, its deliveries are counted from one again, so the key also has the time of
+    the first delivery. Nobody can move the alerts of a practice run.
+    """
+    key = f"{incident_id}/{kind}/{alert.fingerprint}/{deliveries(doors)}"
+    since = min((each.first_received_at for each in doors), default=None) if alert.traits.staffed else None
+    return f"{key}/{since.timestamp():.0f}" if since else key
 
 
 def alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonObject:

@@ -100,6 +100,9 @@ class WatchedTeam(Team):
                         steps[page.step] = Step(receiver_of(delivery.channel), self.now)
                         steps[page.step].has_failed = self.is_paused(steps[page.step].person)
                         self.log.new.append((notification.incident_id, steps, page.step))
+                    elif steps[0].person == "zoe":  # the steps are numbered differently once a handover is answered
+                        person = receiver_of(delivery.channel)
+                        steps.setdefault((page.step, person), Step(person, self.now))
 
     def is_paused(self, person):
         """Return whether a person's channel failed within the last five seconds. A new page then counts as failed."""

@@ -504,3 +504,16 @@ async def test_a_chain_that_repeats_for_hours_is_recorded_only_every_sixth_time(
             recorded = await unit.ledger.of_kinds(("update.published",))
         assert len(shop.attempts) == 19
         assert [(each.recorded_at - shop.attempts[0].at).seconds // 600 for each in recorded] == [*range(7), 12, 18]
+
+
+async def test_an_alert_that_was_split_off_pages_when_it_later_returns_to_its_first_incident(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Slow", "medium")
+        await shop.fire("Errors")
+        await shop.split("Errors")
+        await shop.resolve("Errors")
+        await shop.wait(2 * 3600)
+        await shop.fire("Queue", "high")
+        await shop.split("Slow")
+        await shop.merge("Queue", "Slow")
+        assert [message for message in await shop.fire("Errors") if message.startswith("ana: CRITICAL")]

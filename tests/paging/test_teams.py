@@ -121,3 +121,13 @@ async def test_the_person_who_hands_over_is_paged_last_even_if_their_step_has_a_
         await shop.fire("Errors")
         await shop.hand_over("Errors", "ben", "ana")
         assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("ana", "chat")]
+
+
+async def test_the_route_is_paged_again_when_the_new_holder_withdraws_their_acknowledgement(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "dba"\nthen = "cy"\ntake_within_minutes = 1') as shop:
+        await shop.fire("Errors")
+        await shop.hand_over("Errors", "ben", "ana")
+        await shop.wait(60)
+        await shop.acknowledge_for_team("Errors", "ben")
+        await shop.wait(600)
+        assert await shop.release("Errors", "ben")
