@@ -10,8 +10,11 @@ import logging
 import socket
 from typing import Any, Self, TypeVar
 
-from psycopg import AsyncConnection, OperationalError
+from psycopg import AsyncConnection, Connection, OperationalError
 from psycopg.abc import PQGen
+from psycopg.pq import TransactionStatus
+
+from .dialect import ANSWER_SECONDS
 
 T = TypeVar("T")
 
@@ -46,3 +49,19 @@ class LimitedConnection(AsyncConnection):
         _log.warning("seconds=<%g> | PostgreSQL did not answer, closing the connection", seconds)
         with contextlib.suppress(OSError, OperationalError), socket.socket(fileno=socket.dup(self.fileno())) as copy:
             copy.shutdown(socket.SHUT_RDWR)  # fails only if the connection has already ended
+
+
+def limit_blocking_connection(connection: Connection, _record: object) -> None:
+    """Make a new connection of the workflow engine fail like a lost one if a statement gets no answer in time."""
+    unlimited = connection.wait
+
+    def wait(gen: PQGen[T], **options: Any) -> T:  # noqa: ANN401 - the driver's
+        try:
+            # The driver passes its own timeout, or None, while it waits for notifications.
+            return unlimited(gen, **{"timeout": ANSWER_SECONDS, **options})
+        except OperationalError:
+            if connection.info.transaction_status == TransactionStatus.ACTIVE:
+                connection.close()
+            raise
+
+    connection.wait = wait  # type: ignore[method-assign, assignment]

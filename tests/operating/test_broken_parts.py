@@ -6,6 +6,7 @@ import socket
 import sqlite3
 import threading
 from datetime import timedelta
+from unittest.mock import AsyncMock, Mock
 
 import httpx
 import pytest
@@ -18,6 +19,7 @@ from incident_commander.consensus.keys import FileKeys
 from incident_commander.paging.decisions.watcher import Watcher
 from incident_commander.response.assignment import take
 from incident_commander.response.stage_context import load_record
+from incident_commander.response.workflows.engine import Engine
 from incident_commander.views.on_call.overview import overview
 
 from ..response.serving import commander, handed_over, post
@@ -236,3 +238,19 @@ async def test_a_standby_reports_other_routes_the_leaders_problems_and_a_silent_
         monkeypatch.setattr("incident_commander.operating.leadership.SILENT", timedelta(seconds=1))
         monkeypatch.setattr(leader.database, "try_write", lambda *_: asyncio.Future())
         assert "nobody is being paged" in await until(lambda: problem(other, "leader"))
+
+
+async def test_the_engine_is_shut_down_even_if_it_is_cancelled_while_it_waits_for_workflows(tmp_path):
+    engine, stopping = Engine(f"sqlite:///{tmp_path}/workflows.db"), asyncio.Event()
+    stuck = asyncio.create_task(stopping.wait())
+
+    async def run():
+        async with engine.running("one", "1", AsyncMock(return_value=())):
+            engine._tasks[Mock(wraps=stuck, cancel=asyncio.current_task().cancel)] = None
+
+    with pytest.raises(asyncio.CancelledError):
+        await asyncio.create_task(run())
+    stopping.set()
+    engine._tasks.clear()
+    async with engine.running("two", "1", AsyncMock(return_value=())):
+        assert DBOS.executor_id == "two"

@@ -3,10 +3,11 @@
 import contextlib
 
 import pytest
-from sqlalchemy import make_url, text
+from sqlalchemy import create_engine, make_url, text
 from sqlalchemy.exc import OperationalError
 
 from incident_commander.bench.chaos.proxy import Proxy
+from incident_commander.response.workflows.engine import _engine_options
 from incident_commander.store.dialect import async_engine, migration_engine, snapshot
 from incident_commander.store.upkeep.outage import is_outage
 from incident_commander.store.upkeep.session_lock import SessionLock
@@ -59,3 +60,14 @@ async def test_a_statement_that_gets_no_answer_fails_as_an_outage(postgres):
             await connection.execute(text("SELECT pg_sleep(60)"))
     await pool.dispose()
     assert is_outage(failed.value)
+
+
+def test_the_workflow_engine_replaces_a_connection_through_a_proxy_that_hangs(proxied, monkeypatch):
+    proxy, url = proxied
+    pool = create_engine(workflow_url(url), pool_pre_ping=True, **_engine_options(url))
+    pool.connect().close()
+    proxy.drop_connections(acknowledged=True)
+    monkeypatch.setattr("incident_commander.store.answer_limit.ANSWER_SECONDS", 2)
+    with pool.connect() as connection:
+        assert connection.scalar(text("SELECT 1")) == 1
+    pool.dispose()

@@ -15,7 +15,7 @@ from sqlalchemy.exc import DBAPIError
 from ...store.dialect import ABANDONED_MS
 from ...store.upkeep.outage import brief, is_outage
 from ...store.upkeep.workflow_database import check_workflow_file
-from ...store.url import make_folder
+from ...store.url import make_folder, sqlite_file
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -73,6 +73,7 @@ class Engine:
                     "executor_id": executor_id,
                     "log_level": "WARNING",
                     "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
+                    "db_engine_kwargs": _engine_options(self.url),
                 }
             )
             DBOS.launch()
@@ -91,9 +92,11 @@ class Engine:
             raise
         finally:
             self.halt()
-            if self._tasks:
-                await asyncio.wait(tuple(self._tasks), timeout=_STOP_SECONDS)
-            await _destroy()
+            try:
+                if self._tasks:
+                    await asyncio.wait(tuple(self._tasks), timeout=_STOP_SECONDS)
+            finally:  # also if the wait is cancelled, or the next launch would find the old engine still running
+                await _destroy()
 
     def halt(self) -> None:
         """Cancel the running workflows and start no new ones.
@@ -194,6 +197,15 @@ class Engine:
             status=finished, end_time=before.isoformat(), limit=200, load_input=False, load_output=False
         ):
             await DBOS.delete_workflows_async([each.workflow_id for each in old])
+
+
+def _engine_options(url: str) -> dict[str, object] | None:
+    """Return the SQLAlchemy options that limit how long the engine waits for PostgreSQL to answer."""
+    if sqlite_file(url):
+        return None
+    from ...store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
+
+    return {"pool_events": [(limit_blocking_connection, "connect")]}
 
 
 async def _take_over(executor_id: str, version: str, postponed: Postponed) -> None:
