@@ -7,9 +7,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TypeVar
 
 from pydantic import ValidationError
 
@@ -19,6 +20,8 @@ from ...replay.recording import Recording, UnreadableRecording, load_recording
 from ...sandbox.assumptions import assume, load_assumptions
 from ...sandbox.scenarios import scenario_named
 from ..progress import Progress
+
+T = TypeVar("T")
 
 AT_ONCE = 2
 """The maximum number of concurrent runs. Each run keeps two processes busy."""
@@ -163,10 +166,10 @@ async def _recorded(
         process = _start(program, asked, services, folder)
         try:
             async with _output(process) as output:
-                while line := await asyncio.wait_for(output.readline(), deadline - loop.time()):
+                while line := await _before(deadline, output.readline()):
                     with contextlib.suppress(ValidationError):  # ignore other output of libraries
                         yield Progress.model_validate_json(line)
-            code = await asyncio.wait_for(asyncio.to_thread(process.wait), deadline - loop.time())
+            code = await _before(deadline, asyncio.to_thread(process.wait))
             if code != 0:
                 ended = f"was killed by {signal.Signals(-code).name}" if code < 0 else f"ended with {code}"
                 raise RunFailed(f"the run {ended}: {_last_words(folder)}")
@@ -179,6 +182,13 @@ async def _recorded(
             raise RunFailed(f"the run ended without a recording: {error}") from error
         finally:
             _end(process)
+
+
+async def _before(deadline: float, awaited: Awaitable[T]) -> T:
+    """Await a result, and raise TimeoutError if the event loop's clock reaches the deadline first."""
+    # In Python 3.11, asyncio.wait_for ignores a cancellation that arrives together with the result.
+    async with asyncio.timeout_at(deadline):
+        return await awaited
 
 
 def _start(
