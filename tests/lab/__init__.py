@@ -1,0 +1,1 @@
+"""The lab: real systems with known faults, their recordings, and the code that replays and scores them."""

@@ -1,0 +1,103 @@
+"""Runs real systems with known faults, and records them. See docs/development/lab.md."""
+
+import argparse
+import os
+import sys
+
+from . import runs, systems
+from .description import System
+from .host import Host
+from .installation import install, search_path
+from .isolation import in_host_of
+
+
+def main() -> None:
+    asked = _parser().parse_args()
+    if asked.command == "list":
+        return _list()
+    system = systems.named(asked.system)
+    if os.geteuid():
+        raise SystemExit("The lab needs root, to install packages and to give each system a private host.")
+    match asked.command:
+        case "install":
+            install(system)
+        case "up":
+            runs.up(system)
+        case "down":
+            runs.down(system)
+        case "exec":
+            _enter(system, "env", f"PATH={search_path(system)}", *asked.words)
+        case "fault" | "status" if not asked.here:
+            _enter(system, sys.executable, "-m", "tests.lab", *sys.argv[1:], "--here")
+        case "fault":
+            Host(system).do(getattr(system.faults[_known(system.faults, [asked.name])[0]], asked.switch))
+        case "status":
+            _status(Host(system))
+        case "record":
+            names = _known(system.all_scenarios(), asked.scenarios)
+            raise SystemExit(not runs.record(system, names, asked.at_once, asked.trial))
+        case "inside":
+            runs.inside(system, asked.copy, asked.trial)
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="scripts/lab", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    commands.add_parser("list", help="list the systems and their scenarios")
+
+    def command(name: str, description: str) -> argparse.ArgumentParser:
+        added = commands.add_parser(name, help=description)
+        added.add_argument("system", choices=systems.names())
+        added.add_argument("--here", action="store_true", help=argparse.SUPPRESS)
+        return added
+
+    command("install", "install a system's programs")
+    command("up", "start a new copy of a system, and leave it running")
+    command("down", "end that copy")
+    command("status", "show its programs, scrape targets and alerts")
+    command("exec", "run a command in its private host").add_argument("words", nargs=argparse.REMAINDER)
+    fault = command("fault", "turn one of its faults on or off")
+    fault.add_argument("name")
+    fault.add_argument("switch", choices=("on", "off"))
+    record = command("record", "record scenarios, each on a new copy")
+    record.add_argument("scenarios", nargs="*", help="default: all")
+    record.add_argument("--at-once", type=int, default=4, help="copies that run at the same time; default: 4")
+    record.add_argument("--trial", action="store_true", help="use a short baseline, to see which alerts fire")
+    inside = command("inside", "the first process of a private host, which the other commands start")
+    inside.add_argument("copy")
+    inside.add_argument("--trial", action="store_true")
+    return parser
+
+
+def _list() -> None:
+    for name in systems.names():
+        system = systems.named(name)
+        print(name)
+        for title, scenario in system.all_scenarios().items():
+            what = system.faults[title].what if title in system.faults else ", ".join(scenario.faults) or "no fault"
+            print(f"  {title:24} {what}")
+
+
+def _known(known: dict, names: list[str]) -> list[str]:
+    if unknown := [name for name in names if name not in known]:
+        raise SystemExit(f"Unknown: {', '.join(unknown)}. Choose from {', '.join(known)}.")
+    return names or list(known)
+
+
+def _enter(system: System, *command: str) -> None:
+    if not (pid := runs.running_id(system)):
+        raise SystemExit(f"{system.name} is not running. Start it with: scripts/lab up {system.name}")
+    os.execvp("nsenter", in_host_of(pid, *command))
+
+
+def _status(host: Host) -> None:
+    for program in host.system.programs:
+        print(f"program {program.name}: {'running' if host.is_running(program.name) else 'stopped'}")
+    for target in host.prometheus("targets")["activeTargets"]:
+        print(f"target {target['scrapePool']} {target['labels']['instance']}: {target['health']} {target['lastError']}")
+    print(f"series: {host.prometheus('status/tsdb')['headStats']['numSeries']}")
+    for alert in host.prometheus("alerts")["alerts"]:
+        print(f"alert {alert['state']}: {alert['labels']}")
+
+
+main()

@@ -1,0 +1,81 @@
+"""Gives a system a private host: its own network, processes, host name and files.
+
+The network has only a loopback interface, so no program can reach another host, and any number of copies can use the
+same addresses and paths at once. Every process ends when the first one does.
+"""
+
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+from .description import System
+
+PROJECT = Path(__file__).parents[2]
+_NAMESPACES = ("--net", "--mount", "--pid", "--uts", "--ipc")
+_MONITORING = Path(__file__).with_name("root")
+
+
+def in_new_host(*arguments: object) -> list[str]:
+    """Return the command that runs `scripts/lab ARGUMENTS` as the first process of a new private host."""
+    unshare = ["unshare", *_NAMESPACES, "--fork", "--kill-child", "--mount-proc"]
+    return [*unshare, sys.executable, "-m", "tests.lab", *map(str, arguments)]
+
+
+def in_host_of(unshare_pid: int, *command: object) -> list[str]:
+    """Return the command that runs `command` in the private host that a process of `in_new_host` created."""
+    first = Path(f"/proc/{unshare_pid}/task/{unshare_pid}/children").read_text().split()[0]
+    return ["nsenter", "--target", first, *_NAMESPACES, f"--wdns={PROJECT}", *map(str, command)]
+
+
+def furnish(system: System, folder: Path) -> None:
+    """Set up the addresses and files of a new private host. Whatever its programs write is stored in `folder`."""
+    if socket.if_nameindex()[0][1] != "lo" or Path("/proc/self").resolve().name != "1":
+        raise SystemExit("This step changes /etc and /var, so it runs only in a private host.")
+    for name in ("etc", "var", "srv"):
+        upper, work = folder / "files" / name, folder / "work" / name
+        upper.mkdir(parents=True)
+        work.mkdir(parents=True)
+        _run("mount", "-t", "overlay", "-o", f"lowerdir=/{name},upperdir={upper},workdir={work}", "overlay", f"/{name}")
+    for point in ("/run", "/dev/shm", "/var/log"):
+        _run("mount", "-t", "tmpfs", "-o", "mode=1777", "tmpfs", point)
+    for point, megabytes in system.disks.items():
+        Path(point).mkdir(parents=True, exist_ok=True)
+        _mount_disk(folder / "work" / f"{point.replace('/', '-')}.img", point, megabytes)
+    _run("ip", "link", "set", "lo", "up")
+    for address in system.machines:
+        _run("ip", "address", "add", f"{address}/32", "dev", "lo")
+    socket.sethostname(system.name)
+    hosts = {"127.0.0.1": ("localhost", system.name), **system.machines}
+    _replace("/etc/hosts", "".join(f"{address} {' '.join(names)}\n" for address, names in hosts.items()))
+    _replace("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+    for root in (_MONITORING, system.folder / "root"):
+        for file in filter(Path.is_file, root.rglob("*")):
+            target = "/" / file.relative_to(root)
+            if target.parts[1] not in ("etc", "var", "srv"):
+                raise SystemExit(f"{file} is outside of root/etc, root/var and root/srv.")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.unlink(missing_ok=True)
+            shutil.copy(file, target)
+    Path("/var/log/lab").mkdir()
+    Path("/run/lab").mkdir()
+
+
+def _mount_disk(image: Path, point: str, megabytes: int) -> None:
+    """Mount an ext4 image, because the node exporter's usual rules leave out file systems in memory."""
+    with image.open("wb") as file:
+        file.truncate(megabytes << 20)
+    _run("mkfs.ext4", "-q", "-m", "0", "-O", "^has_journal", image)
+    _run("mount", "-o", "loop", image, point)
+    Path(point, "lost+found").rmdir()
+
+
+def _replace(path: str, text: str) -> None:
+    """Write a new file, because the old one may be a link to a file outside of the private host."""
+    Path(path).unlink(missing_ok=True)
+    Path(path).write_text(text)
+
+
+def _run(*command: object) -> None:
+    subprocess.run([str(word) for word in command], check=True)

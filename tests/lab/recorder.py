@@ -1,0 +1,89 @@
+"""Plays a scenario on a running system, and writes down everything that its monitoring saw."""
+
+import glob
+import json
+import math
+import os
+import shutil
+import subprocess
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+from .description import Scenario
+from .host import Host
+
+STEP_SECONDS = 15
+"""The scrape interval of every system, and so the spacing of the recorded samples."""
+_RECOVERY_SECONDS = 75
+_RECEIVER = ("127.0.0.1", 9099)
+
+
+def listen() -> list[dict[str, Any]]:
+    """Start to accept alerts and change events, and return the list to which each request is added."""
+    received: list[dict[str, Any]] = []
+
+    class Receiver(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            received.append({"at": round(time.time(), 3), "path": self.path, "body": body})
+            self.send_response(202)
+            self.end_headers()
+
+        def log_message(self, *_: object) -> None:
+            """Keep the requests out of the output."""
+
+    threading.Thread(target=ThreadingHTTPServer(_RECEIVER, Receiver).serve_forever, daemon=True).start()
+    return received
+
+
+def record(host: Host, scenario: Scenario, received: list[dict[str, Any]], folder: Path) -> None:
+    """Play the scenario, and write `recording.json`, `series.json` and `logs/` to the folder."""
+    for _ in range(os.cpu_count() or 1) if scenario.busy else ():
+        subprocess.Popen(["sha256sum", "/dev/zero"], start_new_session=True)
+    start = math.ceil(time.time() / STEP_SECONDS + 1) * STEP_SECONDS
+    faults, rules = _play(host, scenario, start + scenario.baseline_minutes * 60)
+    end = int(time.time()) // STEP_SECONDS * STEP_SECONDS
+    series = host.prometheus("query_range", query='{__name__=~".+"}', start=start, end=end, step=STEP_SECONDS)["result"]
+    recording = {
+        "start": start,
+        "end": end,
+        "step": STEP_SECONDS,
+        "faults": faults,
+        "requests": [request for request in received if request["at"] <= end],
+        "metadata": host.prometheus("metadata"),
+        "targets": host.prometheus("targets", state="active")["activeTargets"],
+        "rules": rules,
+        "build": host.prometheus("status/buildinfo"),
+        "log_times": _copy_logs(host, folder / "logs"),
+    }
+    (folder / "series.json").write_text(json.dumps(series))
+    (folder / "recording.json").write_text(json.dumps(recording))
+
+
+def _play(host: Host, scenario: Scenario, begin: float) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+    """Turn each fault on and off in time. Return when that happened, and every rule group that was loaded."""
+    faults = host.system.faults
+    steps = [(after, "on", name) for name, after in scenario.faults.items()]
+    steps += [(after + faults[name].minutes, "off", name) for name, after in scenario.faults.items()]
+    times: dict[str, dict[str, Any]] = {name: {"name": name} for name in scenario.faults}
+    groups = {}
+    for minutes, switch, name in sorted(steps):
+        time.sleep(max(0, begin + minutes * 60 - time.time()))
+        groups |= {group["name"]: group for group in host.prometheus("rules")["groups"]}
+        times[name][switch] = round(time.time(), 3)
+        host.do(getattr(faults[name], switch))
+    time.sleep(_RECOVERY_SECONDS if steps else max(0, begin - time.time()))
+    return list(times.values()), list(groups.values()) or host.prometheus("rules")["groups"]
+
+
+def _copy_logs(host: Host, folder: Path) -> dict[str, float]:
+    """Copy the log files below the folder, and return the time of each one's last change."""
+    paths = {path for patterns in host.system.logs.values() for pattern in patterns for path in glob.glob(pattern)}
+    for path in paths:
+        copy = folder / path.lstrip("/")
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, copy)
+    return {path: os.path.getmtime(path) for path in sorted(paths)}

@@ -1,0 +1,123 @@
+"""Starts, records and stops copies of a system. Each copy has a folder, and a private host of its own."""
+
+import dataclasses
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from . import recorder
+from .description import System
+from .host import Host
+from .installation import install
+from .isolation import PROJECT, furnish, in_new_host
+
+FOLDER = Path(tempfile.gettempdir()) / "lab"
+LIVE = "live"
+"""The name of the copy that `up` starts."""
+_WARM_UP_SECONDS = 20
+_TRIAL_BASELINE_MINUTES = 1.5
+_PRIORITY = -10
+"""The programs take precedence over other work on the machine, so that it does not disturb their baseline."""
+_SECONDS_BETWEEN_STARTS = 15
+
+
+def folder_of(system: System, copy: str, trial: bool = False) -> Path:
+    return FOLDER / system.name / ("trials" if trial else "runs") / copy
+
+
+def up(system: System) -> None:
+    """Start a copy that runs until `down`, and return when it is ready."""
+    install(system)
+    down(system)
+    process, folder = _launch(system, LIVE, trial=False)
+    while not (folder / "ready").exists():
+        if process.poll() is not None:
+            raise SystemExit((folder / "output.txt").read_text())
+        time.sleep(0.3)
+
+
+def running_id(system: System) -> int | None:
+    """Return the id of the process that holds the copy of `up`, or None if it does not run."""
+    try:
+        pid = int((folder_of(system, LIVE) / "pid").read_text())
+        return pid if f"inside\0{system.name}\0{LIVE}" in Path(f"/proc/{pid}/cmdline").read_text() else None
+    except OSError:
+        return None
+
+
+def down(system: System) -> None:
+    """End the copy of `up`, with all its processes."""
+    if pid := running_id(system):
+        os.kill(pid, signal.SIGKILL)
+        while running_id(system):
+            time.sleep(0.1)
+
+
+def record(system: System, scenarios: list[str], at_once: int, trial: bool) -> bool:
+    """Record each scenario on a new copy, print its alerts, and return whether all of them ran to their end."""
+    install(system)
+
+    def one(name: str) -> bool:
+        process, folder = _launch(system, name, trial)
+        succeeded = process.wait() == 0
+        for part in ("files", "work"):
+            shutil.rmtree(folder / part, ignore_errors=True)
+        report = _alerts(folder) if succeeded else (folder / "output.txt").read_text()[-3000:]
+        print(f"{name}: {folder}\n{report}", flush=True)
+        return succeeded
+
+    with ThreadPoolExecutor(at_once) as pool:
+        results = []
+        for name in scenarios:
+            results.append(pool.submit(one, name))
+            time.sleep(_SECONDS_BETWEEN_STARTS if len(results) < min(at_once, len(scenarios)) else 0)
+    return all(result.result() for result in results)
+
+
+def inside(system: System, copy: str, trial: bool) -> None:
+    """Run as the first process of a private host: boot the system, then record a scenario or wait."""
+    folder = folder_of(system, copy, trial)
+    furnish(system, folder)
+    received, host = recorder.listen(), Host(system)
+    os.nice(0 if copy == LIVE or trial else _PRIORITY)
+    host.boot(_WARM_UP_SECONDS if copy != LIVE else 0)
+    (folder / "ready").touch()
+    while copy == LIVE:
+        os.wait()
+    scenario = system.all_scenarios()[copy]
+    if trial:
+        scenario = dataclasses.replace(scenario, baseline_minutes=_TRIAL_BASELINE_MINUTES)
+    recorder.record(host, scenario, received, folder)
+
+
+def _launch(system: System, copy: str, trial: bool) -> tuple[subprocess.Popen, Path]:
+    folder = folder_of(system, copy, trial)
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    with (folder / "output.txt").open("w") as output:
+        command = in_new_host("inside", system.name, copy, *["--trial"] * trial)
+        process = subprocess.Popen(
+            command, cwd=PROJECT, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=copy == LIVE
+        )
+    (folder / "pid").write_text(str(process.pid))
+    return process, folder
+
+
+def _alerts(folder: Path) -> str:
+    """Describe when each alert of a recording first fired, counted from the first fault."""
+    recording = json.loads((folder / "recording.json").read_text())
+    zero = min((fault["on"] for fault in recording["faults"]), default=recording["start"])
+    first: dict[str, float] = {}
+    for request in recording["requests"]:
+        for alert in request["body"].get("alerts", ()):
+            labels = alert["labels"]
+            first.setdefault(
+                f"{labels['alertname']} {labels.get('job', '')} {labels.get('instance', '')}", request["at"]
+            )
+    return "\n".join(f"  {at - zero:+5.0f} s  {alert}" for alert, at in first.items()) or "  No alert fired."
