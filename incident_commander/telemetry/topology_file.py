@@ -2,8 +2,9 @@
 
 from itertools import pairwise, product
 from pathlib import Path
+from typing import Annotated
 
-from pydantic import field_validator
+from pydantic import BeforeValidator, StringConstraints, field_validator
 
 from ..domain.base import ServiceName, Value
 from ..domain.files.toml import TomlFile
@@ -12,10 +13,26 @@ from .prometheus.queries import Facts
 from .source import LastSeen, SourceMisconfigured, SourceState
 
 _ARROW = "->"
+_Texts = Annotated[
+    tuple[Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00]*$")], ...],
+    BeforeValidator(lambda value: (value,) if isinstance(value, str) else value),
+]
 
 
 class TopologyFileError(SourceMisconfigured):
     """The topology file is invalid. The message gives the file and the entry, and says what to do."""
+
+
+class ServiceFacts(Facts):
+    """The facts about a service that only the topology file may state.
+
+    Attributes:
+        logs: Glob patterns of the service's log files. A relative pattern starts in the folder of the topology file.
+        journal: The systemd units whose journal entries belong to the service.
+    """
+
+    logs: _Texts = ()
+    journal: _Texts = ()
 
 
 class _Written(Value):
@@ -27,7 +44,7 @@ class _Written(Value):
     """
 
     calls: tuple[str, ...] = ()
-    services: dict[str, Facts] = {}
+    services: dict[str, ServiceFacts] = {}
 
     @field_validator("calls")
     @classmethod
@@ -42,6 +59,10 @@ class _Written(Value):
 class TopologyFile:
     """A topology source that reads its file once, on construction. Implements `TopologyPort` and `Source`.
 
+    Attributes:
+        folder: The absolute path of the folder that contains the file.
+        services: The `[services.NAME]` tables of the file, keyed by service name.
+
     Raises:
         TopologyFileError: The file cannot be read, is not TOML, or has an invalid entry.
     """
@@ -49,6 +70,8 @@ class TopologyFile:
     def __init__(self, path: Path) -> None:
         self._last = LastSeen(f"topology file {path.name}", is_file=True)
         written = _read(path)
+        self.folder = path.absolute().parent
+        self.services = written.services
         calls = dict.fromkeys(
             (ServiceName(caller), ServiceName(callee))
             for call in written.calls
@@ -57,7 +80,7 @@ class TopologyFile:
             if caller != callee
         )
         names = dict.fromkeys((*written.services, *(name for call in calls for name in call)))
-        facts = {name: written.services.get(name, Facts()) for name in names}
+        facts = {name: written.services.get(name, ServiceFacts()) for name in names}
         self._topology = Topology(
             services=tuple(Service(name=ServiceName(name), kind=of.kind, tier=of.tier) for name, of in facts.items()),
             calls=tuple(calls),

@@ -40,6 +40,13 @@ async def test_calls_are_read_in_chains_and_lists(tmp_path: Path) -> None:
     assert topology.source == "topology file topology.toml"
 
 
+def test_a_service_lists_its_log_files_and_journal_units(tmp_path: Path) -> None:
+    read = TopologyFile(file(tmp_path, '[services.web]\nlogs = "web/*.log"\njournal = ["nginx.service", "php*"]'))
+    assert read.services["web"].logs == ("web/*.log",)
+    assert read.services["web"].journal == ("nginx.service", "php*")
+    assert read.folder == tmp_path
+
+
 @pytest.mark.parametrize(
     ("text", "said"),
     [
@@ -48,6 +55,8 @@ async def test_calls_are_read_in_chains_and_lists(tmp_path: Path) -> None:
         ('calls = ["checkout -> a,, b"]', "is not a valid call"),
         ("calls = [3]", "calls"),
         ('[services.a]\nkind = "shelf"', "kind"),
+        ('[services.a]\nlogs = [""]', "logs"),
+        ('[services.a]\njournal = "a\\u0000"', "journal"),
         ("call = []", "call"),
         ("calls = [", "is not TOML"),
     ],
