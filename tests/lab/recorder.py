@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from .description import Scenario
+from .history import History
 from .host import Host
 
 STEP_SECONDS = 15
@@ -43,6 +44,7 @@ def record(host: Host, scenario: Scenario, received: list[dict[str, Any]], folde
     """Play the scenario, and write `recording.json`, `series.json` and `logs/` to the folder."""
     for _ in range(os.cpu_count() or 1) if scenario.busy else ():
         subprocess.Popen(["sha256sum", "/dev/zero"], start_new_session=True)
+    history = History(host)
     start = math.ceil(time.time() / STEP_SECONDS + 1) * STEP_SECONDS
     faults, rules = _play(host, scenario, start + scenario.baseline_minutes * 60)
     end = int(time.time()) // STEP_SECONDS * STEP_SECONDS
@@ -57,6 +59,8 @@ def record(host: Host, scenario: Scenario, received: list[dict[str, Any]], folde
         "targets": host.prometheus("targets", state="active")["activeTargets"],
         "rules": rules,
         "build": host.prometheus("status/buildinfo"),
+        "target_errors": history.target_errors,
+        "log_sizes": history.log_sizes(),
         "log_times": _copy_logs(host, folder / "logs"),
     }
     (folder / "series.json").write_text(json.dumps(series))
