@@ -15,6 +15,10 @@ def main() -> None:
     asked = _parser().parse_args()
     if asked.command == "list":
         return _list()
+    if asked.command in ("pack", "replay", "discover", "score"):
+        from .replay_commands import run  # imports the product, which the other commands do not need
+
+        return run(asked)
     system = systems.named(asked.system)
     if os.geteuid():
         raise SystemExit("The lab needs root, to install packages and to give each system a private host.")
@@ -66,6 +70,19 @@ def _parser() -> argparse.ArgumentParser:
     inside = command("inside", "the first process of a private host, which the other commands start")
     inside.add_argument("copy")
     inside.add_argument("--trial", action="store_true")
+    command("pack", "add the finished runs to the system's archive of recordings")
+    replay = command("replay", "show the graph, the incidents and the diagnoses of one recording")
+    replay.add_argument("scenario")
+    replay.add_argument("--at", type=float, metavar="SECONDS", help="stop this long after the first fault began")
+    discover = command("discover", "score discovery and grouping, without any diagnosis")
+    score = commands.add_parser("score", help="score the diagnosis")
+    score.add_argument("systems", nargs="*", metavar="system", help="default: all that may be scored")
+    score.add_argument("--first-contact", action="store_true", help="score a new system, and store the result")
+    score.add_argument("--brief", action="store_true", help="leave out the result of each scenario")
+    for reading in (replay, discover, score):
+        reading.add_argument("--raw", action="store_true", help="use this machine's runs and trials, not the archive")
+    for scoring in (discover, score):
+        scoring.add_argument("--json", action="store_true", help="print the result as JSON")
     return parser
 
 
@@ -100,4 +117,5 @@ def _status(host: Host) -> None:
         print(f"alert {alert['state']}: {alert['labels']}")
 
 
-main()
+if __name__ == "__main__":
+    main()

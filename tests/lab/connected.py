@@ -1,0 +1,139 @@
+"""Connects the product's own telemetry sources to a recording, on a clock that the caller moves."""
+
+import contextlib
+import json
+import os
+import tempfile
+import time
+from collections.abc import AsyncIterator, Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from unittest.mock import patch
+
+import httpx
+
+from incident_commander.connections import sources_of
+from incident_commander.domain.settings import Settings
+from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
+from .clock import simulated_time
+from .description import System
+from .host import PROMETHEUS
+from .prometheus.api import RecordedPrometheus
+from .prometheus.vectors import Unsupported
+from .recording import Recording
+
+
+@dataclass(frozen=True)
+class Scene:
+    """A recorded system at one moment: its Prometheus, its log files, and the settings that lead to both."""
+
+    recording: Recording
+    prometheus: RecordedPrometheus
+    settings: Settings
+    folder: Path
+
+    @property
+    def seconds(self) -> float:
+        """The current moment, in Unix seconds."""
+        return self.prometheus.storage.now
+
+    def now(self) -> datetime:
+        return datetime.fromtimestamp(self.seconds, UTC)
+
+    def move_to(self, seconds: float) -> None:
+        """Set the clock, and make Prometheus and the log files show only what they had by then."""
+        self.prometheus.storage.now = seconds
+        for path, log in self.recording.logs.items():
+            file = self.folder / path.lstrip("/")
+            if (state := log.at(seconds)) is None:
+                file.unlink(missing_ok=True)
+                continue
+            content, changed = state
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(content)
+            os.utime(file, (changed, changed))
+
+
+@contextlib.asynccontextmanager
+async def connected(system: System, recording: Recording, at: float) -> AsyncIterator[tuple[Sources, Scene]]:
+    """Yield the product's sources as they would be at a moment, given in Unix seconds. Nothing is diagnosed.
+
+    For example, `await sources.live(DenyAll()).topology.topology()` returns the discovered graph, and
+    `scene.prometheus.requests` then lists the queries that it took.
+    """
+    async with staged(system, recording, at) as scene:
+        sources = sources_of(scene.settings, NoTelemetry())
+        try:
+            yield sources, scene
+        finally:
+            await sources.close()
+
+
+@contextlib.asynccontextmanager
+async def staged(system: System, recording: Recording, at: float) -> AsyncIterator[Scene]:
+    """Yield a scene. Meanwhile, the product's HTTP requests and telemetry clocks lead to it, in the whole process.
+
+    Raises:
+        Unsupported: The product asked for something that the recording's Prometheus cannot answer.
+    """
+    with tempfile.TemporaryDirectory(prefix="lab-replay-") as name:
+        folder = Path(name)
+        scene = Scene(recording, RecordedPrometheus(recording), _settings(system, folder), folder)
+        scene.move_to(at)
+        await sources_of(scene.settings, NoTelemetry()).close()  # imports the modules whose clocks are replaced
+        with simulated_time(lambda: scene.seconds), _in_utc(), _answered_by(scene.prometheus):
+            yield scene
+        if scene.prometheus.failures:
+            raise scene.prometheus.failures[0]
+
+
+class _OnlyGiven(Settings):
+    """Settings that ignore the environment and `.env`."""
+
+    @classmethod
+    def settings_customise_sources(cls, settings_cls: type, init_settings: object, **_: object) -> tuple:
+        return (init_settings,)
+
+
+def _settings(system: System, folder: Path) -> Settings:
+    topology = folder / "topology.toml"
+    tables = (
+        f"[services.{json.dumps(service)}]\nlogs = {json.dumps([pattern.lstrip('/') for pattern in patterns])}\n"
+        for service, patterns in system.logs.items()
+    )
+    topology.write_text("\n".join(tables))
+    return _OnlyGiven(
+        prometheus_url=f"http://{PROMETHEUS}",
+        topology_file=topology,
+        data_dir=folder / "data",
+        cache_dir=folder / "cache",
+    )
+
+
+@contextlib.contextmanager
+def _answered_by(prometheus: RecordedPrometheus) -> Iterator[None]:
+    """Answer requests to the lab's Prometheus without a connection, and refuse all others."""
+
+    async def send(_: httpx.AsyncHTTPTransport, request: httpx.Request) -> httpx.Response:
+        if request.url.netloc.decode() != PROMETHEUS:
+            prometheus.failures.append(Unsupported(f"a request to {request.url}"))
+            raise prometheus.failures[-1]
+        await request.aread()
+        return prometheus.respond(request)
+
+    with patch.object(httpx.AsyncHTTPTransport, "handle_async_request", send):
+        yield
+
+
+@contextlib.contextmanager
+def _in_utc() -> Iterator[None]:
+    """Use the time zone of the lab's hosts, because many log lines do not state theirs."""
+    try:
+        with patch.dict(os.environ, TZ="UTC"):
+            time.tzset()
+            yield
+    finally:
+        time.tzset()

@@ -1,0 +1,307 @@
+"""Plays a recording's alerts to the product as its server would receive them, and notes what it answers.
+
+The services are built by the server's own code. The differences are that the clock is simulated, an investigation
+takes no time, and the agents and the stages run directly, without worker processes and the workflow engine.
+"""
+
+import asyncio
+import logging
+import time
+from collections import deque
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field, fields, replace
+from datetime import UTC, datetime
+from functools import cache, partial
+from typing import TypeVar
+
+from incident_commander.agents.diagnosis import justifies
+from incident_commander.composition.environments import build_environments
+from incident_commander.composition.foundation import Foundation, build_foundation
+from incident_commander.composition.models import build_models
+from incident_commander.composition.response import build_response
+from incident_commander.consensus.keys import Keyring, key_source
+from incident_commander.domain.alert import Alert
+from incident_commander.domain.base import IncidentId
+from incident_commander.domain.event import NewEvent
+from incident_commander.domain.findings import Diagnosis
+from incident_commander.domain.plan import Action
+from incident_commander.domain.ports import SourceUnavailable
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.telemetry import Topology
+from incident_commander.ingest import Parsed, parse_pagerduty_change
+from incident_commander.ingest.sources import ENDPOINTS
+from incident_commander.ingest.sources.endpoint import Post
+from incident_commander.operating.data_folder import prepare_data_folder
+from incident_commander.paging.incident_text import cause_line
+from incident_commander.response.follow_up import FollowUp
+from incident_commander.response.lifecycle import Lifecycle
+from incident_commander.response.recheck import Recheck
+from incident_commander.response.stage_context import Next, StageContext, load_record
+from incident_commander.response.stages import Stages
+from incident_commander.response.voting import VotersHere
+from incident_commander.response.workers import Timed, Workers
+from incident_commander.store import Database, migrate
+
+from .connected import Scene, staged
+from .description import System
+from .recording import Json, Recording
+
+T = TypeVar("T")
+LAST_LOOK_SECONDS = 1.0
+"""How long before a fault ends its open incidents are investigated once more, as if a person had asked for it."""
+
+
+class ReplayFailed(Exception):
+    """The product reported an error, so its answers say nothing about the diagnosis."""
+
+
+@dataclass(frozen=True)
+class Answer:
+    """The outcome of one investigation.
+
+    Attributes:
+        at: When it was made, in Unix seconds.
+        topology: The graph that was known then.
+        diagnosis: None in a replay that does not diagnose.
+        explanation: The line about the cause in the notification, which is what people read first.
+        action: The action that the agents voted for and passed on to the policy.
+        stopped: The actions that the diagnosis justified, if the vote passed none on.
+        queries: The number of requests to Prometheus, including those of the check that led to the investigation.
+        cpu_seconds: The CPU time of all stages, including that of the stand-in for Prometheus.
+    """
+
+    at: float
+    incident: IncidentId
+    topology: Topology
+    diagnosis: Diagnosis | None = None
+    explanation: str = ""
+    action: Action | None = None
+    stopped: tuple[Action, ...] = ()
+    queries: int = 0
+    cpu_seconds: float = 0.0
+
+
+@dataclass
+class Replayed:
+    """What the product made of a recording.
+
+    Attributes:
+        topology: The graph at the end of the replay.
+        refused: The queries that Prometheus would have answered with an error.
+    """
+
+    recording: Recording
+    answers: list[Answer] = field(default_factory=list)
+    incidents: list[IncidentRecord] = field(default_factory=list)
+    alerts: dict[IncidentId, tuple[Alert, ...]] = field(default_factory=dict)
+    topology: Topology = field(default_factory=Topology)
+    refused: list[str] = field(default_factory=list)
+
+
+async def replay(
+    system: System, recording: Recording, until: float | None = None, *, diagnose: bool = True
+) -> Replayed:
+    """Replay a recording up to a moment in Unix seconds, or to its end.
+
+    Incidents are investigated whenever the server would do so. Those that are open are also investigated just before
+    each fault ends, and at `until`.
+
+    Args:
+        diagnose: If false, alerts are only grouped and the graph is only discovered. No agent runs.
+
+    Raises:
+        ReplayFailed, Unsupported: The product, or the stand-in for Prometheus, failed.
+    """
+    end = recording.end if until is None else until
+    looks = {fault["off"] - LAST_LOOK_SECONDS for fault in recording.faults} | ({until} if until else set())
+    requests = deque(sorted(recording.requests, key=lambda request: request["at"]))
+    async with staged(system, recording, recording.start) as scene, _server(scene, diagnose) as server:
+        while True:
+            due = server.follow_up.due_at
+            following = [*looks, *(each["at"] for each in requests), *([due.timestamp()] if due else [])]
+            if (moment := min(following, default=end + 1)) > end:
+                break
+            scene.move_to(max(moment, scene.seconds))
+            while requests and requests[0]["at"] <= moment:
+                await server.receive(requests.popleft())
+            if moment in looks:
+                looks.remove(moment)
+                await server.ask_again()
+            await server.follow()
+        scene.move_to(end)
+        return await server.result()
+
+
+class _Server:
+    """The services that take an alert to a proposed action."""
+
+    def __init__(self, scene: Scene, base: Foundation, diagnose: bool, errors: list[logging.LogRecord]) -> None:
+        self.environments = build_environments(base, None, None, frozenset())
+        response = build_response(base, self.environments, build_models(base), base.settings.memory)
+        stages = response.stages
+        if not diagnose:
+            stages = _OnlyEnding(**{each.name: getattr(stages, each.name) for each in fields(stages)})
+        changed = Recheck(stages, self.environments).change if diagnose else None
+        self.follow_up = FollowUp(base.database, self._queue, changed=changed)
+        self._lifecycle = _Directly(base.database, self.environments, stages, _no_practice)
+        self._scene, self._database, self._intake, self._errors = scene, base.database, response.intake, errors
+        self._diagnose = diagnose
+        self._waiting: deque[tuple[IncidentId, int]] = deque()
+        self._answers: list[Answer] = []
+        self._counted = 0, time.process_time()
+
+    async def receive(self, request: Json) -> None:
+        """Take in a recorded request."""
+        await self._topology()  # so that the load of this machine does not decide whether the intake waits for it
+        parsed = _parse(request, self._scene.now())
+        failed = (await self._intake.accept(parsed.alerts)).failed
+        if parsed.bad or failed:
+            raise ReplayFailed(f"An alert was refused: {(*parsed.bad, *failed)[0]}")
+        await self._intake.record_changes(parsed.changes)
+
+    async def ask_again(self) -> None:
+        """Request a new investigation of each open incident."""
+        now = self._scene.now()
+        async with self._database.write() as unit:
+            for incident in await unit.incidents.unfinished(practice=False):
+                event = NewEvent(
+                    key=f"{incident.id}/investigation.requested/{now.isoformat()}",
+                    incident_id=incident.id,
+                    kind="investigation.requested",
+                    actor="lab",
+                    clock="wall",
+                    occurred_at=now,
+                    payload={"reason": "The replay takes a last look."},
+                )
+                await unit.ledger.append(event)
+
+    async def follow(self) -> None:
+        """Run the investigations that are due."""
+        await self._intake.expire()
+        self._cost()
+        await self.follow_up.look()
+        while self._waiting:
+            await self._investigate(*self._waiting.popleft())
+            await self.follow_up.look()
+        if self._errors:
+            error = self._errors[0]
+            raise ReplayFailed(error.getMessage()) from (error.exc_info[1] if error.exc_info else None)
+
+    async def result(self) -> Replayed:
+        async with self._database.read() as unit:
+            incidents = sorted(await unit.incidents.all(), key=lambda incident: incident.opened_at)
+            records = [IncidentRecord(each, await unit.ledger.of_incident(each.id)) for each in incidents]
+            alerts = {each.id: await unit.alerts.of_incident(each.id) for each in incidents}
+        topology, refused = await self._topology(), list(dict.fromkeys(self._scene.prometheus.refused))
+        return Replayed(self._scene.recording, self._answers, records, alerts, topology, refused)
+
+    async def _queue(self, incident_id: IncidentId, round: int) -> None:
+        self._waiting.append((incident_id, round))
+
+    async def _investigate(self, incident_id: IncidentId, round: int) -> None:
+        await self._lifecycle.investigate(incident_id, round)
+        cost = self._cost()
+        record = (await load_record(self._database, incident_id)).newest_investigation
+        answer = Answer(self._scene.seconds, incident_id, await self._topology(), **cost)
+        if (found := record.diagnosis) is not None:
+            if late := [gap.reason for gap in found.gaps if "in time" in gap.reason or "answer within" in gap.reason]:
+                raise ReplayFailed(f"This machine is too busy for a replay: {late[0]}")
+            action = record.chosen.action if record.authorisation and record.chosen else None
+            justified = tuple(plan.action for plan in record.plans if justifies(found, plan))
+            stopped = justified if record.tally and not action else ()
+            told = {"diagnosis": found, "explanation": cause_line(record), "action": action, "stopped": stopped}
+            self._answers.append(replace(answer, **told))
+        elif not self._diagnose and record.incident.ended_at is None:
+            self._answers.append(answer)
+
+    def _cost(self) -> dict[str, float]:
+        """Return the requests and the CPU time since the last call."""
+        before, self._counted = self._counted, (len(self._scene.prometheus.requests), time.process_time())
+        return {"queries": self._counted[0] - before[0], "cpu_seconds": self._counted[1] - before[1]}
+
+    async def _topology(self) -> Topology:
+        try:
+            return await self.environments.connections.environment.topology.topology()
+        except SourceUnavailable as error:
+            return Topology(gaps=error.gaps)
+
+
+@asynccontextmanager
+async def _server(scene: Scene, diagnose: bool) -> AsyncIterator[_Server]:
+    settings, analysts = scene.settings, _InThisProcess(1) if diagnose else _NoAgents(1)
+    prepare_data_folder(settings)
+    await asyncio.to_thread(migrate, settings.resolved_database_url())
+    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem", scene.now)
+    keyring = cache(partial(Keyring.load, key_source("files", settings.keys_dir), settings.keys_dir))
+    base = build_foundation(settings, awaited=False)
+    base = replace(base, database=database, analysts=analysts, voters=VotersHere(analysts, keyring))
+    errors, log = _Errors(logging.ERROR), logging.getLogger("incident_commander")
+    server = _Server(scene, base, diagnose, errors.records)
+    await database.open()
+    server.follow_up.open()
+    log.addHandler(errors)
+    try:
+        yield server
+    finally:
+        log.removeHandler(errors)
+        await server.environments.connections.close()
+        await database.close()
+
+
+def _parse(request: Json, now: datetime) -> Parsed:
+    if request["path"] == "/v2/change/enqueue":
+        return Parsed((), changes=(parse_pagerduty_change(request["body"], now),))
+    for endpoint in ENDPOINTS:
+        if endpoint.path == request["path"]:
+            return endpoint.read(Post(request["body"], {"content-type": "application/json"}, now))
+    raise ReplayFailed(f"The replay cannot deliver a request to {request['path']}.")
+
+
+class _Errors(logging.Handler):
+    """Collects the errors that the product logs when it goes on without a failed agent or source."""
+
+    def __init__(self, level: int) -> None:
+        super().__init__(level)
+        self.records: list[logging.LogRecord] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        self.records.append(record)
+
+
+class _InThisProcess(Workers):
+    async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
+        started_at, start = datetime.now(UTC), time.perf_counter()
+        value = function(*args, **kwargs)
+        return Timed(value, started_at, (time.perf_counter() - start) * 1000)
+
+
+class _NoAgents(Workers):
+    async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
+        raise ReplayFailed(f"{function.__module__} was called in a replay that must not diagnose.")
+
+
+class _Directly(Lifecycle):
+    """Runs each stage once, and lets its errors end the replay."""
+
+    async def _durably(self, options: object, work: Callable[[], Awaitable[T]]) -> T:
+        return await work()
+
+
+class _OnlyEnding(Stages):
+    """Stages that investigate nothing, and only end an incident whose alerts have cleared."""
+
+    async def detect(self, context: StageContext) -> Next:
+        if context.incident.ended_at is None:
+            await self._is_over(context)
+        return "stop"
+
+    async def communicate(self, context: StageContext) -> Next:
+        return "stop" if context.incident.ended_at is None else "go_on"
+
+    async def learn(self, context: StageContext) -> Next:
+        return "go_on"
+
+
+async def _no_practice(run: str) -> None:
+    raise ReplayFailed(f"A replay has no practice runs, but {run} was started.")

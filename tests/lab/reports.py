@@ -1,0 +1,141 @@
+"""Writes a replay and the scores as text."""
+
+from collections.abc import Iterator, Sequence
+
+from incident_commander.bench.figures import table
+from incident_commander.domain.telemetry import Topology
+
+from .description import System
+from .diagnosis_scores import action_text
+from .discovery_scores import compared, merged_at, true_calls
+from .names import components_of
+from .recording import Json
+from .replay import Answer, Replayed
+from .scoring import totals_of
+
+_SHOWN_EVIDENCE = 4
+_HEADINGS = (
+    "system", "score", "component", "reason", "confident", "at first", "lasts", "left alone", "confident, wrong",
+    "useless", "harmful",
+)  # fmt: skip
+_LEGEND = """\
+Component and reason judge the notification's line about the cause, just before the fault ends. Reason is the headline:
+the line names the right component and contains the fault's words. Confident counts those of them that were likely or
+confirmed. "At first" is component / reason for the first diagnosis. Lasts counts the right answers that never got
+worse. "Left alone" counts the false alarms and healthy periods without a confident answer or an action.
+The last three columns count scenarios in which that happened at any time. The number in brackets counts further ones
+with a confident cause in the right component, but without the fault's words."""
+
+
+def scores_text(scores: Sequence[Json], unscored: Sequence[str], details: bool) -> str:
+    """Show each system's current score beside its first-contact score. With `details`, list each scenario too."""
+    rows = []
+    for each in scores:
+        rows.append(_score_row(each["system"], "now", each["totals"]))
+        if first := each["first_contact"]:
+            rows.append(_score_row("", f"first contact, {first['commit'][:8]}", first["totals"]))
+    if len(scores) > 1:
+        rows.append(_score_row("all", "now", totals_of([result for each in scores for result in each["scenarios"]])))
+    listed = ["\n".join(_scenario_lines(each)) for each in scores if details]
+    waiting = [f"Not scored, for lack of recordings or a first-contact score: {', '.join(unscored)}."] * bool(unscored)
+    return "\n\n".join((*listed, *([table(_HEADINGS, rows), _LEGEND] if rows else []), *waiting))
+
+
+def discovery_text(score: Json) -> str:
+    """Show the scores of discovery and grouping."""
+    results, totals = score["scenarios"], score["totals"]
+    rows = [
+        (each["scenario"], str(each["faults"]), str(each["incidents"]), _share(each["found"]), _share(each["false"]))
+        for each in results
+    ]
+
+    def counted(key: str) -> str:
+        calls = [" -> ".join(call) for each in results for call in each[key]]
+        return ", ".join(f"{call} ({calls.count(call)})" for call in sorted(set(calls))) or "none"
+
+    per_fault = totals["incidents_per_fault"]
+    return "\n".join(
+        (
+            table(("scenario", "faults", "incidents", "true found", "false"), rows),
+            "",
+            f"Services that are no true component: {', '.join(totals['strangers']) or 'none'}",
+            f"True dependencies found: {_share(totals['found'])}",
+            f"False dependencies: {_share(totals['false'])}",
+            f"Incidents for each fault that raised an alert: {'-' if per_fault is None else f'{per_fault:.2f}'}",
+            "",
+            f"Missed, with the number of recordings: {counted('missed')}",
+            f"False, with the number of recordings: {counted('invented')}",
+        )
+    )
+
+
+def replay_text(system: System, replayed: Replayed) -> str:
+    """Show the graph, and each incident with its alerts and answers. Times count from the first fault."""
+    zero = replayed.recording.onset
+    lines = [
+        f"Fault {f['name']}: {f['on'] - zero:+.0f} s to {f['off'] - zero:+.0f} s" for f in replayed.recording.faults
+    ]
+    lines += _graph_lines(system, replayed.topology)
+    for record in replayed.incidents:
+        incident = record.incident
+        state = "merged" if merged_at(record) else incident.status
+        lines += ["", f"Incident at {incident.opened_at.timestamp() - zero:+.0f} s, {state}: {incident.title}"]
+        for alert in replayed.alerts[incident.id]:
+            lines.append(f"  alert since {alert.starts_at.timestamp() - zero:+.0f} s: {alert.name} on {alert.service}")
+        for answer in replayed.answers:
+            lines += _answer_lines(answer, zero) if answer.incident == incident.id else ()
+    lines += [] if replayed.incidents else ["", "No incident was opened."]
+    return "\n".join((*lines, *(f"Prometheus refused a query: {each[:300]}" for each in replayed.refused)))
+
+
+def _graph_lines(system: System, topology: Topology) -> Iterator[str]:
+    graph = compared(topology, system)
+    yield "Services:"
+    for service in topology.services:
+        known = components_of(service.name, system, topology)
+        yield f"  {service.name} ({service.kind}){'' if known else ', which is no true component'}"
+    yield f"Dependencies, with {len(graph.true)} of the {len(true_calls(system))} true ones:"
+    yield from (f"  {' -> '.join(call)}{', which is false' if call in graph.false else ''}" for call in topology.calls)
+
+
+def _answer_lines(answer: Answer, zero: float) -> Iterator[str]:
+    found = answer.diagnosis
+    cost = f"{answer.queries} queries, {answer.cpu_seconds:.1f} s of CPU"
+    yield f"  {answer.at - zero:+.0f} s, {found.verdict} ({cost}): {answer.explanation}"
+    for lead in found.hypotheses[:1]:
+        yield from (f"      {lead.service}: {each.what}" for each in lead.evidence[:_SHOWN_EVIDENCE])
+    if answer.action:
+        yield f"      Proposed action: {action_text(answer.action)}"
+    yield from (f"      Stopped by the vote: {action_text(action)}" for action in answer.stopped)
+
+
+def _scenario_lines(score: Json) -> Iterator[str]:
+    yield score["system"]
+    for result in score["scenarios"]:
+        grade = "right" if result["reason"] else "component" if result["component"] else "MISSED"
+        said = " | ".join(fault["explanation"] or "No diagnosis was made." for fault in result["faults"])
+        yield f"  {result['scenario']:24} {grade:10} {said or 'Nothing was wrong.'}"
+        if any(fault["lasts"] is False for fault in result["faults"]):
+            yield f"  {'':35} a right answer did not last"
+        for key in ("confident_wrong", "useless", "harmful"):
+            yield from (f"  {'':35} {key.replace('_', ' and ')}: {text}" for text in result[key])
+
+
+def _score_row(system: str, label: str, totals: Json) -> tuple[str, ...]:
+    return (
+        system,
+        label,
+        f"{totals['component']}/{totals['faulty']}",
+        f"{totals['reason']}/{totals['faulty']}",
+        str(totals["confident_reason"]),
+        f"{totals['first_component']} / {totals['first_reason']}",
+        f"{totals['lasts']}/{totals['once_right']}",
+        f"{totals['left_alone']}/{totals['healthy']}",
+        f"{totals['confident_wrong']} (+{totals['confident_wrong_reason']})",
+        str(totals["useless"]),
+        str(totals["harmful"]),
+    )
+
+
+def _share(value: float | None) -> str:
+    return "-" if value is None else f"{value:.0%}"
