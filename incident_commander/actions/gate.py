@@ -291,7 +291,7 @@ async def _check_round(entry: Entry, incident: Incident, round: int, plan: Plan)
 
 async def _known_topology(site: Site) -> Topology | None:
     try:
-        return await site.topology.topology()
+        return (await site.topology.topology()).established()
     except SourceUnavailable:
         return None
 

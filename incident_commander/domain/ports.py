@@ -155,6 +155,20 @@ class TopologyPort(Protocol):
         ...
 
 
+@runtime_checkable
+class KnownTopologyPort(Protocol):
+    async def known_topology(self) -> Topology:
+        """Return the call graph without waiting for services to be discovered. Alerts are grouped with this."""
+        ...
+
+
+@runtime_checkable
+class NamesPort(Protocol):
+    async def service_names(self) -> Topology:
+        """Return a topology with the aliases of services, and the names that are not services. This never fails."""
+        ...
+
+
 class ClusterPort(Protocol):
     async def cluster(self) -> tuple[ClusterState, ...]:
         """Return a current snapshot of each Kubernetes cluster. Secrets are not included."""

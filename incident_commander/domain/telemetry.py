@@ -319,10 +319,16 @@ class Incomplete(tuple[T, ...]):
 
 @dataclass(frozen=True, slots=True)
 class Suspect:
-    """A suspected service for which all series should be read, with its alerts' labels as (name, value) pairs."""
+    """A suspected service for which all series should be read.
+
+    Attributes:
+        labels: The labels of its alerts, as (name, value) pairs.
+        aliases: Its other names and its addresses.
+    """
 
     service: ServiceName
     labels: tuple[tuple[str, str], ...] = ()
+    aliases: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -370,11 +376,48 @@ class QueryResult:
 
 
 class Service(Value):
-    """A service in the call graph. Services with `tier` 1 serve customers directly."""
+    """A service in the call graph. Services with `tier` 1 serve customers directly.
+
+    Attributes:
+        program: The software that the service is, such as `postgres`. Empty if it is unknown.
+        runs_on: The names of its machines.
+        aliases: Other names and addresses that mean this service.
+    """
 
     name: ServiceName
     kind: ServiceKind
     tier: int = 2
+    program: str = Field(default="", exclude_if=lambda name: not name)
+    runs_on: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
+    aliases: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
+
+
+class Machine(Value):
+    """A host that services run on. `aliases` holds its other names and the addresses of its exporters."""
+
+    name: str
+    aliases: tuple[str, ...] = ()
+
+
+class Inference(Value):
+    """A part of the topology that was worked out from telemetry, with the reason as a sentence.
+
+    Attributes:
+        about: What was inferred. `tool` means that `service` is a monitoring tool rather than a service.
+        value: The kind, the dependency, the machine or the alias.
+        is_assumed: Whether it follows only from how such software is usually deployed, and was not observed.
+    """
+
+    service: ServiceName
+    about: Literal["service", "kind", "call", "machine", "alias", "tool"]
+    value: str = ""
+    reason: str
+    is_assumed: bool = False
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """What was inferred, without the reason."""
+        return self.service, self.about, self.value
 
 
 class Topology(Value):
@@ -385,12 +428,45 @@ class Topology(Value):
     Attributes:
         gaps: The parts that could not be read.
         source: The telemetry source, as in MetricSeries.
+        inferred: The parts that neither a person nor a source stated. They never widen a right or mute an alert.
+        not_services: Names in the telemetry that are not services, such as those of exporters.
+        not_calls: The calls that a person has ruled out.
+        is_stated: Whether a person wrote this topology, so that it takes precedence over others.
     """
 
     services: tuple[Service, ...] = ()
     calls: tuple[tuple[ServiceName, ServiceName], ...] = ()
     gaps: tuple[Gap, ...] = ()
     source: str = ""
+    machines: tuple[Machine, ...] = Field(default=(), exclude_if=lambda values: not values)
+    inferred: tuple[Inference, ...] = Field(default=(), exclude_if=lambda values: not values)
+    not_services: tuple[str, ...] = Field(default=(), exclude_if=lambda values: not values)
+    not_calls: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda values: not values)
+    is_stated: bool = Field(default=False, exclude_if=lambda value: not value)
+
+    def main_names(self) -> dict[str, ServiceName]:
+        """Return the service that each name or address means, keyed in lower case."""
+        aliases = {alias.lower(): each.name for each in reversed(self.services) for alias in each.aliases}
+        return aliases | {each.name.lower(): each.name for each in self.services}
+
+    def established(self) -> "Topology":
+        """Return the topology without its inferred parts. Policy decisions use only this."""
+        if not self.inferred:
+            return self
+        inferred = {each.key for each in self.inferred}
+        services = (
+            each.updated(
+                {
+                    "kind": "unknown" if (each.name, "kind", each.kind) in inferred else each.kind,
+                    "runs_on": tuple(name for name in each.runs_on if (each.name, "machine", name) not in inferred),
+                    "aliases": tuple(name for name in each.aliases if (each.name, "alias", name) not in inferred),
+                }
+            )
+            for each in self.services
+            if (each.name, "service", "") not in inferred
+        )
+        calls = tuple(call for call in self.calls if (call[0], "call", call[1]) not in inferred)
+        return self.updated({"services": tuple(services), "calls": calls, "inferred": ()})
 
     def callees(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return the services that `service` depends on directly."""

@@ -16,7 +16,14 @@ from prometheus_client import Counter, Histogram
 from ..domain.alert import FORMER_SERVICE, Alert, AlertSource
 from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, Value
 from ..domain.change import ReportedChange
-from ..domain.ports import Environment, Environments, NotConfigured, SourceUnavailable, UnknownPracticeRun
+from ..domain.ports import (
+    Environment,
+    Environments,
+    KnownTopologyPort,
+    NotConfigured,
+    SourceUnavailable,
+    UnknownPracticeRun,
+)
 from ..domain.telemetry import Topology
 from ..store import Database, StoredAlert, Unit
 from .events import Context
@@ -280,7 +287,8 @@ async def _topology(environment: Environment) -> tuple[Topology, str]:
     """Return the topology and a warning. If the topology cannot be read, it is empty and the warning says why."""
     try:
         async with asyncio.timeout(TOPOLOGY_WAIT_SECONDS):
-            return await environment.topology.topology(), ""
+            port = environment.topology
+            return await (port.known_topology() if isinstance(port, KnownTopologyPort) else port.topology()), ""
     except NotConfigured:
         return Topology(), ""
     except SourceUnavailable as error:

@@ -138,6 +138,9 @@ class LiveConnections:
         self.environment = replace(
             self.environment,
             metrics=ports.metrics,
+            logs=ports.logs,
+            traces=ports.traces,
+            changes=ports.changes,
             topology=ports.topology,
             details=ports.details,
             rules=ports.rules,

@@ -8,11 +8,12 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from ..domain.base import ServiceName
 from ..domain.ports import (
     ChangesPort,
+    KnownTopologyPort,
     LogsPort,
     MetricsPort,
+    NamesPort,
     NotConfigured,
     SourceUnavailable,
     TopologyPort,
@@ -24,11 +25,12 @@ from ..domain.telemetry import (
     Incomplete,
     LogRecord,
     MetricSeries,
-    Service,
     Span,
     Topology,
     Window,
 )
+from .topology.assumed_calls import with_assumed_calls
+from .topology.merging import merged_topology
 
 T = TypeVar("T")
 
@@ -143,10 +145,14 @@ class MergedChanges:
 
 
 class MergedTopology:
-    """Merges the services and calls that several sources report. Implements `TopologyPort`."""
+    """Merges the services and calls that several sources report.
+
+    Implements `TopologyPort`, `KnownTopologyPort` and `NamesPort`.
+    """
 
     def __init__(self, sources: Sequence[TopologyPort]) -> None:
         self._sources = sources
+        self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
 
     async def topology(self) -> Topology:
         """Return the combined topology of all sources.
@@ -154,25 +160,31 @@ class MergedTopology:
         Raises:
             SourceUnavailable: No source answered.
         """
-        answers, gaps = await _all(source.topology() for source in self._sources)
-        return merged_topology((Topology(gaps=gaps), *answers))
+        return await self._merged(source.topology() for source in self._sources)
 
+    async def known_topology(self) -> Topology:
+        """Return the combined topology without waiting for services to be discovered.
 
-def merged_topology(parts: Sequence[Topology]) -> Topology:
-    """Combine the services, calls and gaps of several topologies.
+        Raises:
+            SourceUnavailable: No source answered.
+        """
+        return await self._merged(
+            source.known_topology() if isinstance(source, KnownTopologyPort) else source.topology()
+            for source in self._sources
+        )
 
-    Each service gets its kind from the first topology that specifies a kind for it.
-    """
-    services: dict[ServiceName, Service] = {}
-    for service in (each for part in parts for each in part.services):
-        known = services.get(service.name)
-        services[service.name] = service if known is None else _completed(known, service)
-    return Topology(
-        services=tuple(services.values()),
-        calls=tuple(dict.fromkeys(call for part in parts for call in part.calls)),
-        gaps=tuple(gap for part in parts for gap in part.gaps),
-        source="; ".join(dict.fromkeys(part.source for part in parts if part.source)),
-    )
+    async def service_names(self) -> Topology:
+        """Return the combined topology of the sources that know aliases."""
+        return merged_topology(
+            [await source.service_names() for source in self._sources if isinstance(source, NamesPort)]
+        )
+
+    async def _merged(self, readings: Iterable[Awaitable[Topology]]) -> Topology:
+        answers, gaps = await _all(readings)
+        parts = (Topology(gaps=gaps), *answers)
+        if parts != self._last[0]:  # every request with alerts asks, and the answers rarely change
+            self._last = parts, with_assumed_calls(merged_topology(parts))
+        return self._last[1]
 
 
 async def _all(readings: Iterable[Awaitable[T]]) -> tuple[list[T], tuple[Gap, ...]]:
@@ -224,11 +236,3 @@ def _with_others(several: Sequence[MetricSeries]) -> MetricSeries:
     if not others:
         return several[0]
     return replace(several[0], source=f"{several[0].source} (also {', '.join(others)})")
-
-
-def _completed(known: Service, other: Service) -> Service:
-    return Service(
-        name=known.name,
-        kind=other.kind if known.kind == "unknown" else known.kind,
-        tier=min(known.tier, other.tier),
-    )

@@ -14,6 +14,7 @@ from ..domain.ports import (
     Environment,
     LogsPort,
     MetricsPort,
+    NamesPort,
     Policy,
     QueryPort,
     SourceUnavailable,
@@ -25,6 +26,7 @@ from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, M
 from .prometheus import PrometheusSource
 from .repositories import DeployDiffs
 from .source import Source, SourceState
+from .topology.renaming import under_main_names
 from .unconfigured import live_environment
 
 if TYPE_CHECKING:
@@ -55,20 +57,23 @@ class Sources:
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """Return the environment for live incidents, which reads its telemetry from these sources."""
         changes = MergedChanges(self.changes) if self.changes else None
-        return live_environment(
+        topology = MergedTopology(self.topology) if self.topology else None
+        environment = live_environment(
             policy,
             self.diffs.added_to(changes) if self.diffs is not None and changes is not None else changes,
             metrics=MergedMetrics(self.metrics) if self.metrics else None,
             details=tuple(source for source in self.every if isinstance(source, DetailsPort)),
             logs=MergedLogs(self.logs) if self.logs else None,
             traces=MergedTraces(self.traces) if self.traces else None,
-            topology=MergedTopology(self.topology) if self.topology else None,
+            topology=topology,
             clusters=self.clusters,
             queries=tuple(source for source in self.every if isinstance(source, QueryPort)),
             clock=clock,
             # AWS recognises its own alarms exactly, so it comes before Prometheus, which goes by an alert's name.
             rules=tuple(source for source in reversed(self.every) if isinstance(source, AlertRulesPort)),
         )
+        knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)
+        return under_main_names(environment, topology) if topology and knows_names else environment
 
     def followed_by(self, later: "Sources") -> "Sources":
         """Return these sources with the metrics, logs, traces and topology sources of `later` appended."""

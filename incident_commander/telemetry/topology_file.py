@@ -1,14 +1,15 @@
-"""Reads the calls between services from a TOML file, for dependencies that no telemetry source reports."""
+"""Reads what a person states about services and their calls. These statements take precedence over discovery."""
 
+from collections.abc import Iterable, Mapping
 from itertools import pairwise, product
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import BeforeValidator, StringConstraints, field_validator
+from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
 from ..domain.base import ServiceName, Value
 from ..domain.files.toml import TomlFile
-from ..domain.telemetry import Service, Topology
+from ..domain.telemetry import Machine, Service, Topology
 from .prometheus.queries import Facts
 from .source import LastSeen, SourceMisconfigured, SourceState
 
@@ -23,7 +24,19 @@ class TopologyFileError(SourceMisconfigured):
     """The topology file is invalid. The message gives the file and the entry, and says what to do."""
 
 
-class ServiceFacts(Facts):
+class StatedService(Facts):
+    """What a person states about a service.
+
+    Attributes:
+        runs_on: The names of the service's machines.
+        aliases: Other names and addresses that mean this service, such as a scrape job or a probed URL.
+    """
+
+    runs_on: _Texts = ()
+    aliases: _Texts = ()
+
+
+class ServiceFacts(StatedService):
     """The facts about a service that only the topology file may state.
 
     Attributes:
@@ -35,18 +48,22 @@ class ServiceFacts(Facts):
     journal: _Texts = ()
 
 
-class _Written(Value):
-    """The contents of the topology file.
+class Statements(Value):
+    """What a person states about the topology.
 
     Attributes:
         calls: Entries of the form `caller -> callee`. Names may be comma-separated lists, and arrows may be chained.
+        not_calls: Calls that do not exist, although they were discovered. The entries have the same form.
+        not_services: Names in the telemetry that are not services.
         services: Facts about services, keyed by service name.
     """
 
     calls: tuple[str, ...] = ()
-    services: dict[str, ServiceFacts] = {}
+    not_calls: tuple[str, ...] = ()
+    not_services: _Texts = ()
+    services: Mapping[str, StatedService] = Field(default_factory=dict)
 
-    @field_validator("calls")
+    @field_validator("calls", "not_calls")
     @classmethod
     def _named(cls, calls: tuple[str, ...]) -> tuple[str, ...]:
         for call in calls:
@@ -55,9 +72,42 @@ class _Written(Value):
                 raise ValueError(f'{call!r} is not a valid call; write it as "checkout -> accounts, mailer"')
         return calls
 
+    @field_validator("services")
+    @classmethod
+    def _unambiguous(cls, services: Mapping[str, StatedService]) -> Mapping[str, StatedService]:
+        meant = {name.lower(): name for name in services}
+        for name, alias in ((name, alias) for name, facts in services.items() for alias in facts.aliases):
+            if (other := meant.setdefault(alias.lower(), name)) != name:
+                raise ValueError(f"{alias!r} means both {other} and {name}; remove it from one of them")
+        return services
+
+    def topology(self, source: str) -> Topology:
+        """Return the statements as a topology. `source` says where they were made."""
+        calls = _calls(self.calls)
+        names = dict.fromkeys((*self.services, *(name for call in calls for name in call)))
+        facts = {ServiceName(name): self.services.get(name, StatedService()) for name in names}
+        return Topology(
+            services=tuple(
+                Service(name=name, kind=of.kind, tier=of.tier, runs_on=of.runs_on, aliases=of.aliases)
+                for name, of in facts.items()
+            ),
+            calls=calls,
+            machines=tuple(Machine(name=name) for of in facts.values() for name in of.runs_on),
+            not_services=self.not_services,
+            not_calls=_calls(self.not_calls),
+            is_stated=True,
+            source=source,
+        )
+
+
+class _Written(Statements):
+    """The contents of the topology file."""
+
+    services: Mapping[str, ServiceFacts] = Field(default_factory=dict)
+
 
 class TopologyFile:
-    """A topology source that reads its file once, on construction. Implements `TopologyPort` and `Source`.
+    """A source that reads its file once, on construction. Implements `TopologyPort`, `NamesPort` and `Source`.
 
     Attributes:
         folder: The absolute path of the folder that contains the file.
@@ -72,24 +122,15 @@ class TopologyFile:
         written = _read(path)
         self.folder = path.absolute().parent
         self.services = written.services
-        calls = dict.fromkeys(
-            (ServiceName(caller), ServiceName(callee))
-            for call in written.calls
-            for callers, callees in pairwise(_names(call))
-            for caller, callee in product(callers, callees)
-            if caller != callee
-        )
-        names = dict.fromkeys((*written.services, *(name for call in calls for name in call)))
-        facts = {name: written.services.get(name, ServiceFacts()) for name in names}
-        self._topology = Topology(
-            services=tuple(Service(name=ServiceName(name), kind=of.kind, tier=of.tier) for name, of in facts.items()),
-            calls=tuple(calls),
-            source=self._last.state.name,
-        )
-        self._last.note("ok", f"{len(calls)} calls between {len(names)} services")
+        self._topology = stated = written.topology(self._last.state.name)
+        self._last.note("ok", f"{len(stated.calls)} calls between {len(stated.services)} services")
 
     async def topology(self) -> Topology:
         """Return the services and calls that the file defines."""
+        return self._topology
+
+    async def service_names(self) -> Topology:
+        """Return the same as `topology`."""
         return self._topology
 
     def seen(self) -> SourceState:
@@ -107,6 +148,11 @@ class TopologyFile:
 def _read(path: Path) -> _Written:
     file = TomlFile.read(path, TopologyFileError, setting="IC_TOPOLOGY_FILE", docs="docs/integrations/telemetry.md")
     return file.validated(_Written)
+
+
+def _calls(entries: Iterable[str]) -> tuple[tuple[ServiceName, ServiceName], ...]:
+    pairs = (pair for entry in entries for sides in pairwise(_names(entry)) for pair in product(*sides))
+    return tuple(dict.fromkeys((ServiceName(one), ServiceName(other)) for one, other in pairs if one != other))
 
 
 def _names(call: str) -> list[list[str]]:

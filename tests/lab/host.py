@@ -123,7 +123,7 @@ class Host:
             raise RuntimeError(f"{path} does not contain {old!r}.")
         Path(path).write_text(text.replace(old, new))
 
-    def prometheus(self, path: str, **parameters: object) -> Any:
+    def prometheus(self, path: str, **parameters: object) -> dict:
         """Return the data of a response from Prometheus's API."""
         url = f"http://{PROMETHEUS}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=120) as response:

@@ -14,7 +14,7 @@ from ...kube.redaction import redacted
 from ..kubernetes.container_logs import dumped_logs
 from ..kubernetes.rollouts import rollouts
 from ..kubernetes.topology import topology_of
-from ..merging import merged_topology
+from ..topology.merging import merged_topology
 from .dump.files import lacking, read_dumps
 
 _LOOKBACK = timedelta(minutes=60)

@@ -1,0 +1,1 @@
+"""Works out the components of a system and their connections, whichever source the telemetry comes from."""

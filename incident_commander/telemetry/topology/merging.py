@@ -1,0 +1,124 @@
+"""Combines the topologies of several sources. What a person states comes first, and what was inferred comes last."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from functools import reduce
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Inference, Machine, Service, Topology
+from .programs import program_named
+
+
+def merged_topology(parts: Sequence[Topology]) -> Topology:
+    """Combine the services, calls and gaps of several topologies, with one name for each service."""
+    ordered = sorted(parts, key=lambda part: not part.is_stated)
+    stated = [part for part in ordered if part.is_stated]
+    better, reasons = _better_names(ordered)
+    ordered = [_renamed(part, better) for part in ordered] if better else ordered
+    known = [part.established() for part in ordered]
+    wanted = {each.name for part in known for each in part.services}
+    denied = {name for part in stated for name in part.not_services}
+    not_services = {name for part in ordered for name in part.not_services} - wanted | denied
+    not_calls = {call for part in ordered for call in part.not_calls}
+    versions: dict[ServiceName, list[Service]] = {}
+    for service in (each for part in known for each in part.services):
+        versions.setdefault(service.name, []).append(service)
+    facts = {name: reduce(_completed, several) for name, several in versions.items()}
+    services = dict(facts)
+    for service in (each for part in ordered if part.inferred for each in part.services):
+        first = services.get(service.name, service)
+        services[service.name] = _completed(first, service).updated({"tier": first.tier})
+    calls = dict.fromkeys(call for part in ordered for call in part.calls if not_services.isdisjoint(call))
+    merged = Topology(
+        services=tuple(each for name, each in services.items() if name not in not_services),
+        calls=tuple(call for call in calls if call not in not_calls and call[0] != call[1]),
+        gaps=tuple(gap for part in parts for gap in part.gaps),
+        source="; ".join(dict.fromkeys(part.source for part in parts if part.source)),
+        machines=_machines(each for part in ordered for each in part.machines),
+        not_services=tuple(sorted(not_services)),
+        not_calls=tuple(sorted(not_calls)),
+    )
+    if not (inferred := [*reasons, *(each for part in ordered for each in part.inferred)]):
+        return merged
+    certain = Topology(services=tuple(facts.values()), calls=tuple(call for part in known for call in part.calls))
+    remaining = _claims(merged) - (_claims(certain) - {each.key for each in reasons})
+    unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
+    return merged.updated({"inferred": tuple(reversed(unique.values()))})
+
+
+def _better_names(parts: Sequence[Topology]) -> tuple[dict[str, ServiceName], list[Inference]]:
+    """Return the name that replaces each other name of a service, and the reasons for those that nobody stated.
+
+    A discovered service takes the name under which a person or another source already knows it.
+    """
+    stated = [each for part in parts if part.is_stated for each in part.services]
+    better = {alias.lower(): each.name for each in reversed(stated) for alias in each.aliases}
+    discovered = [each for part in parts if part.inferred for each in part.services]
+    taken = {each.name for each in discovered}
+    known = [each.name for part in parts for each in part.established().services if each.name not in taken]
+    by_name = {name.lower(): name for name in known if name.lower() not in better}
+    by_program = {program_named(name): name for name in by_name.values()}
+    programs, named = Counter(each.program for each in discovered), {each.name for each in stated}
+    reasons = []
+    for each in discovered:
+        if each.name.lower() in better or each.name in named:
+            continue
+        same = next(filter(None, (by_name.get(alias.lower()) for alias in (each.name, *each.aliases))), None)
+        if same := same or (by_program.get(each.program) if each.program and programs[each.program] == 1 else None):
+            better[each.name.lower()] = same
+            reason = f"The metrics of {same} are stored under the name {each.name}."
+            reasons.append(Inference(service=same, about="alias", value=each.name, reason=reason))
+    return better, reasons
+
+
+def _renamed(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
+    def name(old: str) -> ServiceName:
+        return better.get(old.lower(), ServiceName(old))
+
+    def service(old: Service) -> Service:
+        new = name(old.name)
+        kept = (alias for alias in (old.name, *old.aliases) if alias != new and better.get(alias.lower(), new) == new)
+        return old.updated({"name": new, "aliases": tuple(kept)})
+
+    inferred = (
+        each.updated({"service": name(each.service), "value": name(each.value) if each.about == "call" else each.value})
+        for each in part.inferred
+    )
+    return part.updated(
+        {
+            "services": tuple(map(service, part.services)),
+            "calls": tuple((name(caller), name(callee)) for caller, callee in part.calls),
+            "not_calls": tuple((name(caller), name(callee)) for caller, callee in part.not_calls),
+            "not_services": tuple(each for each in part.not_services if each.lower() not in better),
+            "inferred": tuple(inferred),
+        }
+    )
+
+
+def _completed(known: Service, other: Service) -> Service:
+    return Service(
+        name=known.name,
+        kind=other.kind if known.kind == "unknown" else known.kind,
+        tier=min(known.tier, other.tier),
+        program=known.program or other.program,
+        runs_on=known.runs_on or other.runs_on,
+        aliases=tuple(dict.fromkeys((*known.aliases, *other.aliases))),
+    )
+
+
+def _machines(machines: Iterable[Machine]) -> tuple[Machine, ...]:
+    aliases: dict[str, dict[str, None]] = {}
+    for each in machines:
+        aliases.setdefault(each.name, {}).update(dict.fromkeys(each.aliases))
+    return tuple(Machine(name=name, aliases=tuple(others)) for name, others in aliases.items())
+
+
+def _claims(topology: Topology) -> set[tuple[str, str, str]]:
+    """Return everything that a topology says, in the form of `Inference.key`."""
+    claims = {(str(caller), "call", str(callee)) for caller, callee in topology.calls}
+    claims.update((name, "tool", "") for name in topology.not_services)
+    for each in topology.services:
+        claims.update(((each.name, "service", ""), (each.name, "kind", each.kind)))
+        claims.update((each.name, "machine", name) for name in each.runs_on)
+        claims.update((each.name, "alias", name) for name in each.aliases)
+    return claims

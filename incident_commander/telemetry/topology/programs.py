@@ -1,0 +1,81 @@
+"""Recognises well-known software by its names and ports, as listed in `programs.toml`."""
+
+import re
+from collections.abc import Iterator
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import Self
+
+from pydantic import model_validator
+
+from ...domain.base import Value
+from ...domain.files.toml import load_toml
+from ...domain.telemetry import ServiceKind
+
+
+class Program(Value):
+    """One kind of software. `programs.toml` explains the fields."""
+
+    kind: ServiceKind = "unknown"
+    names: tuple[str, ...] = ()
+    ports: tuple[int, ...] = ()
+    offers: tuple[str, ...] = ()
+    uses: tuple[str, ...] = ()
+    forwards: bool = False
+
+
+class _Programs(Value):
+    protocols: dict[str, tuple[str, ...]]
+    programs: dict[str, Program]
+
+    @model_validator(mode="after")
+    def _known_protocols(self) -> Self:
+        named = {protocol for each in self.programs.values() for protocol in (*each.offers, *each.uses)}
+        if unknown := named - self.protocols.keys():
+            raise ValueError(f"add {', '.join(sorted(unknown))} to [protocols]")
+        return self
+
+
+_UNKNOWN = Program()
+
+
+def program(key: str) -> Program:
+    """Return what is known about a program. Nothing is known about an empty key."""
+    return _loaded().programs.get(key, _UNKNOWN)
+
+
+def program_named(name: str) -> str:
+    """Return the key of the program that has exactly this name, such as `postgres` for `pg`, or an empty string."""
+    return _keys().get("".join(words_in(name)), "")
+
+
+def programs_in(text: str) -> Iterator[str]:
+    """Yield the key of each program that a name or a message mentions."""
+    return (key for word in words_in(text) if (key := _keys().get(word)))
+
+
+def programs_at(port: int) -> list[str]:
+    """Return the keys of the programs that listen on a port by default."""
+    return [key for key, each in _loaded().programs.items() if port in each.ports]
+
+
+def protocols_in(text: str) -> Iterator[tuple[str, str]]:
+    """Yield each protocol that a name or a message mentions, with the word that does so."""
+    spaced = f" {' '.join(words_in(text))} "
+    return ((name, word) for name, words in _loaded().protocols.items() for word in words if f" {word} " in spaced)
+
+
+@lru_cache(maxsize=4096)
+def words_in(text: str) -> tuple[str, ...]:
+    """Split a name or a message into words in lower case."""
+    return tuple(re.findall(r"[a-z0-9]+", text.lower()))
+
+
+@cache
+def _loaded() -> _Programs:
+    return load_toml(Path(__file__).with_name("programs.toml"), _Programs)
+
+
+@cache
+def _keys() -> dict[str, str]:
+    return {"".join(words_in(name)): key for key, each in _loaded().programs.items() for name in (key, *each.names)}
