@@ -1,0 +1,11 @@
+name: meta1
+data-dir: /var/lib/etcd/data
+listen-client-urls: http://10.30.0.12:2379
+advertise-client-urls: http://meta1:2379
+listen-peer-urls: http://10.30.0.12:2380
+initial-advertise-peer-urls: http://10.30.0.12:2380
+initial-cluster: meta1=http://10.30.0.12:2380
+heartbeat-interval: 500
+election-timeout: 2500
+quota-backend-bytes: 33554432
+bcrypt-cost: 4
