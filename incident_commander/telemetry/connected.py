@@ -10,6 +10,7 @@ from ..domain.ports import ChangesPort
 from ..domain.settings import Settings
 from ..extensions.entry_points import built_in
 from .datadog import DatadogAt, DatadogSource
+from .log_files.source import LogFilesSource
 from .loki import LokiAt, LokiSource
 from .opensearch import OpenSearchAt, OpenSearchSource
 from .plugins import with_plugins
@@ -70,9 +71,13 @@ def add_opensearch(sources: Sources, settings: Settings) -> Sources:
 
 
 def add_topology_file(sources: Sources, settings: Settings) -> Sources:
-    """Add the topology file, if there is one."""
-    new = (TopologyFile(settings.topology_file),) if settings.topology_file is not None else ()
-    return sources.followed_by(Sources(every=new, topology=new))
+    """Add the topology file, if there is one, and the log files and journal units that it lists."""
+    if settings.topology_file is None:
+        return sources
+    file = TopologyFile(settings.topology_file)
+    has_logs = any(facts.logs or facts.journal for facts in file.services.values())
+    logs = (LogFilesSource(file.services, file.folder),) if has_logs else ()
+    return sources.followed_by(Sources(every=(file, *logs), topology=(file,), logs=logs))
 
 
 def _prometheus(settings: Settings) -> PrometheusSource:

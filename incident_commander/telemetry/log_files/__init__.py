@@ -1,0 +1,1 @@
+"""Reads logs from the files and systemd units that the topology file lists."""

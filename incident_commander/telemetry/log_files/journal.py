@@ -1,0 +1,37 @@
+"""Reads the entries of systemd units by running `journalctl`."""
+
+import json
+import os
+import threading
+from collections.abc import Sequence
+from subprocess import DEVNULL, PIPE, Popen
+
+from ..case_folder.fields import Fields, seconds, text
+from ..case_folder.log_levels import stated_level
+from .lines import Line, parse
+
+_COMMAND = ("journalctl", "--output=json", "--all", "--reverse", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER")
+
+
+def journal(options: Sequence[str], most_bytes: int, most_seconds: float) -> tuple[list[Line], bool]:
+    """Return the newest entries in time order, and whether there are more. Raises OSError or ValueError on failure."""
+    environment = {"PATH": os.environ.get("PATH", os.defpath), "LC_ALL": "C"}  # the other variables hold secrets
+    with Popen([*_COMMAND, *options], stdin=DEVNULL, stdout=PIPE, stderr=PIPE, env=environment) as process:
+        (timer := threading.Timer(most_seconds, process.kill)).start()
+        printed = process.stdout.read(most_bytes) if process.stdout else b""
+        if has_more := len(printed) == most_bytes:
+            process.kill()
+        said = " ".join(process.communicate()[1].decode("utf-8", "replace").split())[:300].rstrip(".")
+        timer.cancel()
+    # Without the permission to read the system's journal, journalctl may succeed and print only a hint.
+    if not has_more and (process.returncode or (not printed and "not seeing messages" in said)):
+        raise OSError(said or "journalctl failed or did not finish in time")
+    return [_line(json.loads(entry)) for entry in printed.split(b"\n")[-2::-1]], has_more
+
+
+def _line(fields: Fields) -> Line:
+    at, message = seconds(fields.get("__REALTIME_TIMESTAMP")), fields.get("MESSAGE")
+    if isinstance(message, list) and (codes := [each for each in message if isinstance(each, int)]):
+        message = bytes(codes).decode("utf-8", "replace")  # a message that is not printable text is a list of bytes
+    line = parse(text(message), at or 0.0)
+    return Line(at, line.text, text(fields.get("SYSLOG_IDENTIFIER") or "-"), line.stated or stated_level(fields))

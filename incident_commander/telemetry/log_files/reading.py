@@ -1,0 +1,125 @@
+"""Reads or checks the files and journal units of one service, and records what could not be read as gaps."""
+
+import math
+import os
+import time
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from datetime import UTC, datetime
+from itertools import pairwise
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Gap, LogRecord
+from ..log_line import read_line
+from .entries import Entry, entries_of, sample
+from .files import content, is_old_archive, listed
+from .journal import journal
+from .lines import COMPLAINTS
+from .seeking import MOST_BYTES, PARTS
+
+MOST_HELD = 300_000  # once so many entries of a service are in memory, its remaining files are not read
+MOST_COMPLAINTS, MOST_OTHERS = 5000, 1000  # the warnings and errors, and the other entries, kept for a service
+_NARROW = "list fewer or smaller logs in the topology file, or connect a log server"
+_PERMIT = "correct the topology file, or give the server's user read access"
+_JOURNAL = "check the unit's name, that journalctl is installed, and that the server's user is in systemd-journal"
+
+
+class Reading:
+    """One pass over the logs of a service, until a deadline on `time.monotonic`. Its methods block."""
+
+    def __init__(self, service: ServiceName, patterns: Sequence[str], units: Sequence[str], deadline: float) -> None:
+        self._service, self._patterns, self._units, self._deadline = service, patterns, units, deadline
+        self._opened: set[tuple[int, int]] = set()
+        self.gaps: list[Gap] = []
+        self.readable: set[str] = set()
+
+    def records(self, start: float, end: float) -> Iterator[LogRecord]:
+        """Yield the warnings and errors between two Unix times, and a sample of the other entries."""
+        for source, found in (("the journal", list(self._journal(start, end))), ("log files", self._files(start, end))):
+            complaints = [each for each in found if each.level in COMPLAINTS]
+            others = [each for each in found if each.level not in COMPLAINTS]
+            if len(complaints) > MOST_COMPLAINTS:
+                reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
+                self._gap(reason, "look at the log itself for exact counts")
+            for entry in (*sample(complaints, MOST_COMPLAINTS), *sample(others, MOST_OTHERS)):
+                read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
+                yield LogRecord(read.at, read.service, entry.level, read.message, read.attributes, source)
+
+    def check(self) -> None:
+        """Look for a timestamp in each file, and for an entry of each unit."""
+        self._files(1e9, 1e9)  # an empty window in 2001 skips no file, and reads only a little of each
+        for unit in self._units:
+            with self._guarded(f"the journal of {unit}", _JOURNAL):
+                if not journal([f"--unit={unit}", "--lines=1"], MOST_BYTES, self._seconds_left())[0]:
+                    raise OSError("it has no entries")
+                self.readable.add(unit)
+
+    def _files(self, start: float, end: float) -> list[Entry]:
+        logs = defaultdict[str, Counter[Entry]](Counter)
+        # The second listing finds the files that a rotation created or renamed during the first pass.
+        for pattern in (*self._patterns, *self._patterns):
+            if not (paths := listed(pattern)):
+                self._gap(f"the pattern {pattern} of {self._service} matches no regular file", _PERMIT)
+            for path, name in paths:
+                if sum(map(len, logs.values())) >= MOST_HELD:
+                    self._gap(f"{self._service} logged too many lines to read all of its files", _NARROW)
+                    break
+                # While a file is copied or compressed, its entries exist twice. The union counts them once.
+                logs[name] |= Counter(self._file(path, start, end))
+        return [entry for entries in logs.values() for entry in entries.elements()]
+
+    def _file(self, path: str, start: float, end: float) -> Iterator[Entry]:
+        with self._guarded(path, _PERMIT), ExitStack() as stack:
+            if is_old_archive(path, start):
+                return
+            # Without O_NONBLOCK, opening would hang if a named pipe had replaced the file since it was listed.
+            file = stack.enter_context(open(path, "rb", opener=lambda name, how: os.open(name, how | os.O_NONBLOCK)))
+            status = os.fstat(file.fileno())
+            if (status.st_dev, status.st_ino) in self._opened:
+                return
+            self._opened.add((status.st_dev, status.st_ino))
+            self._seconds_left()
+            log, lost = content(file, start, end, self._seconds_left)
+            if lost:
+                self._gap(f"{path} was read only in part, because {lost}", "look at the file itself for the rest")
+            if not log.is_understood():
+                self._gap(f"the timestamps in {path} are not understood", "begin each entry with a time in ISO 8601")
+                return
+            self.readable.add(path)
+            spans, is_sampled = log.spans(start, end)
+            if is_sampled:
+                self._gap(f"{path} has more than {MOST_BYTES >> 20} MiB in the time range, so it was sampled", _NARROW)
+            for span in spans:
+                self._seconds_left()
+                yield from entries_of(log.lines(*span), start, end)
+
+    def _journal(self, start: float, end: float) -> Iterator[Entry]:
+        name, units = f"the journal of {', '.join(self._units)}", [f"--unit={unit}" for unit in self._units]
+        with self._guarded(name, _JOURNAL):
+            for last, first in pairwise(end - (end - start) * part / PARTS for part in range(PARTS + 1) if units):
+                options = [*units, f"--since=@{math.floor(first)}", f"--until=@{math.ceil(last)}"]
+                lines, has_more = journal(options, MOST_BYTES // PARTS, self._seconds_left())
+                self.readable.update(self._units)
+                if has_more:
+                    self._gap(f"{name} has too many entries in the time range, so it was sampled", _NARROW)
+                yield from entries_of(lines, first, last)
+
+    def _seconds_left(self) -> float:
+        if (left := self._deadline - time.monotonic()) <= 0:
+            raise TimeoutError
+        return left
+
+    @contextmanager
+    def _guarded(self, name: str, remedy: str) -> Iterator[None]:
+        """Record a failure as a gap, so that the other logs are still read."""
+        try:
+            yield
+        except TimeoutError:
+            self._gap(f"there was not enough time to read all logs of {self._service}", _NARROW)
+        except (OSError, ValueError) as error:
+            if not (isinstance(error, FileNotFoundError) and error.filename == name):  # it was rotated away
+                self._gap(f"{name} cannot be read: {getattr(error, 'strerror', None) or error}", remedy)
+
+    def _gap(self, reason: str, remedy: str) -> None:
+        self.gaps.append(Gap(signal="logs", reason=reason, remedy=remedy))

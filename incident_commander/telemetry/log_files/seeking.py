@@ -1,0 +1,81 @@
+"""Finds the part of a log that covers a time window by binary search, without reading the rest."""
+
+import math
+from bisect import bisect_left
+from collections.abc import Callable, Iterator
+from itertools import islice, pairwise
+from typing import NamedTuple
+
+from .entries import CONTINUATION
+from .lines import Line, parse
+
+MOST_BYTES = 16 * 2**20  # of the window, in one file or in the journal of one service
+PARTS = 12  # the equal periods that share those bytes if the window has more
+DISORDER_SECONDS = 300  # an access log is out of order, because it has the times at which the requests began
+_PROBED = 5  # so many entries decide a step of the search, so that a stray time does not mislead it
+_BLOCK, _CHUNK = 4096, 2**20
+
+
+class Log(NamedTuple):
+    """The content of a log. `read` takes a length and an offset, and `near` is the end of the window."""
+
+    read: Callable[[int, int], bytes]
+    size: int
+    near: float
+
+    def spans(self, start: float, end: float) -> tuple[list[tuple[int, int]], bool]:
+        """Return the byte ranges to read for a window, newest first, and whether they are only samples of it."""
+        wanted = [(self._before(start - DISORDER_SECONDS), self._after(end + DISORDER_SECONDS))]
+        if is_sampled := wanted[0][1] - wanted[0][0] > MOST_BYTES:
+            # Every period is sampled, because an error that is missing from the earlier ones would appear to be new.
+            edges = [*(self._before(start + (end - start) * part / PARTS) for part in range(PARTS)), self._after(end)]
+            wanted, half = [], MOST_BYTES // PARTS // 2
+            for first, last in pairwise(sorted(edges)):
+                wanted += [(first, first + half), (last - half, last)] if last - first > 2 * half else [(first, last)]
+        cuts = (map(self._next_entry, (*range(first, last, _CHUNK), last)) for first, last in wanted)
+        return sorted((span for each in cuts for span in pairwise(each)), reverse=True), is_sampled
+
+    def lines(self, first: int, last: int) -> Iterator[Line]:
+        """Yield the lines between two offsets."""
+        content = self.read(min(max(0, last - first), 2 * _CHUNK), first)
+        return (parse(line, self.near) for line in content.decode("utf-8", "replace").split("\n"))
+
+    def is_understood(self) -> bool:
+        """Return whether the log is blank, or has a timestamp near its beginning or its end."""
+        is_blank = not self.read(_BLOCK, self._past_nuls(0)).strip()
+        return is_blank or any(next(self._dated(offset), None) for offset in (0, max(0, self.size - _CHUNK)))
+
+    def times(self, offset: int) -> tuple[float, float]:
+        """Return the earliest and the latest time of the next few entries. Both are infinite if there are too few."""
+        found = [at for _, at in islice(self._dated(offset), _PROBED)]
+        return (min(found), max(found)) if len(found) == _PROBED else (-math.inf, math.inf)
+
+    def _before(self, moment: float) -> int:
+        later = bisect_left(range(0, self.size, _BLOCK), moment, key=lambda offset: self.times(offset)[1])
+        return self._past_nuls(max(0, later - 1) * _BLOCK)
+
+    def _after(self, moment: float) -> int:
+        return _BLOCK * bisect_left(range(0, self.size, _BLOCK), moment, key=lambda offset: self.times(offset)[0])
+
+    def _next_entry(self, offset: int) -> int:
+        return next(self._dated(offset), (min(self.size, offset + _CHUNK),))[0]
+
+    def _dated(self, offset: int) -> Iterator[tuple[int, float]]:
+        """Yield the offset and the time of each entry that begins in about a chunk from an offset."""
+        offset, pending, length = self._past_nuls(offset), b"", _BLOCK
+        is_partial = offset > 0 and self.read(1, offset - 1) not in (b"\n", b"\0")
+        while length < _CHUNK and (block := self.read(length, offset + len(pending))):
+            *whole, pending = (pending + block + b"\n" * (len(block) < length)).split(b"\n")
+            for raw in whole:
+                line = parse("" if is_partial else raw.decode("utf-8", "replace"), self.near)
+                if line.at is not None and not CONTINUATION.match(line.text):
+                    yield offset, line.at
+                offset, is_partial = offset + len(raw) + 1, False
+            length *= 2
+
+    def _past_nuls(self, offset: int) -> int:
+        """Return the end of the NUL bytes at an offset. `copytruncate` can leave gigabytes of them."""
+        step = 0
+        while self.read(1, offset + step) == b"\0":
+            step = 2 * step + 1
+        return offset + bisect_left(range(step), True, step // 2, key=lambda more: self.read(1, offset + more) != b"\0")

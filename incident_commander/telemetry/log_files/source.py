@@ -1,0 +1,73 @@
+"""Provides log files and the systemd journal as a source of logs, and reports the health of that source."""
+
+import asyncio
+import glob
+import time
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+from ...domain.base import ServiceName
+from ...domain.ports import SourceUnavailable
+from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ...domain.texts.messages import some_of
+from ...domain.texts.wording import counted
+from ..source import LastSeen, SourceState
+from ..topology_file import ServiceFacts
+from .reading import Reading
+
+READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
+ABANDON_SECONDS = 30.0  # for a read that does not return, for example from a network file system
+_THREADS = ThreadPoolExecutor(2, "log-files")  # not shared, so that a slow disk cannot hold up notifications
+
+
+class LogFilesSource:
+    """A source of logs. `services` must come from IC_TOPOLOGY_FILE only, and relative patterns start in `folder`."""
+
+    def __init__(self, services: Mapping[str, ServiceFacts], folder: Path) -> None:
+        self._services = {ServiceName(name): facts for name, facts in services.items() if facts.logs or facts.journal}
+        self._folder, self._last = Path(glob.escape(str(folder))), LastSeen("log files")
+
+    async def logs(self, window: Window) -> tuple[LogRecord, ...]:
+        """Return a window's errors and warnings and a sample of the rest. Raises SourceUnavailable if all logs fail."""
+        records, start, end = list[LogRecord](), window.start.timestamp(), window.end.timestamp()
+        gaps = await self._each(lambda reading: records.extend(reading.records(start, end)))
+        found = sorted(records, key=lambda record: record.at)
+        return Incomplete(found, gaps) if gaps else tuple(found)
+
+    def seen(self) -> SourceState:
+        """Return the last known state, without reading anything."""
+        return self._last.state
+
+    async def check(self) -> SourceState:
+        """Check every pattern, file and unit, and return the state."""
+        with suppress(SourceUnavailable):  # its gaps are in the state
+            await self._each(Reading.check)
+        return self.seen()
+
+    async def close(self) -> None:
+        """Do nothing, because no file stays open between reads."""
+
+    async def _each(self, work: Callable[[Reading], None]) -> tuple[Gap, ...]:
+        """Do the work for each service in a thread, record the state, and return the gaps."""
+        deadline, readings, late = time.monotonic() + READ_SECONDS, list[Reading](), list[Gap]()
+
+        def run() -> None:
+            for done, (name, facts) in enumerate(self._services.items()):
+                # A service may use up to twice its share of the remaining time, because most need very little.
+                until = time.monotonic() + (deadline - time.monotonic()) * 2 / (len(self._services) - done + 1)
+                work(reading := Reading(name, [str(self._folder / each) for each in facts.logs], facts.journal, until))
+                readings.append(reading)
+
+        try:
+            await asyncio.wait_for(asyncio.wrap_future(_THREADS.submit(run)), ABANDON_SECONDS)
+        except TimeoutError:
+            late.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
+        gaps = tuple(dict.fromkeys((*late, *(gap for reading in readings for gap in reading.gaps))))
+        readable = len({name for reading in readings for name in reading.readable})
+        detail = some_of([f"{gap.reason} ({gap.remedy})" for gap in gaps], 10) or f"read {counted(readable, 'log')}"
+        self._last.note("ok" if not gaps else "degraded" if readable else "down", detail)
+        if gaps and not readable:
+            raise SourceUnavailable(*gaps)
+        return gaps

@@ -1,0 +1,23 @@
+"""Sets the server's time zone, in which times without a zone are read."""
+
+import time
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from incident_commander.telemetry.log_files import timestamps
+
+
+@pytest.fixture(autouse=True)
+def set_zone() -> Iterator[Callable[[str], None]]:
+    with pytest.MonkeyPatch.context() as patch:
+
+        def to(zone: str) -> None:
+            patch.setenv("TZ", zone)
+            time.tzset()
+            timestamps._minute.cache_clear()
+
+        to("UTC")
+        yield to
+    time.tzset()
+    timestamps._minute.cache_clear()
