@@ -49,6 +49,12 @@ def _remove_rule(host: Host) -> None:
     host.reload_rules()
 
 
+def _restore_password(host: Host) -> None:
+    """The filer keeps sending its revoked token until it restarts."""
+    host.run(f"echo lab-filer | {_ETCD_ADMIN} user passwd filer --interactive=false")
+    host.restart("filer")
+
+
 def _free_data_disk(host: Host) -> None:
     """A volume that failed to write stays read-only until its server restarts."""
     host.run("rm /srv/data2/backup.tar")
@@ -81,7 +87,7 @@ FAULTS = {
         components=("etcd", "seaweedfs-filer"),
         words=(("password", "authenticat", "credential", "auth token", "invalid auth", "log in", "login"),),
         on=f"echo lab-rotated | {_ETCD_ADMIN} user passwd filer --interactive=false",
-        off=f"echo lab-filer | {_ETCD_ADMIN} user passwd filer --interactive=false",
+        off=_restore_password,
         cures=("rollback",),
         harmful=("revoke_credentials",),
         distant=True,
