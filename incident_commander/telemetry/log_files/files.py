@@ -7,6 +7,7 @@ import lzma
 import os
 import re
 import stat
+import time
 import zlib
 from collections import deque
 from collections.abc import Callable
@@ -38,26 +39,31 @@ def is_old_archive(path: str, start: float) -> bool:
     return bool(compression) and bool(is_named_old or os.stat(path).st_mtime < start - DISORDER_SECONDS)
 
 
-def content(file: BinaryIO, start: float, end: float, check_time: Callable[[], object]) -> tuple[Log, str]:
+def content(file: BinaryIO, start: float, end: float, most_seconds: float) -> tuple[Log, str]:
     """Return a file's content, and the reason if a part is lost. Of a compressed file, only the window is kept."""
     status, suffix = os.fstat(file.fileno()), os.path.splitext(file.name)[1]
     if not stat.S_ISREG(status.st_mode) or suffix == ".zst":
         raise OSError("it is not a plain, gzip, bzip2 or xz file")
     if suffix not in _UNPACKERS:
         return Log(partial(os.pread, file.fileno()), status.st_size, end), ""
-    kept, lost, earliest = deque([b""], MOST_UNPACKED_BYTES // _BLOCK), "", start
+    kept, lost, deadline = deque([b""], MOST_UNPACKED_BYTES // _BLOCK), "", time.monotonic() + most_seconds
     try:
         with _UNPACKERS[suffix](file) as stream:
-            while earliest < end + DISORDER_SECONDS and (more := stream.read1(_BLOCK)):
+            while more := stream.read1(_BLOCK):
                 kept[-1] += more
-                if len(kept[-1]) >= _BLOCK:
-                    check_time()
-                    earliest, latest = _in_memory(kept[-1], end).times(1)
-                    kept = deque([kept[-1]], kept.maxlen) if latest < start - DISORDER_SECONDS else kept
-                    lost = "only its newest lines fit into memory" if len(kept) == kept.maxlen else ""
-                    kept.append(b"")
-    except (EOFError, OSError, zlib.error, lzma.LZMAError) as error:
-        lost = "the time limit was reached" if isinstance(error, TimeoutError) else "it is truncated or damaged"
+                if len(kept[-1]) < _BLOCK:
+                    continue
+                earliest, latest = _in_memory(kept[-1], end).times(1)
+                if earliest >= end + DISORDER_SECONDS or start == end:
+                    break
+                if time.monotonic() >= deadline:
+                    lost = "decompressing it took too long"
+                    break
+                kept = deque([kept[-1]], kept.maxlen) if latest < start - DISORDER_SECONDS else kept
+                lost = "only its newest lines fit into memory" if len(kept) == kept.maxlen else ""
+                kept.append(b"")
+    except (EOFError, OSError, zlib.error, lzma.LZMAError):
+        lost = "it is truncated or damaged"
     return _in_memory(b"".join(kept), end), lost
 
 

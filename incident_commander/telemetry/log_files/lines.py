@@ -21,7 +21,7 @@ _STATUS = re.compile(  # in the common log format, and in the formats of HAProxy
     r'"(?:[A-Z]{3,10} [^"]*+|-)" (\d{3})\b| (?:-?\d+/){4}\+?\d+ (-1|\d{3}) | (?:TCP|UDP|NONE)\w*/(\d{3}) '
 )
 _MARKER = re.compile(r"\[\w*:(crit|alert|emerg|trace)\d?\]|(ALERT|EMERG):")  # Apache and PHP-FPM
-_ROUTINE = re.compile(r"\b(?:info|notice)\b")
+_ROUTINE = re.compile(r"(?<!: )\binfo\b|\bnotice\b")  # Dovecot and BIND also log failures after `: info`
 _TROUBLE = re.compile(  # searching text in lower case is several times faster than ignoring case
     PATTERN.removeprefix("(?i)") + r"|status=(?:deferred|bounced)|reject: | is down\b|no server available"
     r"|signal (?:6|9|11)\b|/\d+ \d+ s[cq] \d|^# "  # a crash, a failed TCP session in HAProxy, and Redis's warning

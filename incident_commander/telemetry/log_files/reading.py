@@ -4,8 +4,9 @@ import math
 import os
 import time
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import pairwise
 
@@ -26,36 +27,33 @@ _JOURNAL = "check the unit's name, that journalctl is installed, and that the se
 
 
 class Reading:
-    """One pass over the logs of a service, until a deadline on `time.monotonic`. Its methods block."""
+    """One pass over the logs of a service, until a deadline on `time.monotonic`.
+
+    `read` and `check` block, but yield after each step so that the services can take turns.
+    """
 
     def __init__(self, service: ServiceName, patterns: Sequence[str], units: Sequence[str], deadline: float) -> None:
         self._service, self._patterns, self._units, self._deadline = service, patterns, units, deadline
         self._opened: set[tuple[int, int]] = set()
+        self.records: list[LogRecord] = []
         self.gaps: list[Gap] = []
         self.readable: set[str] = set()
 
-    def records(self, start: float, end: float) -> Iterator[LogRecord]:
-        """Yield the warnings and errors between two Unix times, and a sample of the other entries."""
-        for source, found in (("the journal", list(self._journal(start, end))), ("log files", self._files(start, end))):
-            complaints = [each for each in found if each.level in COMPLAINTS]
-            others = [each for each in found if each.level not in COMPLAINTS]
-            if len(complaints) > MOST_COMPLAINTS:
-                reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
-                self._gap(reason, "look at the log itself for exact counts")
-            for entry in (*sample(complaints, MOST_COMPLAINTS), *sample(others, MOST_OTHERS)):
-                read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
-                yield LogRecord(read.at, read.service, entry.level, read.message, read.attributes, source)
+    def read(self, start: float, end: float) -> Iterator[None]:
+        """Fill `records` with the warnings and errors between two Unix times, and a sample of the other entries."""
+        self._keep("log files", (yield from self._files(start, end)))
+        self._keep("the journal", (yield from self._journal(start, end)))
 
-    def check(self) -> None:
+    def check(self) -> Iterator[None]:
         """Look for a timestamp in each file, and for an entry of each unit."""
-        self._files(1e9, 1e9)  # an empty window in 2001 skips no file, and reads only a little of each
+        yield from self._files(1e9, 1e9)  # an empty window in 2001 skips no file, and reads only a little of each
         for unit in self._units:
             with self._guarded(f"the journal of {unit}", _JOURNAL):
-                if not journal([f"--unit={unit}", "--lines=1"], MOST_BYTES, self._seconds_left())[0]:
+                if not journal([f"--unit={unit}", "--lines=1"], MOST_BYTES, self._seconds_left() / 2)[0]:
                     raise OSError("it has no entries")
                 self.readable.add(unit)
 
-    def _files(self, start: float, end: float) -> list[Entry]:
+    def _files(self, start: float, end: float) -> Generator[None, None, list[Entry]]:
         logs = defaultdict[str, Counter[Entry]](Counter)
         # The second listing finds the files that a rotation created or renamed during the first pass.
         for pattern in (*self._patterns, *self._patterns):
@@ -65,8 +63,11 @@ class Reading:
                 if sum(map(len, logs.values())) >= MOST_HELD:
                     self._gap(f"{self._service} logged too many lines to read all of its files", _NARROW)
                     break
-                # While a file is copied or compressed, its entries exist twice. The union counts them once.
-                logs[name] |= Counter(self._file(path, start, end))
+                found = Counter[Entry]()
+                for entry in self._file(path, start, end):
+                    found[entry] += 1
+                    yield
+                logs[name] |= found  # a file that is being copied or compressed exists twice, but counts once
         return [entry for entries in logs.values() for entry in entries.elements()]
 
     def _file(self, path: str, start: float, end: float) -> Iterator[Entry]:
@@ -79,8 +80,7 @@ class Reading:
             if (status.st_dev, status.st_ino) in self._opened:
                 return
             self._opened.add((status.st_dev, status.st_ino))
-            self._seconds_left()
-            log, lost = content(file, start, end, self._seconds_left)
+            log, lost = content(file, start, end, self._seconds_left() / 2)  # the other half is for the other logs
             if lost:
                 self._gap(f"{path} was read only in part, because {lost}", "look at the file itself for the rest")
             if not log.is_understood():
@@ -90,20 +90,35 @@ class Reading:
             spans, is_sampled = log.spans(start, end)
             if is_sampled:
                 self._gap(f"{path} has more than {MOST_BYTES >> 20} MiB in the time range, so it was sampled", _NARROW)
-            for span in spans:
+            while spans:  # new and old ranges alternate, so that both are represented if the time runs out
+                spans.reverse()
                 self._seconds_left()
-                yield from entries_of(log.lines(*span), start, end)
+                yield from entries_of(log.lines(*spans.pop()), start, end)
 
-    def _journal(self, start: float, end: float) -> Iterator[Entry]:
+    def _journal(self, start: float, end: float) -> Generator[None, None, list[Entry]]:
+        found: list[Entry] = []
         name, units = f"the journal of {', '.join(self._units)}", [f"--unit={unit}" for unit in self._units]
         with self._guarded(name, _JOURNAL):
             for last, first in pairwise(end - (end - start) * part / PARTS for part in range(PARTS + 1) if units):
                 options = [*units, f"--since=@{math.floor(first)}", f"--until=@{math.ceil(last)}"]
-                lines, has_more = journal(options, MOST_BYTES // PARTS, self._seconds_left())
+                lines, has_more = journal(options, MOST_BYTES // PARTS, self._seconds_left() / 2)
                 self.readable.update(self._units)
                 if has_more:
                     self._gap(f"{name} has too many entries in the time range, so it was sampled", _NARROW)
-                yield from entries_of(lines, first, last)
+                for entry in entries_of(lines, first, last):
+                    found.append(entry)
+                    yield
+        return found
+
+    def _keep(self, source: str, found: list[Entry]) -> None:
+        complaints = [each for each in found if each.level in COMPLAINTS]
+        others = [each for each in found if each.level not in COMPLAINTS]
+        if len(complaints) > MOST_COMPLAINTS:
+            reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
+            self._gap(reason, "look at the log itself for exact counts")
+        for entry in (*sample(complaints, MOST_COMPLAINTS), *sample(others, MOST_OTHERS)):
+            read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
+            self.records.append(replace(read, level=entry.level, source=source))
 
     def _seconds_left(self) -> float:
         if (left := self._deadline - time.monotonic()) <= 0:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from .entries import CONTINUATION
 from .lines import Line, parse
 
-MOST_BYTES = 16 * 2**20  # of the window, in one file or in the journal of one service
+MOST_BYTES = 8 * 2**20  # of the window, in one file or in the journal of one service
 PARTS = 12  # the equal periods that share those bytes if the window has more
 DISORDER_SECONDS = 300  # an access log is out of order, because it has the times at which the requests began
 _PROBED = 5  # so many entries decide a step of the search, so that a stray time does not mislead it

@@ -3,9 +3,11 @@
 import asyncio
 import glob
 import time
-from collections.abc import Callable, Mapping
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from itertools import zip_longest
 from pathlib import Path
 
 from ...domain.base import ServiceName
@@ -31,8 +33,7 @@ class LogFilesSource:
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return a window's errors and warnings and a sample of the rest. Raises SourceUnavailable if all logs fail."""
-        records, start, end = list[LogRecord](), window.start.timestamp(), window.end.timestamp()
-        gaps = await self._each(lambda reading: records.extend(reading.records(start, end)))
+        records, gaps = await self._each(lambda reading: reading.read(window.start.timestamp(), window.end.timestamp()))
         found = sorted(records, key=lambda record: record.at)
         return Incomplete(found, gaps) if gaps else tuple(found)
 
@@ -49,25 +50,24 @@ class LogFilesSource:
     async def close(self) -> None:
         """Do nothing, because no file stays open between reads."""
 
-    async def _each(self, work: Callable[[Reading], None]) -> tuple[Gap, ...]:
-        """Do the work for each service in a thread, record the state, and return the gaps."""
-        deadline, readings, late = time.monotonic() + READ_SECONDS, list[Reading](), list[Gap]()
-
-        def run() -> None:
-            for done, (name, facts) in enumerate(self._services.items()):
-                # A service may use up to twice its share of the remaining time, because most need very little.
-                until = time.monotonic() + (deadline - time.monotonic()) * 2 / (len(self._services) - done + 1)
-                work(reading := Reading(name, [str(self._folder / each) for each in facts.logs], facts.journal, until))
-                readings.append(reading)
-
+    async def _each(self, steps: Callable[[Reading], Iterator[None]]) -> tuple[list[LogRecord], list[Gap]]:
+        """Run the steps of all services in a thread, record the state, and return the records and the gaps."""
+        deadline = time.monotonic() + READ_SECONDS
+        readings = [
+            Reading(name, [str(self._folder / pattern) for pattern in facts.logs], facts.journal, deadline)
+            for name, facts in self._services.items()
+        ]
+        # The services take turns, so that one with many lines cannot use up the time of the others.
+        running = _THREADS.submit(lambda: deque(zip_longest(*map(steps, readings)), maxlen=0))
+        late = []
         try:
-            await asyncio.wait_for(asyncio.wrap_future(_THREADS.submit(run)), ABANDON_SECONDS)
+            await asyncio.wait_for(asyncio.wrap_future(running), ABANDON_SECONDS)
         except TimeoutError:
             late.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
-        gaps = tuple(dict.fromkeys((*late, *(gap for reading in readings for gap in reading.gaps))))
-        readable = len({name for reading in readings for name in reading.readable})
+        gaps = list(dict.fromkeys((*late, *(gap for reading in readings for gap in reading.gaps))))
+        readable = len(set[str]().union(*(reading.readable for reading in readings)))
         detail = some_of([f"{gap.reason} ({gap.remedy})" for gap in gaps], 10) or f"read {counted(readable, 'log')}"
         self._last.note("ok" if not gaps else "degraded" if readable else "down", detail)
         if gaps and not readable:
             raise SourceUnavailable(*gaps)
-        return gaps
+        return [record for reading in readings for record in reading.records], gaps

@@ -19,6 +19,7 @@ from incident_commander.telemetry.prometheus.queries import load_queries
 from incident_commander.telemetry.source import SourceMisconfigured
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
+from ...running import REPOSITORY
 from ..loki.server import fake_loki
 from ..loki.test_logs import ago
 from ..test_topology_file import file
@@ -48,6 +49,11 @@ async def test_files_are_read_beside_a_log_server(tmp_path: Path) -> None:
         seen, _ = await observe(sources.live(DenyAll()), now - timedelta(minutes=6), now)
         await sources.close()
     assert [each.message for each in seen.logs] == ["error: from Loki", "ERROR from the file"]
+
+
+def test_the_example_in_the_manual_connects_logs(tmp_path: Path) -> None:
+    example = (REPOSITORY / "docs/integrations/log-files.md").read_text().split("```toml")[1].split("```")[0]
+    assert len(sources_of(Settings(topology_file=file(tmp_path, example)), NoTelemetry()).logs) == 1
 
 
 @pytest.mark.parametrize("key", ["logs", "journal"])

@@ -7,15 +7,19 @@ import lzma
 import os
 import random
 import threading
+from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.telemetry.log_files import files, reading
+from incident_commander.telemetry.log_files import files, reading, seeking
 from incident_commander.telemetry.log_files import source as source_module
+from incident_commander.telemetry.log_files.source import LogFilesSource
+from incident_commander.telemetry.topology_file import ServiceFacts
 
-from .logs import WINDOW, line, messages, read, reasons, source
+from .logs import AT, WINDOW, line, messages, read, reasons, source
 
 
 async def test_a_pattern_finds_rotated_and_compressed_copies_and_nothing_else(tmp_path: Path) -> None:
@@ -142,6 +146,36 @@ async def test_the_limits_on_time_and_memory_are_reported(tmp_path: Path, monkey
     monkeypatch.setattr(source_module, "READ_SECONDS", 0)
     with pytest.raises(SourceUnavailable, match="not enough time to read all logs of web"):
         await source(tmp_path).logs(WINDOW)
+
+
+async def test_when_time_runs_out_each_service_has_old_and_new_entries(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(seeking, "_CHUNK", 2**13)
+    seconds = count()  # each look at the clock takes a second
+    monkeypatch.setattr(reading, "time", SimpleNamespace(monotonic=lambda: next(seconds)))
+    monkeypatch.setattr(source_module, "time", reading.time)
+    (tmp_path / "web.log").write_bytes(b"".join(line("ERROR " + "x" * 500, at) for at in range(-400, 400)))
+    facts = ServiceFacts(logs=("web.log",))
+    records = await LogFilesSource({"web": facts, "cart": facts}, tmp_path).logs(WINDOW)
+    for service in ("web", "cart"):
+        times = [(record.at - AT).total_seconds() for record in records if record.service == service]
+        assert (times[0], times[-1]) == (-400, 399)
+        assert len(times) < 800
+        assert f"there was not enough time to read all logs of {service}" in reasons(records)
+
+
+async def test_the_check_reads_only_the_beginning_of_a_compressed_file(tmp_path: Path) -> None:
+    (tmp_path / "web.log.1.gz").write_bytes(gzip.compress(b"Mar  7 09:30:05 mx1 app: up\n" * 40_000)[:-100])
+    assert (await source(tmp_path).check()).state == "ok"
+
+
+def test_decompression_stops_at_its_time_limit(tmp_path: Path) -> None:
+    (tmp_path / "web.log.1.gz").write_bytes(gzip.compress(line("up") * 40_000))
+    with (tmp_path / "web.log.1.gz").open("rb") as file:
+        log, lost = files.content(file, WINDOW.start.timestamp(), WINDOW.end.timestamp(), most_seconds=0)
+    assert lost == "decompressing it took too long"
+    assert 0 < log.size < len(line("up")) * 40_000
 
 
 async def test_a_disk_that_hangs_blocks_neither_the_event_loop_nor_the_diagnosis(

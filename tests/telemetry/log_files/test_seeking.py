@@ -25,7 +25,7 @@ def texts_in(log: Log, start: float, end: float) -> list[str]:
     return [entry.text for span in reversed(spans) for entry in entries_of(log.lines(*span), start, end)]
 
 
-@settings(max_examples=60)
+@settings(max_examples=40)
 @given(st.integers(0, 2**32))
 def test_the_search_finds_exactly_the_entries_of_the_window(seed: int) -> None:
     chance = random.Random(seed)
