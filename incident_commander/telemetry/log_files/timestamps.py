@@ -24,6 +24,7 @@ _STAMP = re.compile(
     rf"(?P<lead>{_LEAD})(?:(?P<weekday>[A-Z][a-z]{{2}} (?={_MONTH}))?(?P<date>{_DATE})"
     r"(?:[T:]| {1,2})(?P<minute>\d\d?:\d\d):(?P<second>[0-6]\d(?:[.,]\d{1,9})?)(?(weekday) (?P<year>\d{4}))"
     r"(?: ?(?P<zone>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?|[A-Z][a-z]+(?:/[A-Z][\w-]+){1,2}(?=\]))\b)?"
+    r"|^(?P<hexadecimal>[5-7][\da-f]{7})\.[\da-f]{5,8} 0x[\da-f]+"  # OpenLDAP's time and thread
     r"|(?:^|(?<=^\[)|(?<=[=:]))(?P<epoch>[12]\d{9}(?:\.\d{1,9}|(?:\d{3}){0,3}))\b)",
     re.ASCII,
 )
@@ -33,7 +34,8 @@ def timestamp_in(line: str, near: float) -> tuple[float, re.Match[str]] | None:
     """Return a line's Unix time and its match, if any. `near` is the end of the window, and decides a missing year."""
     if (found := _STAMP.match(line)) is None:
         return None
-    at = seconds(found["epoch"]) if found["epoch"] else _minute(*found.group("date", "year", "minute", "zone"), near)
+    epoch = int(found["hexadecimal"], 16) if found["hexadecimal"] else found["epoch"]
+    at = seconds(epoch) if epoch else _minute(*found.group("date", "year", "minute", "zone"), near)
     return None if at is None else (at + float((found["second"] or "0").replace(",", ".")), found)
 
 
