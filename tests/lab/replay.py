@@ -45,6 +45,7 @@ from incident_commander.store import Database, migrate
 
 from .connected import Scene, staged
 from .description import System
+from .prometheus.api import Parameters
 from .recording import Json, Recording
 
 T = TypeVar("T")
@@ -88,6 +89,7 @@ class Replayed:
 
     Attributes:
         topology: The graph at the end of the replay.
+        requests: The path and the parameters of each request to Prometheus.
         refused: The queries that Prometheus would have answered with an error.
     """
 
@@ -96,6 +98,7 @@ class Replayed:
     incidents: list[IncidentRecord] = field(default_factory=list)
     alerts: dict[IncidentId, tuple[Alert, ...]] = field(default_factory=dict)
     topology: Topology = field(default_factory=Topology)
+    requests: list[tuple[str, Parameters]] = field(default_factory=list)
     refused: list[str] = field(default_factory=list)
 
 
@@ -193,8 +196,9 @@ class _Server:
             incidents = sorted(await unit.incidents.all(), key=lambda incident: incident.opened_at)
             records = [IncidentRecord(each, await unit.ledger.of_incident(each.id)) for each in incidents]
             alerts = {each.id: await unit.alerts.of_incident(each.id) for each in incidents}
-        topology, refused = await self._topology(), list(dict.fromkeys(self._scene.prometheus.refused))
-        return Replayed(self._scene.recording, self._answers, records, alerts, topology, refused)
+        topology, prometheus = await self._topology(), self._scene.prometheus
+        refused = list(dict.fromkeys(prometheus.refused))
+        return Replayed(self._scene.recording, self._answers, records, alerts, topology, prometheus.requests, refused)
 
     async def _queue(self, incident_id: IncidentId, round: int) -> None:
         self._waiting.append((incident_id, round))

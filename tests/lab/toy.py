@@ -27,7 +27,7 @@ def toy_system(folder: Path) -> System:
         calls={"web": ("stock",), "stock": ("db",)},
         faults={
             "crash": Fault("stock ends.", ("stock",), (("outage", "down"),), "", "", cures=("restart",)),
-            "lock": Fault("A table is locked.", ("db",), (("lock",), ("table", "row")), "", "", harmful=("scale",)),
+            "lock": Fault("A table is locked.", ("db",), (("lock",), ("table", "row")), "", "", harmful=("scale_out",)),
             "noise": Fault("A threshold is too low.", (), (), "", ""),
         },
     )

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from incident_commander.bench.causes import lab
 from incident_commander.reasoning.chat import ToolUse
 
 from ..reasoning.model_server import hanging, model_server
@@ -25,7 +26,8 @@ def obeying(sent: Sent) -> ToolUse:
 
 
 @pytest.fixture
-def data(tmp_path: Path) -> Path:
+def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(lab, "FOLDER", tmp_path / "no-lab")
     write_unfamiliar(tmp_path / "data/first/found")
     write_unfamiliar(tmp_path / "data/first/misled", "shop")
     write_unfamiliar(tmp_path / "data/second/calm", None)
