@@ -1,5 +1,6 @@
 """Makes the product's telemetry sources read a replay's clock, so that their caches expire as they would live."""
 
+import asyncio
 import contextlib
 import inspect
 import sys
@@ -10,13 +11,19 @@ from types import FunctionType, ModuleType, SimpleNamespace
 
 from incident_commander.domain.base import utc_now
 
-_PACKAGE = "incident_commander.telemetry"
+_MODULES = ("incident_commander.telemetry", "incident_commander.ingest.intake")
+_WITHOUT_TIMEOUTS = {
+    "timeout": lambda delay: asyncio.timeout(None),
+    "wait": lambda tasks, timeout=None, **options: asyncio.wait(tasks, **options),
+    "wait_for": lambda task, timeout: asyncio.wait_for(task, None),
+}
 
 
 @contextlib.contextmanager
 def simulated_time(now: Callable[[], float]) -> Iterator[None]:
-    """Replace the system's clocks with `now`, in the telemetry modules that have been imported.
+    """Replace the system's clocks with `now`, in the intake and in the telemetry modules that have been imported.
 
+    No time passes while they wait, so their timeouts never expire, and a busy machine gives the same results.
     The rest of the product takes its time from the environment's clock, or uses it only to measure real durations.
     """
 
@@ -34,13 +41,14 @@ def simulated_time(now: Callable[[], float]) -> Iterator[None]:
 
     replacements = {
         id(time): SimpleNamespace(**vars(time) | {"time": now, "monotonic": now}),
+        id(asyncio): SimpleNamespace(**vars(asyncio) | _WITHOUT_TIMEOUTS),
         id(time.time): now,
         id(time.monotonic): now,
         id(datetime): SimulatedDatetime,
         id(utc_now): lambda: datetime.fromtimestamp(now(), UTC),
     }
     with contextlib.ExitStack() as stack:
-        for module in [module for name, module in sys.modules.items() if name.startswith(_PACKAGE)]:
+        for module in [module for name, module in sys.modules.items() if name.startswith(_MODULES)]:
             holders = [vars(module)]
             for function in _functions(module):
                 holders.append(function.__kwdefaults__ or {})

@@ -1,7 +1,7 @@
 """Plays a recording's alerts to the product as its server would receive them, and notes what it answers.
 
-The services are built by the server's own code. The differences are that the clock is simulated, an investigation
-takes no time, and the agents and the stages run directly, without worker processes and the workflow engine.
+The services are built by the server's own code. The differences are that the clock is simulated, queries and
+investigations take no time, and the agents and stages run directly, without worker processes and the workflow engine.
 """
 
 import asyncio
@@ -156,7 +156,6 @@ class _Server:
 
     async def receive(self, request: Json) -> None:
         """Take in a recorded request."""
-        await self._topology()  # so that the load of this machine does not decide whether the intake waits for it
         parsed = _parse(request, self._scene.now())
         failed = (await self._intake.accept(parsed.alerts)).failed
         if parsed.bad or failed:
@@ -209,8 +208,6 @@ class _Server:
         record = (await load_record(self._database, incident_id)).newest_investigation
         answer = Answer(self._scene.seconds, incident_id, await self._topology(), **cost)
         if (found := record.diagnosis) is not None:
-            if late := [gap.reason for gap in found.gaps if "in time" in gap.reason or "answer within" in gap.reason]:
-                raise ReplayFailed(f"This machine is too busy for a replay: {late[0]}")
             action = record.chosen.action if record.authorisation and record.chosen else None
             justified = tuple(plan.action for plan in record.plans if justifies(found, plan))
             stopped = justified if record.tally and not action else ()

@@ -32,6 +32,7 @@ async def test_the_sources_see_only_what_had_happened_by_their_moment(
         scene.move_to(ON + 100)
         assert await worst_errors() == 1
         assert (len(log.read_text().splitlines()), log.stat().st_mtime) == (20, ON + 96)
+        assert max(line.at for line in await live.logs.logs(window)).timestamp() == ON + 96
 
 
 async def test_the_caches_of_the_sources_expire_by_the_simulated_clock(tmp_path: Path) -> None:
