@@ -41,6 +41,12 @@ def _edit_zone(old: str, new: str, serial: int) -> Step:
     return edit
 
 
+def _remove_database_record(host: Host) -> None:
+    """Remove the record, and reload Postfix, whose open connections to MariaDB would otherwise hide the loss."""
+    host.do(_edit_zone("\nsql ", "\n;sql ", serial=42))
+    host.run("sleep 5; postfix reload")
+
+
 def _edit_pool(old: str, new: str) -> Step:
     def edit(host: Host) -> None:
         host.edit(_POOL, old, new)
@@ -92,7 +98,7 @@ FAULTS = {
                 *("name or service not known", "unknown server host", "host not found", "dns lookup"),
             ),
         ),
-        on=_edit_zone("\nsql ", "\n;sql ", serial=42),
+        on=_remove_database_record,
         off=_edit_zone("\n;sql ", "\nsql ", serial=43),
         cures=("rollback",),
         distant=True,
@@ -160,8 +166,8 @@ FAULTS = {
         what="PHP-FPM is reloaded with an open_basedir setting that leaves out Roundcube's libraries.",
         components=("roundcube",),
         words=(("open_basedir", "allowed path", "config", "setting", "reload", "failed opening", "failed to open"),),
-        on=_edit_pool(":/usr/share/php:", ":/usr/share/php8:"),
-        off=_edit_pool(":/usr/share/php8:", ":/usr/share/php:"),
+        on=_edit_pool(":/usr/share/roundcube:", ":/usr/share/roundcubemail:"),
+        off=_edit_pool(":/usr/share/roundcubemail:", ":/usr/share/roundcube:"),
         cures=("rollback",),
     ),
     "imap-client-surge": Fault(
