@@ -62,7 +62,11 @@ class Rule(Value):
     def speaks_of(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool | None:
         """Return whether the rule's conditions are met, or None if that depends on unknown facts about the target."""
         # A former name can make the policy stricter, but must not allow an action that was not allowed before.
-        names = (action.target,) if self.decision == "allow" else incident.names_of(action.target)
+        target = _target(action, circumstances)
+        others = (
+            () if self.decision == "allow" else (*incident.names_of(action.target), *(target.aliases if target else ()))
+        )
+        names = (action.target, *others)
         if not (
             self.incidents in (incident.traits.world, "any")
             and action.name in self.actions
@@ -71,7 +75,6 @@ class Rule(Value):
             and (self.hours is None or any(circumstances.now in hours for hours in self.hours))
         ):
             return False
-        target = _target(action, circumstances)
         kind = None if target is None or target.kind == "unknown" else target.kind
         tier = None if target is None else target.tier
         asked = [

@@ -157,13 +157,14 @@ def conclude(
     if _is_open(ranking) or (verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED):
         verdict = "inconclusive"
     revert = revert_step(lead, observations) if lead and verdict != "inconclusive" else ""
+    finding = next((alert.finding for alert in observations.alerts if alert.finding), "")
     diagnosis = Diagnosis(
         verdict=verdict,
         hypotheses=with_database_findings(ranking.hypotheses[:_REPORTED], observations, alerting),
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=f"{_next_question(ranking, verdict, gaps, reading)} {revert}".strip(),
+        next_question=f"{finding} {_next_question(ranking, verdict, gaps, reading)} {revert}".strip(),
         location=_location(ranking, blind, gaps),
         also_changed=_also_changed(gathered, ranking.first_failing),
         side_notes=_side_notes(gathered, ranking),

@@ -24,6 +24,8 @@ PRACTICE_RUN_LABEL = "practice_run"
 
 FORMER_SERVICE = "former_service"
 """The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
+DISCOVERED_SERVICE = "discovered_service"
+"""The label with the name that discovery gave the alert's service. Mutes and silences do not match such a name."""
 FORMER_PLACES = "former_places"
 """The label with the environment that an earlier version read, followed by its other names, separated by commas."""
 

@@ -113,6 +113,7 @@ class AlertSignal:
         direction: Whether the alert fires above or below the threshold.
         is_trusted: Whether the rule was read from the monitoring system rather than from the alert. Only a trusted rule
             may be used to verify a fix.
+        finding: A sentence about what else the alert's source measured, such as the phase in which a probe fails.
     """
 
     name: str
@@ -126,6 +127,7 @@ class AlertSignal:
     threshold: float | None = None
     direction: Literal["above", "below"] | None = None
     is_trusted: bool = False
+    finding: str = ""
 
     @classmethod
     def of(cls, alert: Alert) -> Self:
@@ -450,7 +452,10 @@ class Topology(Value):
         return aliases | {each.name.lower(): each.name for each in self.services}
 
     def established(self) -> "Topology":
-        """Return the topology without its inferred parts. Policy decisions use only this."""
+        """Return the topology without its inferred parts. Policy decisions use only this.
+
+        The remaining services keep their aliases, which can only make a policy stricter.
+        """
         if not self.inferred:
             return self
         inferred = {each.key for each in self.inferred}
@@ -459,7 +464,6 @@ class Topology(Value):
                 {
                     "kind": "unknown" if (each.name, "kind", each.kind) in inferred else each.kind,
                     "runs_on": tuple(name for name in each.runs_on if (each.name, "machine", name) not in inferred),
-                    "aliases": tuple(name for name in each.aliases if (each.name, "alias", name) not in inferred),
                 }
             )
             for each in self.services

@@ -13,12 +13,14 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from math import log2
+from typing import NamedTuple
 
 from ..domain.alert import SEVERITIES
 from ..domain.incident import Incident
 from ..domain.telemetry import Topology
 from ..store import Counts, GroupingDecision, Tie
 from .identity import Identity, are_stages_apart, identity_reading, words_of
+from .known_names import KnownNames
 from .relations import RELATIONS, Kind, Subject, is_elsewhere, kind_of, name_of, relation_by, value_of
 
 ENOUGH = 4.0
@@ -104,16 +106,41 @@ class _Evidence:
     gap: timedelta
 
 
+class _Hop(NamedTuple):
+    """One step along a call, either down to a dependency or up to a caller."""
+
+    service: str
+    is_down: bool
+    is_inferred: bool
+    is_assumed: bool
+
+    def may_follow(self, last: "_Hop") -> bool:
+        if self.is_down == last.is_down:
+            return True
+        return not (self.is_inferred or last.is_inferred) if self.is_down else not (self.is_assumed or last.is_assumed)
+
+
 class CallPaths:
-    """The shortest call paths between services of a topology, in either direction."""
+    """The shortest call paths between services of a topology, in either direction.
+
+    Inferred calls relate fewer services. Two services are not related merely because they have the same caller, such as
+    a proxy, or because they are both assumed to use the same server.
+
+    Attributes:
+        services: The names of the services that were not merely discovered.
+    """
 
     def __init__(self, topology: Topology) -> None:
-        self.services = frozenset[str](service.name for service in topology.services)
-        self._neighbours: dict[str, list[str]] = {}
+        self.topology = topology
+        self.services = frozenset[str](service.name for service in topology.established().services)
+        self.names = KnownNames(topology)
+        self._neighbours: dict[str, list[_Hop]] = {}
         self._from: dict[str, Mapping[str, tuple[str, ...]]] = {}
-        for caller, callee in topology.calls:
-            self._neighbours.setdefault(caller, []).append(callee)
-            self._neighbours.setdefault(callee, []).append(caller)
+        assumed = {(each.service, each.value): each.is_assumed for each in topology.inferred if each.about == "call"}
+        for call in topology.calls:
+            known = call in assumed, assumed.get(call, False)
+            self._neighbours.setdefault(call[0], []).append(_Hop(call[1], True, *known))
+            self._neighbours.setdefault(call[1], []).append(_Hop(call[0], False, *known))
 
     def within_reach(self, service: str | None) -> Mapping[str, tuple[str, ...]]:
         """Return the path to each service that is at most MAX_CALLS_APART hops away, including the service itself."""
@@ -125,15 +152,15 @@ class CallPaths:
 
     def _ways(self, service: str) -> Mapping[str, tuple[str, ...]]:
         ways: dict[str, tuple[str, ...]] = {service: (service,)}
-        reached = deque([service])
+        reached = deque[tuple[tuple[str, ...], _Hop | None]]([((service,), None)])
+        taken: set[_Hop] = set()
         while reached:
-            here = reached.popleft()
-            if len(ways[here]) > MAX_CALLS_APART:
-                continue
-            for neighbour in self._neighbours.get(here, ()):
-                if neighbour not in ways:
-                    ways[neighbour] = (*ways[here], neighbour)
-                    reached.append(neighbour)
+            way, last = reached.popleft()
+            for hop in self._neighbours.get(way[-1], ()) if len(way) <= MAX_CALLS_APART else ():
+                if hop not in taken and hop.service not in way and (last is None or hop.may_follow(last)):
+                    taken.add(hop)
+                    ways.setdefault(hop.service, (*way, hop.service))
+                    reached.append(((*way, hop.service), hop))
         return ways
 
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 
+from cachetools import LRUCache
+
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, JsonObject, RunId
 from ..domain.event import EventKind, NewEvent
@@ -17,6 +19,9 @@ from ..domain.traits import Traits
 from ..store import EndpointReport, Unit
 from .correlation import CallPaths
 from .merging import deliveries
+
+_PATHS: LRUCache[int, CallPaths] = LRUCache(4)
+"""The paths of the latest topologies, by their identity. Every request needs them, and a topology rarely changes."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +42,10 @@ class Context:
     @cached_property
     def paths(self) -> CallPaths:
         """The shortest call paths between the services of the topology."""
-        return CallPaths(self.topology)
+        paths = _PATHS.get(id(self.topology))
+        if paths is None or paths.topology is not self.topology:
+            paths = _PATHS[id(self.topology)] = CallPaths(self.topology)
+        return paths
 
 
 class AlertEvents:

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 
-from ..domain.alert import FORMER_SERVICE, Alert
+from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, Alert
 from ..domain.base import IncidentId, RunId
 from ..domain.incident import Incident
 from ..domain.traits import Traits
@@ -25,10 +25,15 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
         # Its sender or the settings use another name for the service than the labels.
         names = tuple(dict.fromkeys((str(sent.service), *about.names)))
         about = Identity(names, about.namespace, about.node, about.environment, about.scope)
-    named = {"service": about.service, "namespace": about.namespace, "environment": about.environment}
-    alert = sent.updated(named)
+    labels, before = sent.labels, about.service
     if sent.earlier_labels and (former := identify(sent.earlier_labels, paths.services).service) in paths.services:
-        alert = alert.updated({"labels": alert.labels | {FORMER_SERVICE: former}})
+        labels = labels | {FORMER_SERVICE: former}
+    about, is_discovered = paths.names.locate(about, sent.labels)
+    if about.service != before:
+        labels = {FORMER_SERVICE: before or ""} | labels
+        labels |= {DISCOVERED_SERVICE: about.service or ""} if is_discovered else {}
+    named = {"labels": labels, "service": about.service, "namespace": about.namespace, "environment": about.environment}
+    alert = sent.updated(named)
     neighbours = list(paths.within_reach(about.service))[:_MOST_NEIGHBOURS]
     return Subject(alert, about, keys_of(alert, about, neighbours))
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Literal
 
-from ..domain.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_worse
+from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
 from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from ..domain.reason_codes import ReasonCode
@@ -109,8 +109,9 @@ class Placement:
             if await firing_alert(self._unit, before):
                 return await self._unit.alerts.by_fingerprint(before)
         known = await self._unit.alerts.by_fingerprint(alert.fingerprint)
-        earlier = earlier_fingerprint(alert.labels)
-        if known or alert.fingerprint == earlier or alert.fingerprint != fingerprint(alert.labels):
+        sent = _sent_labels(alert)
+        earlier = earlier_fingerprint(sent)
+        if known or alert.fingerprint == earlier or alert.fingerprint != fingerprint(sent):
             return known
         return await self._unit.alerts.by_fingerprint(earlier)
 
@@ -497,8 +498,13 @@ async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | No
 
 
 def _possible_fingerprints(alert: Alert) -> tuple[Fingerprint, ...]:
-    own = (alert.fingerprint, earlier_fingerprint(alert.labels))
+    own = (alert.fingerprint, earlier_fingerprint(_sent_labels(alert)))
     return (*own, sent.family, fingerprint_at(sent.family, sent.place)) if (sent := alert.recognition) else own
+
+
+def _sent_labels(alert: Alert) -> dict[str, str]:
+    """Return an alert's labels without those that record a better name for its service."""
+    return {name: text for name, text in alert.labels.items() if name not in (FORMER_SERVICE, DISCOVERED_SERVICE)}
 
 
 async def _never_taken(_title: str) -> bool:

@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, SEVERITIES, Alert, Severity
+from ..domain.alert import DISCOVERED_SERVICE, FORMER_PLACES, FORMER_SERVICE, SEVERITIES, Alert, Severity
 from ..domain.matchers import LabelMatcher, expression, parse_matchers
 from ..domain.telemetry import PRODUCTION
 from ..ingest.identity import identify, identity_reading, stage_in, usual_label
@@ -70,13 +70,23 @@ class RouteCriteria:
         former = self.labels.get(FORMER_PLACES)
         return (self.environment, *self.environments) if former is None else tuple(former.split(","))
 
+    @property
+    def without_discovered_name(self) -> "RouteCriteria":
+        """The criteria that the alert would have if its service had not been discovered."""
+        return replace(self, services=self.established_services) if DISCOVERED_SERVICE in self.labels else self
+
+    @property
+    def _had_no_service(self) -> bool:
+        return DISCOVERED_SERVICE in self.labels and not self.established_services
+
     def values(self, label: str) -> tuple[str, ...]:
         """Return the values that a matcher is compared with: the label as it was sent, and as it was understood."""
         if label == ENVIRONMENTS:
             return (*self.environments, *self.environment_labels)
         if label in (SERVICES, SERVICE_OR_MACHINE):
             names = tuple(dict.fromkeys((*self.services, *self.established_services)))
-            return names or (self.values("node") if label == SERVICE_OR_MACHINE else ())
+            by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
+            return (*names, *(self.values("node") if by_machine else ()))
         name = _usual_name(label)
         if label in self.labels:
             sent = [self.labels[label]]
@@ -124,7 +134,7 @@ class Matcher:
             names = alert.established_services if self.label == SERVICES else alert.established_environments
             values = tuple(filter(None, names))
         else:
-            values = alert.values(self.label)
+            values = (alert.without_discovered_name if self.mutes else alert).values(self.label)
         return self.holds_for(values, alert.is_from_production)
 
     def holds_for(self, values: tuple[str, ...], is_from_production: bool) -> bool:

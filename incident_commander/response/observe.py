@@ -15,6 +15,7 @@ from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
 from ..ingest.stages import changes_for
+from ..telemetry.topology.logged_calls import with_logged_calls
 from ..telemetry.unconfigured import NoTelemetry
 from .alert_signals import alert_signals, firing_at
 from .details import with_details
@@ -129,7 +130,7 @@ async def observe(
         logs=logs,
         traces=traces,
         changes=changes,
-        topology=topology,
+        topology=await asyncio.to_thread(with_logged_calls, topology, logs) if topology.inferred else topology,
         clusters=clusters,
         alerts=tuple(signals),
         gaps=tuple(sorted(dict.fromkeys(gaps), key=lambda gap: gap.signal)),

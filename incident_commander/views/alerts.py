@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from itertools import accumulate
 
-from ..domain.alert import PRACTICE_RUN_LABEL, SEVERITIES, Alert
+from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, PRACTICE_RUN_LABEL, SEVERITIES, Alert
 from ..domain.base import Fingerprint, Value
 from ..domain.texts import wording as text
 from ..domain.texts.wording import one_line
@@ -29,7 +29,8 @@ class LinkRow(Value):
 class AlertRow(Value):
     """One alert, with all sources that reported it.
 
-    `labels` omits the labels that all alerts of the same rule share.
+    `labels` omits the labels that all alerts of the same rule share. `silenced_as` is the service name that a silence
+    must have, which is never one that was only discovered.
     """
 
     fingerprint: str
@@ -42,6 +43,7 @@ class AlertRow(Value):
     summary: str
     labels: tuple[str, ...]
     reason: str
+    silenced_as: str = ""
 
 
 class InstanceRow(Value):
@@ -124,6 +126,9 @@ def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> t
             fingerprint=alert.fingerprint,
             name=alert.name,
             service=alert.service or "",
+            silenced_as=alert.labels.get(FORMER_SERVICE, "")
+            if DISCOVERED_SERVICE in alert.labels
+            else alert.service or "",
             severity=alert.severity,
             status=alert.status,
             sources=" and ".join(sorted(sources[alert.fingerprint])),

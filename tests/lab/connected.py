@@ -58,13 +58,17 @@ class Scene:
 
 
 @contextlib.asynccontextmanager
-async def connected(system: System, recording: Recording, at: float) -> AsyncIterator[tuple[Sources, Scene]]:
+async def connected(
+    system: System, recording: Recording, at: float, stated: str = ""
+) -> AsyncIterator[tuple[Sources, Scene]]:
     """Yield the product's sources as they would be at a moment, given in Unix seconds. Nothing is diagnosed.
 
     For example, `await sources.live(DenyAll()).topology.topology()` returns the discovered graph, and
-    `scene.prometheus.requests` then lists the queries that it took.
+    `scene.prometheus.requests` then lists the queries that it took. `stated` is more text for the topology file.
     """
     async with staged(system, recording, at) as scene:
+        file = scene.settings.topology_file
+        file.write_text(f"{stated}\n{file.read_text()}")
         sources = sources_of(scene.settings, NoTelemetry())
         try:
             yield sources, scene

@@ -18,6 +18,8 @@ from .test_topology_file import WRITTEN, file
 
 
 def no_calls(asked: Request) -> Reply:
+    if asked.path.endswith("/values"):
+        return Reply('{"status":"success","data":[]}')
     return Reply('{"status":"success","data":{"resultType":"vector","result":[]}}')
 
 

@@ -50,9 +50,8 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
     series = alert.series
     times, values = clean(series.timestamps, series.values) if series else (np.empty(0), np.empty(0))
     if series is None or not values.size:
-        return ReadAlert(
-            alert, fault, None, None, False, f"{fired}: {quoted(alert.text, 160)}." if alert.text else f"{fired}."
-        )
+        said = f"{fired}: {quoted(alert.text, 160)}." if alert.text else f"{fired}."
+        return ReadAlert(alert, fault, None, None, False, f"{fired}. {alert.finding}" if alert.finding else said)
     (moved,) = deviation_of_each((series,))
     onset = moved.onset if moved is not None and moved.ongoing else None
     beyond = _beyond(alert, values)
@@ -63,8 +62,8 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
     is_beyond = None if beyond is None else bool(beyond[-1])
     is_steady = bool(is_beyond) and onset is None and times[0] < alert.fired_at.timestamp() - _LONG_SECONDS
     limit = "" if alert.threshold is None else f", and its threshold is {amount(alert.threshold, series.unit)}"
-    said = f"{fired}. Its value is {amount(float(values[-1]), series.unit)}{limit}."
-    return ReadAlert(alert, fault, onset, is_beyond, is_steady, said)
+    said = alert.finding or f"Its value is {amount(float(values[-1]), series.unit)}{limit}."
+    return ReadAlert(alert, fault, onset, is_beyond, is_steady, f"{fired}. {said}")
 
 
 def _beyond(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Literal, Self, TypeVar
 
 import numpy as np
-from pydantic import ConfigDict, ValidationError, model_validator
+from pydantic import ConfigDict, Field, ValidationError, model_validator
 
 from ...domain.base import ServiceName, UtcDatetime, Value
 from ...domain.findings import Impact
@@ -105,6 +105,7 @@ class StoredAlert(_Stored):
     threshold: float | None = None
     direction: Literal["above", "below"] | None = None
     is_trusted: bool = False
+    finding: str = Field(default="", exclude_if=lambda text: not text)
 
     @classmethod
     def of(cls, alert: AlertSignal) -> Self:

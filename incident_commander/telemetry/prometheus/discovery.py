@@ -12,12 +12,15 @@ from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
 from .client import Metadata, PrometheusClient, RangeAnswer, partial_gaps
+from .derived_readings import DERIVED
 from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
 from .instances import read_instances
 from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
-from .owners import Claim, Owner, escaped
+from .naming import escaped
+from .owners import Claim, Owner
 from .pace import Grid
 from .queries import Queries
+from .survey import metadata_of
 
 MOST_LISTED = 20_000
 """The maximum number of series that are listed for a service. This amounts to about 6 MB of labels."""
@@ -87,7 +90,7 @@ class Discovery:
         listings: dict[ServiceName, _Listing] = {}
 
         async def other_series(suspect: Suspect) -> Details:
-            listing = await self._listings.get((suspect, grid.first), lambda: self._list(suspect, grid))
+            listing = await self._listings.get((suspect, grid.first), lambda: self._list(suspect, grid, server))
             listings[suspect.service] = listing
             return await self._series.get((suspect, grid), lambda: self._read(suspect.service, listing, grid, server))
 
@@ -97,9 +100,10 @@ class Discovery:
         several = tuple(sorted(service for service, listing in listings.items() if listing.instances > 1))
         if several:
             names = frozenset(name for service in several for name in listings[service].names)
+            stored = [ServiceName(name) for each in several for name in listings[each].owner.names if ":" not in name]
             reading = self._instances.get(
                 (several, grid),
-                lambda: read_instances(self._client, self._match, server, grid, several, names),
+                lambda: read_instances(self._client, self._match, server, grid, stored or several, names),
             )
             found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", reading))
         return Details.of(found)
@@ -119,8 +123,8 @@ class Discovery:
             reason, remedy = error.reason, error.remedy
         return Details(gaps=(Gap(signal="details", reason=f"{what} were not read: {reason}", remedy=remedy),))
 
-    async def _list(self, suspect: Suspect, grid: Grid) -> _Listing:
-        owner = Owner(suspect, self._queries)
+    async def _list(self, suspect: Suspect, grid: Grid, server: Server) -> _Listing:
+        owner = Owner(suspect, self._queries, server.naming)
         selectors = [
             f"{{{self._match},{claim.matchers},{kind}}}" for claim in owner.claims for kind in (_WANTED, _EXPORTERS)
         ]
@@ -163,7 +167,7 @@ class Discovery:
     async def _read(self, service: ServiceName, listing: _Listing, grid: Grid, server: Server) -> Details:
         if not listing.selectors:
             return Details(gaps=listing.gaps)
-        metadata = await self._metadata.get(None, self._read_metadata)
+        metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
         answers = await asyncio.gather(*(self._changing(selector, grid) for selector in listing.selectors))
         raw = [
             series
@@ -173,19 +177,11 @@ class Discovery:
             and listing.owner.owns(series.labels)
             and not _of_exporter(series.labels, listing.exporters)
         ]
-        catalogued = frozenset(name for reading in server.readings for name in reading.names)
+        catalogued = frozenset(name for each in server.readings if each.exporter != DERIVED for name in each.names)
         scraped = Scraped(service, self._client.name, metadata, listing.common, catalogued, server.pace.ahead)
         found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
         partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
         return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
-
-    async def _read_metadata(self) -> Mapping[str, Metadata]:
-        try:
-            return await self._client.metadata()
-        except ApiError as error:
-            if error.down:
-                raise
-            return {}  # some servers with this API store none; names and values then show what is a counter
 
     async def _changing(self, selector: str, grid: Grid) -> RangeAnswer:
         """Read the selected series.

@@ -9,12 +9,13 @@ from itertools import islice
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
+from ...domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
+from .inventory import Inventory, Surveyor
 from .naming import SERVICE, Naming
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
@@ -47,6 +48,7 @@ class Server:
             server has data are included.
         naming: The rules for deriving a series' service from its labels.
         names: The metric names that the server listed. `warnings` explains why the list might be incomplete.
+        topology: The services that were discovered.
     """
 
     pace: Pace
@@ -55,6 +57,7 @@ class Server:
     naming: Naming
     names: frozenset[str]
     warnings: Warnings = ()
+    topology: Topology = Topology()  # noqa: RUF009 - it is immutable
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +97,7 @@ class PrometheusMetrics:
 
     Args:
         match: Matchers that restrict every selector to the right environment, such as `practice_run="",cluster="prod"`.
+        surveyor: The source of definitions for the metrics that `queries` does not cover.
     """
 
     def __init__(
@@ -102,7 +106,9 @@ class PrometheusMetrics:
         queries: Queries,
         match: str,
         now: Callable[[], float] = time.time,
+        surveyor: Surveyor | None = None,
     ) -> None:
+        self._surveyor = surveyor
         self._client = client
         self._queries = queries
         self._match = match
@@ -135,7 +141,7 @@ class PrometheusMetrics:
                 server = replace(then, pace=replace(then.pace, ahead=ahead))
         except ApiError as error:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
-        return server
+        return _with_inventory(server, await self._surveyor.current()) if self._surveyor else server
 
     async def forwarders(self, server: Server) -> list[str]:
         """Return the scrape jobs and collectors that are mistaken for services because they forward request metrics.
@@ -280,6 +286,16 @@ class PrometheusMetrics:
             reason=f"the clock of {self._client.name} is {abs(ahead):g} s {way} ours; its timestamps were corrected",
             remedy="synchronise both clocks with NTP",
         )
+
+
+def _with_inventory(server: Server, found: Inventory) -> Server:
+    """Add the derived definitions after the catalogue's, except that a program's `_up` metric comes before `up`."""
+    known = frozenset(name for each in server.readings for name in each.names)
+    new = [each for each in found.readings if not each.names <= known]
+    at = max((at for at, each in enumerate(server.readings) if each.names == {"up"}), default=len(server.readings))
+    ups, others = ([each for each in new if (each.metric == "instances") == is_up] for is_up in (True, False))
+    readings = (*server.readings[:at], *ups, *server.readings[at:], *others)
+    return replace(server, readings=readings, naming=server.naming.with_jobs(found.jobs), topology=found.topology)
 
 
 def _named_exactly(names: Iterable[str]) -> Iterator[str]:

@@ -73,6 +73,10 @@ class Label(Value):
         return (found[1] or "") if found else ""
 
 
+JOB = Label(label="job", take="(?:.*/)?(.+?)(?:[-_]?exporter)?")
+"""The scrape job, without the namespace that some operators put before it and without the word `exporter`."""
+
+
 class Scrapers(Value):
     """Patterns for the names of scrapers, exporters and forwarders. The patterns must not have capturing groups.
 
@@ -134,6 +138,14 @@ class Naming:
         ]
         return Naming(kept, self.scrapers) if kept else self
 
+    def with_jobs(self, jobs: Sequence[str]) -> "Naming":
+        """Return rules that name the series of these jobs after the job, where these would use the host's name."""
+        at = next((at for at, each in enumerate(self.labels) if each.label == "instance"), None)
+        if at is None or not jobs:
+            return self
+        by_job = JOB.updated({"when": Condition(label="job", matches="|".join(map(escaped, jobs)))})
+        return Naming((*self.labels[:at], by_job, *self.labels[at:]), self.scrapers)
+
     def service_of(self, labels: Mapping[str, str]) -> str:
         """Return the service that `named` would assign to a series, or an empty string if no label identifies one."""
         names = [name for each in self.labels if (name := each.name_in(labels))]
@@ -182,6 +194,11 @@ def first_value(expression: str, labels: Sequence[str], name: str) -> str:
     if len(labels) == 1:
         return _replaced(expression, name, labels[0], _WHOLE_VALUE)
     return _replaced(_joined(expression, name, labels), name, name, f"\n*([^\n]*){_REST}")
+
+
+def escaped(text: str) -> str:
+    """Escape text for a regular expression. `re.escape` also escapes spaces, which Prometheus rejects."""
+    return re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", text)
 
 
 def _joined(expression: str, name: str, labels: Sequence[str]) -> str:

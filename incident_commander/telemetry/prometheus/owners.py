@@ -2,17 +2,18 @@
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 from itertools import islice
 
 from ...domain.telemetry import Suspect
-from .naming import POD_WORKLOAD, Label
+from .naming import POD_WORKLOAD, Label, Naming, escaped
 from .queries import Queries
 
 _PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
 """The labels that identify a pod. A pod's series belong to its workload, regardless of which exporter reports them."""
 _MOST_ALERT_LABELS = 3
+_MOST_ALIASES = 8
 _GROUP = re.compile(r"(?<!\\)\((?!\?)[^()]*\)")
 
 
@@ -55,21 +56,24 @@ class Owner:
     Attributes:
         claims: The rules that select the service's series. They might also select unrelated series, which `owns` then
             rejects.
+        names: The names under which its series may be stored.
     """
 
-    def __init__(self, suspect: Suspect, queries: Queries) -> None:
+    def __init__(self, suspect: Suspect, queries: Queries, naming: Naming | None = None) -> None:
         self._service = suspect.service
-        self._naming = queries.naming
+        self._naming = naming or queries.naming
+        self.names = (suspect.service, *suspect.aliases[:_MOST_ALIASES])
+        plain = [name for name in self.names if name == suspect.service or ":" not in name]
         general = [
-            _claim(Label(label=name, take=each.take), self._service, ending=self._naming.ending)
+            _claim(Label(label=name, take=each.take), plain, ending=self._naming.ending)
             for each in queries.labels
             for name in (each.label, *each.otherwise)
             if name.isidentifier()
         ]
         unconditional = {each.label for each in queries.labels if each.when is None}
         self._specific = (
-            *(_claim(label, self._service) for label in _PODS),
-            *(_claim(label, self._service, prefixes) for label, prefixes in _of_exporters(queries)),
+            *(_claim(label, plain) for label in _PODS),
+            *(_claim(label, self.names, prefixes) for label, prefixes in _of_exporters(queries)),
             *islice(_of_alerts(suspect, unconditional), _MOST_ALERT_LABELS),
         )
         self.claims = tuple(dict.fromkeys((*general, *self._specific)))
@@ -79,7 +83,7 @@ class Owner:
 
         If labels conflict, the label with higher precedence is used.
         """
-        if self._naming.service_of(labels) == self._service or any(each.selects(labels) for each in self._specific):
+        if self._naming.service_of(labels) in self.names or any(each.selects(labels) for each in self._specific):
             return True
         # A service's own metric may have a label `job` or `service`, which Prometheus renames.
         scraped = {name: value for name, value in labels.items() if not name.startswith("exported_")}
@@ -115,16 +119,11 @@ def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
             yield label, usable
 
 
-def _claim(label: Label, service: str, prefixes: tuple[str, ...] = (), ending: str = "") -> Claim:
+def _claim(label: Label, names: Sequence[str], prefixes: tuple[str, ...] = (), ending: str = "") -> Claim:
     """Build a claim for the label values from which `take` extracts the service name.
 
     If the `take` pattern cannot be inverted, the claim matches all values that contain the name.
     """
-    name = escaped(service)
+    name = escaped(names[0]) if len(names) == 1 else f"(?:{'|'.join(map(escaped, names))})"
     pattern, replaced = _GROUP.subn(lambda _: name + ending, label.take)
     return Claim(label.label, pattern if replaced else f".*{name}.*", prefixes)
-
-
-def escaped(text: str) -> str:
-    """Escape text for a regular expression. `re.escape` also escapes spaces, which Prometheus rejects."""
-    return re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", text)

@@ -33,9 +33,11 @@ from .cloudwatch import with_resource_names
 from .connection import address_of, headers_of, matchers_of
 from .discovery import Discovery
 from .firings import read_firings
+from .inventory import Surveyor
 from .metrics import KEPT_SECONDS, PrometheusMetrics
 from .model_queries import evaluate
 from .pace import INTERVAL, Grid
+from .probe_failures import with_probe_failures
 from .queries import load_queries
 from .signals import PrometheusSignals
 from .sigv4 import Signing, SigV4
@@ -95,14 +97,15 @@ class PrometheusSource(HttpSource):
         http = httpx.AsyncClient(headers=headers, auth=user or signer)
         self._client = PrometheusClient(url, http, seconds, breaker, cloudwatch, at.is_saved)
         self._match = world
-        self._metrics = PrometheusMetrics(self._client, queries, world)
+        self._surveyor = Surveyor(self._client, queries, world)
+        self._metrics = PrometheusMetrics(self._client, queries, world, surveyor=self._surveyor)
         self._discovery = Discovery(self._client, queries, world)
         self._signals = PrometheusSignals(self._client, world)
-        self._topology = PrometheusTopology(self._client, queries, world)
+        self._topology = PrometheusTopology(self._client, queries, world, self._surveyor)
         self._try = partial(run_trial, self._metrics, self._discovery, len(queries.metrics), _remedy_if_empty(at))
         self._trials = TtlCache[int, Trial](KEPT_SECONDS, most=1)
         self._failures = 0  # a trial from before a failed read proves nothing
-        parts = (self._trials, self._metrics, self._discovery, self._signals, self._topology, signer)
+        parts = (self._trials, self._metrics, self._discovery, self._signals, self._topology, self._surveyor, signer)
         super().__init__(self._client, *(part.close for part in parts if part is not None))
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -127,7 +130,10 @@ class PrometheusSource(HttpSource):
         """Return the value and threshold behind each alert. The server is not queried if it is known to be down."""
         if self._last.state.state == "down":
             return (None,) * len(alerts)
-        return await self._signals.signals(alerts, window, metrics, (await self._metrics.server(window)).pace)
+        pace = (await self._metrics.server(window)).pace
+        signals = await self._signals.signals(alerts, window, metrics, pace)
+        probes, grid = (await self._surveyor.current()).probes, Grid.of_details(window, pace, time.time())
+        return await with_probe_failures(self._client, self._match, grid, probes, alerts, signals)
 
     async def query(self, promql: str, window: Window) -> QueryResult:
         """Evaluate a model-generated PromQL query over a window."""
@@ -140,6 +146,14 @@ class PrometheusSource(HttpSource):
     async def topology(self) -> Topology:
         """Return the services and the calls between them."""
         return await self._topology.topology()
+
+    async def known_topology(self) -> Topology:
+        """Return the same as `topology`, without waiting for a survey of the server."""
+        return await self._topology.topology(waits=False)
+
+    async def service_names(self) -> Topology:
+        """Return the discovered services with their aliases."""
+        return (await self._surveyor.current()).topology
 
     async def firings(self, window: Window) -> tuple[Firing, ...]:
         """Return the alert firing periods in a window of up to a day. See `read_firings`."""

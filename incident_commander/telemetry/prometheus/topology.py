@@ -1,4 +1,4 @@
-"""Builds the service call graph from Prometheus metrics."""
+"""Builds the service call graph from the metrics of a service mesh or of traces, and from what was discovered."""
 
 from collections.abc import Mapping
 
@@ -6,8 +6,10 @@ from ...domain.base import ServiceName
 from ...domain.ports import NotConfigured, SourceUnavailable
 from ...domain.telemetry import Gap, Service, ServiceKind, Topology
 from ..json_api import ApiError
+from ..topology.merging import merged_topology
 from ..ttl_cache import TtlCache
 from .client import PrometheusClient, partial_gaps
+from .inventory import Surveyor
 from .naming import relabelled
 from .queries import Calls, Queries
 
@@ -27,20 +29,36 @@ class PrometheusTopology:
         match: The matchers to add to every selector. See `PrometheusMetrics`.
     """
 
-    def __init__(self, client: PrometheusClient, queries: Queries, match: str) -> None:
+    def __init__(self, client: PrometheusClient, queries: Queries, match: str, surveyor: Surveyor) -> None:
         self._client = client
         self._queries = queries
         self._match = match
+        self._surveyor = surveyor
         self._cache = TtlCache[None, Topology](KNOWN_SECONDS)
+        self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
 
-    async def topology(self) -> Topology:
+    async def topology(self, *, waits: bool = True) -> Topology:
         """Return the services and the calls between them.
+
+        Args:
+            waits: Whether to wait for a survey of the server, if the last one is out of date.
 
         Raises:
             SourceUnavailable: The server does not answer.
-            NotConfigured: The server has no metrics about calls.
+            NotConfigured: The server has no metrics about services.
         """
-        return await self._cache.get(None, self._read)
+        found = (await self._surveyor.current() if waits else self._surveyor.known()).topology
+        try:
+            reported = await self._cache.get(None, self._read)
+        except SourceUnavailable as error:
+            if not found.inferred:
+                raise
+            reported = Topology(gaps=error.gaps)
+        if not (reported.services or found.inferred):
+            raise SourceUnavailable(*found.gaps) if found.gaps else NotConfigured(self._nothing())
+        if (reported, found) != self._last[0]:
+            self._last = (reported, found), merged_topology((reported, found))
+        return self._last[1]
 
     def close(self) -> None:
         """Cancel running reads."""
@@ -66,8 +84,8 @@ class PrometheusTopology:
                     kinds.setdefault(caller, "unknown")
                     kinds[callee] = _KINDS.get(labels.get("connection_type", ""), kinds.get(callee, "unknown"))
         known = {**kinds, **{ServiceName(name): facts.kind for name, facts in self._queries.services.items()}}
-        if not known:
-            raise SourceUnavailable(*gaps) if gaps else NotConfigured(self._nothing())
+        if not known and gaps:
+            raise SourceUnavailable(*gaps)
         tiers = {name: facts.tier for name, facts in self._queries.services.items()}
         return Topology(
             services=tuple(Service(name=name, kind=kind, tier=tiers.get(name, 2)) for name, kind in known.items()),
@@ -82,6 +100,7 @@ class PrometheusTopology:
             reason=f"{self._client.name} has no metrics about calls between services",
             remedy="let it scrape a service graph (OpenTelemetry's connector, Istio), or list the calls in "
             "IC_TOPOLOGY_FILE",
+            has_no_source=True,
         )
 
 

@@ -11,6 +11,7 @@ from ...domain.telemetry import Gap, Incomplete, Suspect, Window
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ..json_api import ApiError
+from ..topology.renaming import is_of_machine, under_service_names
 from .discovery import Discovery
 from .metrics import PrometheusMetrics
 from .naming import Scrapers
@@ -55,7 +56,9 @@ async def run_trial(metrics: PrometheusMetrics, discovery: Discovery, expected: 
     if not series:
         reason = f"Prometheus has none of the {expected} expected metrics for the last {MINUTES} minutes"
         return Trial(advice=(Gap(signal="metrics", reason=reason, remedy=if_empty),))
-    server, services = await metrics.server(window), sorted({each.service for each in series})
+    server = await metrics.server(window)
+    stored = {each.service for each in under_service_names(series, server.topology) if not is_of_machine(each)}
+    services = sorted(stored or {each.service for each in series})
     details = await discovery.details(
         [Suspect(services[0], ())], Grid.of_details(window, server.pace, time.time()), server
     )

@@ -3,10 +3,13 @@
 from ...domain.base import ServiceName
 from ...domain.telemetry import Topology
 from .draft import Draft
-from .programs import program, programs_in
+from .programs import program, program_in_name, words_in
 
 MOST_SERVICES = 25
 """The maximum size of a system in which calls are assumed. In a larger one, being the only database says little."""
+
+_FOR_EVERY_PROCESS = ("sql", "cache", "queue", "search")
+_FOR_MAIN_PROCESS = ("ldap", "smtp", "imap", "forward_proxy", "s3", "dns")
 
 
 def with_assumed_calls(topology: Topology) -> Topology:
@@ -18,13 +21,14 @@ def with_assumed_calls(topology: Topology) -> Topology:
         return topology
     draft = Draft(topology)
     for name in draft.services:
-        draft.set_program(name, next(programs_in(name), ""), "Its name is that of well-known software.")
+        draft.set_program(name, program_in_name(name), "Its name is that of well-known software.")
     if len(draft.services) > MOST_SERVICES:
         return draft.topology()
     stated = {caller for caller, _ in topology.established().calls}
     callers = [name for name in draft.services if name not in stated]
     for name in callers:
         _add_needs(draft, name)
+    _connect_applications(draft, callers)
     return draft.topology()
 
 
@@ -34,3 +38,24 @@ def _add_needs(draft: Draft, caller: ServiceName) -> None:
         if callee := draft.offering(protocol, caller):
             reason = f"{key} normally needs a server such as {callee}, and there is no other."
             draft.add_call(caller, callee, reason, assumed=True)
+
+
+def _connect_applications(draft: Draft, callers: list[ServiceName]) -> None:
+    """If there is only one application, assume that the web server calls it and that it uses the other servers."""
+    known = [name for name, each in draft.services.items() if program(each.program).is_application]
+    own = [name for name, each in draft.services.items() if each.kind in ("api", "worker") and not each.program]
+    inner = [name for name in (*known, *own) if not any(draft.depends_on(name, other) for other in {*known} - {name})]
+    # The processes of one application usually share the first word of their names, as in shop and shop-worker.
+    is_one = len({words_in(name)[:1] for name in inner}) == 1
+    for number, name in enumerate(sorted(inner, key=len) if is_one else ()):
+        for protocol in (*_FOR_EVERY_PROCESS, *(() if number else _FOR_MAIN_PROCESS)):
+            if name in callers and (callee := draft.offering(protocol, name)):
+                draft.add_call(name, callee, f"There is no other application that could use {callee}.", assumed=True)
+    called = {callee for _, callee in draft.calls}
+    proxies = [name for name, each in draft.services.items() if each.kind == "edge"]
+    last = [name for name in proxies if not any(draft.depends_on(name, other) for other in {*proxies} - {name})]
+    for name in (*known, *(own if is_one else ())):
+        if len(last) == 1 and last[0] in callers and name not in called and draft.services[name].kind == "api":
+            draft.add_call(
+                last[0], name, f"{last[0]} is the only web server that could be in front of it.", assumed=True
+            )

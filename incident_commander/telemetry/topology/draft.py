@@ -7,13 +7,14 @@ from typing import Self
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Inference, Machine, Service, ServiceKind, Topology
-from .programs import program, programs_at, programs_in
+from .programs import program, program_in_name, programs_at, programs_in
 
 _ADDRESS = re.compile(
     r"(?:(?P<scheme>[a-z][a-z0-9+.-]*)://(?:[^/@]*@)?)?(?P<host>\[[0-9a-f:]+\]|[\w.-]+)(?::(?P<port>[0-9]{1,5}))?"
     r"(?P<path>/[^?#]*)?(?:[?#].*)?"
 )
 _LOOPBACK = re.compile(r"localhost|127\.[0-9.]+|0\.0\.0\.0|\[::1?\]")
+_STORES = ("database", "cache", "queue", "storage")
 _NUMERIC = re.compile(r"[0-9.]+|\[.*")
 
 
@@ -168,17 +169,40 @@ class Draft:
         if known := self.named(text) or self.named(f"{address.host}:{address.port}"):
             return known
         machine, keys = self.machine_of(address), programs_at(address.port)
-        by_host = self.named(address.host) or self.named(address.name)
-        if by_host and (not keys or self.services[by_host].program in ("", *keys)) and not (keys and machine):
+        by_host = None if machine and address.port else self.named(address.host) or self.named(address.name)
+        if by_host and (not keys or self.services[by_host].program in ("", *keys)):
             return by_host
-        keys = keys or list(programs_in(f"{address.scheme} {'' if machine else address.name}"))
+        keys = keys or [*programs_in(address.scheme), *filter(None, [program_in_name(address.name)])][:1]
         found = [name for name in self.running(keys, machine) if self._may_run_on(name, machine)]
         if found or not (reason and len(keys) == 1 and address.host):
             return found[0] if len(found) == 1 else None
-        own = address.name if address.name and not machine and not self.named(address.name) else keys[0]
-        if self.named(own) or not (new := self.add_service(own, reason)):
+        return self._add_server(keys[0], reason, machine)
+
+    def server_for(self, key: str, caller: ServiceName, reason: str = "") -> ServiceName | None:
+        """Return the service that a caller reaches when it uses a program, such as a database.
+
+        Args:
+            reason: If it is given and no service is that program, one is added with it.
+        """
+        if program(key).kind not in _STORES:
             return None
-        self.set_program(new, keys[0], reason)
+        found = self.running([key])
+        return self.entrance(found, caller) if found or not reason else self._add_server(key, reason)
+
+    def depends_on(self, caller: ServiceName, callee: ServiceName) -> bool:
+        """Return whether one service calls another, directly or not."""
+        reached, waiting = {caller}, [caller]
+        while waiting:
+            here = waiting.pop()
+            new = {other for one, other in self.calls if one == here} - reached
+            reached |= new
+            waiting += new
+        return callee in reached
+
+    def _add_server(self, key: str, reason: str, machine: str = "") -> ServiceName | None:
+        if self.named(key) or not (new := self.add_service(key, reason)):
+            return None
+        self.set_program(new, key, reason)
         self.place(new, machine, reason)
         return new
 

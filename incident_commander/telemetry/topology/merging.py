@@ -41,7 +41,8 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     if not (inferred := [*reasons, *(each for part in ordered for each in part.inferred)]):
         return merged
     certain = Topology(services=tuple(facts.values()), calls=tuple(call for part in known for call in part.calls))
-    remaining = _claims(merged) - (_claims(certain) - {each.key for each in reasons})
+    by_hand = {(each.name, "alias", alias) for part in stated for each in part.services for alias in each.aliases}
+    remaining = _claims(merged) - {claim for claim in _claims(certain) if claim[1] != "alias"} - by_hand
     unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
     return merged.updated({"inferred": tuple(reversed(unique.values()))})
 

@@ -22,6 +22,7 @@ class Program(Value):
     offers: tuple[str, ...] = ()
     uses: tuple[str, ...] = ()
     forwards: bool = False
+    is_application: bool = False
 
 
 class _Programs(Value):
@@ -47,6 +48,11 @@ def program(key: str) -> Program:
 def program_named(name: str) -> str:
     """Return the key of the program that has exactly this name, such as `postgres` for `pg`, or an empty string."""
     return _keys().get("".join(words_in(name)), "")
+
+
+def program_in_name(name: str) -> str:
+    """Return the key of the program that a service's name is or ends in, as in `orders-postgres`."""
+    return program_named(name) or program_named("".join(words_in(name)[-1:]))
 
 
 def programs_in(text: str) -> Iterator[str]:

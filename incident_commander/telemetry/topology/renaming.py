@@ -4,6 +4,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
+import numpy as np
+
 from ...domain.base import ServiceName
 from ...domain.ports import DetailsPort, Environment, NamesPort
 from ...domain.telemetry import (
@@ -19,6 +21,8 @@ from ...domain.telemetry import (
 )
 from ..unconfigured import NoTelemetry
 
+_OF_PROBE = "probe_"
+
 T = TypeVar("T", MetricSeries, LogRecord, Span)
 
 
@@ -31,20 +35,40 @@ def under_main_names(environment: Environment, names: NamesPort) -> Environment:
     return replace(environment, details=details, **connected)  # type: ignore[arg-type]
 
 
+def under_service_names(read: Sequence[MetricSeries], topology: Topology) -> list[MetricSeries]:
+    """Return one series for each service and metric, under the main names of services and machines."""
+    names, hidden = _names(topology), frozenset(topology.not_services)
+    machines = {alias.lower(): ServiceName(each.name) for each in topology.machines for alias in each.aliases}
+    versions: dict[tuple[ServiceName, str], list[MetricSeries]] = {}
+    for each in read:
+        known = machines if is_of_machine(each) else names
+        name = known.get(each.service.lower(), each.service)
+        if name not in hidden and not (each.metric.startswith(_OF_PROBE) and each.service.lower() in machines):
+            versions.setdefault((name, each.metric), []).append(each)
+    return [_best(name, several) for (name, _), several in versions.items()]
+
+
+def is_of_machine(series: MetricSeries) -> bool:
+    """Return whether a standard metric describes a machine rather than a service."""
+    return series.metric.startswith("node_")
+
+
+def _best(name: ServiceName, several: Sequence[MetricSeries]) -> MetricSeries:
+    """Prefer a service's own series to a proxy's view of it. Of several probes, take the one that changed most."""
+    if several[0].metric.startswith(_OF_PROBE):
+        best = max(several, key=lambda each: float(np.ptp(each.values)) if each.values.size else 0.0)
+    else:
+        best = next((each for each in several if each.service == name), several[0])
+    return best if best.service == name else replace(best, service=name)
+
+
 class _Renaming:
     def __init__(self, environment: Environment, names: NamesPort) -> None:
         self._read, self._names = environment, names
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        read, topology = await self._read.metrics.metrics(window), await self._names.service_names()
-        names, hidden = _names(topology), frozenset(topology.not_services)
-        # If two names have the same metric, the service's own comes before that of a probe or a proxy.
-        own = {(each.service, each.metric) for each in read}
-        kept: dict[tuple[str, str], MetricSeries] = {}
-        for old, new in zip(read, _renamed(read, names), strict=True):
-            if new.service not in hidden and (new is old or (new.service, new.metric) not in own):
-                kept.setdefault((new.service, new.metric), new)
-        return _like(read, kept.values())
+        read = await self._read.metrics.metrics(window)
+        return _like(read, under_service_names(read, await self._names.service_names()))
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         read = await self._read.logs.logs(window)
@@ -76,8 +100,7 @@ class _RenamingDetails:
 
 
 def _names(topology: Topology) -> dict[str, ServiceName]:
-    machines = {alias.lower(): ServiceName(each.name) for each in topology.machines for alias in each.aliases}
-    return machines | topology.main_names()
+    return {alias.lower(): each.name for each in reversed(topology.services) for alias in each.aliases}
 
 
 def _renamed(read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:

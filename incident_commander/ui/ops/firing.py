@@ -88,7 +88,7 @@ def _instance(row: InstanceRow) -> rx.Component:
 
 
 def _alert(row: AlertRow) -> rx.Component:
-    place = {"service": row.service, "environment": LiveState.head.environment}
+    place = {"service": row.silenced_as, "environment": LiveState.head.environment}
     return rx.el.li(
         rx.el.div(
             chip(row.status, row.status, "status"),

@@ -1,0 +1,116 @@
+"""Keeps what was discovered on a Prometheus server up to date, without ever making an alert wait for it."""
+
+import asyncio
+import logging
+import time
+from dataclasses import dataclass, replace
+
+from ...domain.telemetry import Gap, Topology
+from ..json_api import ApiError
+from .client import PrometheusClient, partial_gaps
+from .components import Components
+from .dependencies import add_dependencies
+from .derived_readings import derived_readings
+from .naming import Naming
+from .probed_services import add_probed_services
+from .queries import Queries
+from .readings import Reading
+from .survey import Survey, take_survey
+
+FRESH_SECONDS = 300.0
+"""How old the inventory may be before a read takes a new survey."""
+IDLE_SECONDS = 3600.0
+"""How often a survey is taken while nothing is read."""
+RETRY_SECONDS = 20.0
+"""How soon a read takes a new survey if the last one failed or found nothing."""
+SURVEY_SECONDS = 60.0
+"""The time limit for a survey."""
+WAIT_SECONDS = 10.0
+"""How long an investigation waits for a survey. It then goes on with the previous one."""
+
+_NARROW = "restrict what is read with IC_PROMETHEUS_MATCH, or describe the services in IC_TOPOLOGY_FILE"
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """The services that a survey found, and the definitions of their metrics.
+
+    Attributes:
+        jobs: The jobs whose series are named after the job rather than after their host.
+        probes: The job and the instance of each black-box probe.
+    """
+
+    topology: Topology
+    jobs: tuple[str, ...] = ()
+    readings: tuple[Reading, ...] = ()
+    probes: frozenset[tuple[str, str]] = frozenset()
+
+
+def inventory_of(survey: Survey, naming: Naming, source: str) -> Inventory:
+    """Work out the services, their calls and their metrics from a survey."""
+    components = Components(survey, naming)
+    add_dependencies(components, survey)
+    add_probed_services(components, survey)
+    readings = derived_readings(components, survey)
+    topology = components.draft.topology().updated(
+        {"gaps": partial_gaps("topology", survey.warnings), "source": source}
+    )
+    return Inventory(topology, components.jobs, readings, frozenset(each.target for each in components.probes))
+
+
+class Surveyor:
+    """Takes surveys of one server in the background. A failed survey leaves the previous results in place."""
+
+    def __init__(self, client: PrometheusClient, queries: Queries, match: str) -> None:
+        self._client, self._queries, self._match = client, queries, match
+        self._inventory = Inventory(Topology())
+        self._running: asyncio.Task[None] | None = None
+        self._timer: asyncio.TimerHandle | None = None
+        self._due_at = -float("inf")
+
+    def known(self) -> Inventory:
+        """Return the latest inventory at once, and start a survey if it is out of date."""
+        # CloudWatch's PromQL cannot list its metrics.
+        if not self._client.cloudwatch and self._running is None and time.monotonic() >= self._due_at:
+            self._running = asyncio.create_task(self._survey())
+        return self._inventory
+
+    async def current(self) -> Inventory:
+        """Return the inventory, after waiting for a survey if it is out of date."""
+        self.known()
+        if self._running is not None:
+            await asyncio.wait([self._running], timeout=WAIT_SECONDS)
+        return self._inventory
+
+    def close(self) -> None:
+        """Cancel the running survey and the next one."""
+        self._due_at = float("inf")
+        for each in filter(None, (self._running, self._timer)):
+            each.cancel()
+
+    async def _survey(self) -> None:
+        queries, name, problem = self._queries, self._client.name, None
+        try:
+            async with asyncio.timeout(SURVEY_SECONDS):
+                now = (await self._client.scalar("time()")).at
+                survey = await take_survey(self._client, self._match, now, queries.naming.written)
+            found = await asyncio.to_thread(inventory_of, survey, queries.naming, name)
+            self._inventory = replace(found, readings=()) if queries.replace else found
+        except TimeoutError:
+            problem = f"{name} did not answer within {SURVEY_SECONDS:g} s", _NARROW
+        except ApiError as error:
+            problem = error.reason, error.remedy
+        except Exception as error:  # noqa: BLE001 - it is logged, and alerts and metrics do not depend on discovery
+            _log.exception("The services in %s could not be discovered", name)
+            problem = f"an unexpected {type(error).__name__} occurred", "see the log of Incident Commander"
+        if problem:
+            gap = Gap(
+                signal="topology", reason=f"the services could not be discovered: {problem[0]}", remedy=problem[1]
+            )
+            self._inventory = replace(self._inventory, topology=self._inventory.topology.updated({"gaps": (gap,)}))
+        self._running = None
+        self._due_at = time.monotonic() + (FRESH_SECONDS if self._inventory.topology.services else RETRY_SECONDS)
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(IDLE_SECONDS, self.known)
