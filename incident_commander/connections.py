@@ -18,6 +18,7 @@ from .domain.ports import ChangesPort, Clock, Environment, Policy
 from .domain.settings import Settings
 from .extensions.entry_points import built_in
 from .ingest import Intake
+from .onboarding.corrections import with_corrections
 from .onboarding.saved import NOTHING_SAVED, Saved
 from .paging.channels import SlackOverHttps, channels_of
 from .paging.on_call.roster import OnCall
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 def sources_of(
     settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None, saved: Saved = NOTHING_SAVED
 ) -> Sources:
-    """Create the configured telemetry sources, including the source that was saved on the Setup page.
+    """Create the configured telemetry sources, including what was saved on the Setup page.
 
     Args:
         changes: The changes that were reported through the API.
@@ -55,7 +56,7 @@ def sources_of(
     Raises:
         SourceMisconfigured, ResourcesError, ClustersError: A setting, or a file that it refers to, is invalid.
     """
-    sources = connected_sources(settings, changes, earlier)
+    sources = with_corrections(connected_sources(settings, changes, earlier), saved.services)
     return with_prometheus(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
 
 

@@ -25,7 +25,7 @@ def doctor(
     ),
     iam: bool = typer.Option(False, "--iam", help="Print the minimal IAM policy for the enabled features."),
     services: bool = typer.Option(
-        False, "--services", help="Show which telemetry each service has. Exits with 1 if none is found."
+        False, "--services", help="Show each service's calls and telemetry. Exits with 1 if none is found."
     ),
     kubernetes: bool = typer.Option(False, "--kubernetes", help="Print the roles that a Kubernetes cluster needs."),
     cluster: str = typer.Option("", "--cluster", help="With --kubernetes, the cluster to print the roles for."),

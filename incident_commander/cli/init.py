@@ -13,6 +13,7 @@ from ..domain.health import SETUP_PATH
 from ..domain.settings import Settings, read_settings, variable_of
 from ..onboarding.changes import Changes
 from ..onboarding.checks import Discovery, discover
+from ..onboarding.corrections import Claim, unconfirmed
 from ..onboarding.entries import NotSaved
 from ..onboarding.origins import origin_of
 from ..onboarding.saved import load_saved
@@ -24,6 +25,7 @@ from ..store.migrations import has_schema
 from ..store.upkeep.private_files import written_whole
 from ..store.url import shown_url
 from ..telemetry.unconfigured import NoTelemetry
+from ..views.coverage import CONFIRMING, graph_lines
 from .installed import on_database, person, saved_settings
 
 _FROM_FILE = "Write @FILE to read it from a file."
@@ -59,8 +61,12 @@ def init(
     saved = [steps.connect(url, token)] if url else []
     saved += [steps.add_channel(each) for each in notify_urls]
     found = steps.discover()
+    if lines := graph_lines(found.coverage):
+        typer.echo("\n".join(("", *lines, "")))
+    if asks and (inferred := unconfirmed(found.coverage)):
+        steps.ask_to_confirm(inferred)
     services = sorted({*found.services, *filter(None, map(str.strip, service or ()))})
-    files = starter_files(services, found.topology)
+    files = starter_files(services, found.coverage.topology)
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
     _print_next_steps(settings, folder, written, is_new=is_new)
     raise typer.Exit(0 if all(saved) else 1)
@@ -130,6 +136,16 @@ class _Steps:
             return f"{name} accepted a test notification and is saved." if self._test else f"{name} is saved."
 
         return self._apply(change)
+
+    def ask_to_confirm(self, inferred: Sequence[Claim]) -> None:
+        async def change(changes: Changes) -> str:
+            await changes.state(self._by, inferred)
+            return "The services are confirmed. You can undo this on the Setup page."
+
+        if typer.confirm(f"{CONFIRMING}\nConfirm these services and calls, except the assumed calls?"):
+            self._apply(change)
+        else:
+            typer.echo("Nothing was confirmed. Correct topology.toml, in which each inferred line has its reason.")
 
     def discover(self) -> Discovery:
         async def search(database: Database) -> Discovery:

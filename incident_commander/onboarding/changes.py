@@ -1,22 +1,24 @@
-"""Tests and saves a Prometheus connection and notification channels, for the Setup page and for `init`."""
+"""Tests and saves connections, and saves corrections to the services, for the Setup page and for `init`."""
 
 import secrets
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from ..domain.event import INSTALLATION
 from ..domain.settings import Settings
+from ..domain.texts.messages import some_of
 from ..paging.routes.routing import Routing
 from ..paging.service import Notifications
 from ..store import Database, Unit
 from ..store.manual_changes import append
 from ..telemetry.sources import Sources, with_prometheus
 from .checks import Discovery, discover
+from .corrections import Claim, saved_claims, statements_of
 from .entries import NotSaved, channel_entry, prometheus_entry
 from .origins import origin_of
 from .saved import SavedChannel, SavedValues, load_saved
 
-MOST_CHANNELS = 20
+MOST_CHANNELS, MOST_STATEMENTS = 20, 1000
 NEW_METRICS = "saved/new metrics"
 """The storage key of the flag that tells the leader to reinvestigate open incidents."""
 
@@ -100,6 +102,29 @@ class Changes:
                 raise NotSaved("There is no saved channel with this name.")
             await values.put_channels(tuple(each for each in channels if each.name != name))
             await _record(unit, by, f"removed the notification channel {name}")
+
+    async def state(self, by: str, claims: Sequence[Claim]) -> None:
+        """Save confirmed or corrected items. They replace what is saved about the same subjects and their aliases."""
+        subjects, aliases = {c.subject for c in claims}, {c.value.lower() for c in claims if c.about == "alias"}
+        subjects |= {Claim(c.service, "tool").subject for c in claims if c.about == "kind"}  # it is a service again
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            saved = saved_claims((await values.read(self.settings)).services)
+            kept = [each for each in saved if each.subject not in subjects and each.service.lower() not in aliases]
+            if len(kept) + len(claims) > MOST_STATEMENTS:
+                raise NotSaved(f"At most {MOST_STATEMENTS:,} items can be saved. Use a topology file for more.")
+            await values.put_services(statements_of((*claims, *kept)))
+            await _record(unit, by, f"stated that {some_of(list(map(str, claims)), 50)}")
+
+    async def undo(self, by: str, sentence: str) -> None:
+        """Remove the saved item that a sentence describes, or all of them if the sentence is empty."""
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            saved = saved_claims((await values.read(self.settings)).services)
+            if (kept := [each for each in saved if sentence and str(each) != sentence]) == saved:
+                raise NotSaved("This has already been undone.")
+            await values.put_services(statements_of(kept))
+            await _record(unit, by, f"undid the statement that {sentence}" if sentence else "undid all statements")
 
     def _require_unset(self, setting: str) -> None:
         if getattr(self.settings, setting):

@@ -12,15 +12,14 @@ from pydantic import SecretStr
 from ..actions.catalogue import load_catalogue
 from ..actions.policy import DenyAll
 from ..actions.policy_file import PolicyError, load_policy
-from ..domain.base import ServiceName, utc_now
+from ..domain.base import ServiceName
 from ..domain.health import SETUP_PATH, HealthRow
-from ..domain.ports import SourceUnavailable
 from ..domain.settings import Settings
-from ..domain.telemetry import Topology, Window
 from ..domain.texts.messages import as_sentence, some_of
 from ..domain.texts.wording import counted
 from ..telemetry.source import NOT_ASKED, SourceState
 from ..telemetry.sources import Sources
+from .coverage import Coverage, read_coverage
 
 if TYPE_CHECKING:
     from ..aws import Handlers
@@ -44,7 +43,7 @@ class Discovery:
 
     rows: tuple[HealthRow, ...]
     services: tuple[ServiceName, ...] = ()
-    topology: Topology = Topology()  # noqa: RUF009 - it is immutable
+    coverage: Coverage = Coverage()  # noqa: RUF009 - it is immutable
 
     @property
     def summary(self) -> str:
@@ -57,31 +56,21 @@ class Discovery:
 
 
 async def discover(sources: Sources) -> Discovery:
-    """Query each source, and find the services that have recent metrics or appear in the topology."""
+    """Query each source, and find the services that have recent telemetry or appear in the topology."""
     rows: tuple[HealthRow, ...] = ()
-    names: set[ServiceName] = set()
-    topology, live, now = Topology(), sources.live(DenyAll()), utc_now()
+    coverage = Coverage()
     try:
         async with asyncio.timeout(DISCOVERY_SECONDS):
             rows = source_rows(await sources.check())
             if all(row.state == "down" for row in rows):
                 return Discovery(rows)
-            window = Window(start=now - DISCOVERY_WINDOW, end=now)
-            series, calls = await asyncio.gather(
-                live.metrics.metrics(window), live.topology.topology(), return_exceptions=True
-            )
-        for result in (series, calls):
-            if isinstance(result, BaseException) and not isinstance(result, SourceUnavailable):
-                raise result
-        if not isinstance(series, BaseException):
-            names |= {each.service for each in series}
-        elif sources.metrics:
+            coverage = await read_coverage(sources.live(DenyAll()), DISCOVERY_WINDOW)
+        if any(gap.signal == "metrics" and not gap.has_no_source for gap in coverage.gaps):
             rows = source_rows(sources.seen())  # they say why the metrics could not be read
-        topology = topology if isinstance(calls, BaseException) else calls
     except TimeoutError:
         detail = f"The search for services took longer than {DISCOVERY_SECONDS:g} seconds and was stopped."
         rows += (HealthRow(name="services", state="degraded" if rows else "down", detail=detail),)
-    return Discovery(rows, tuple(sorted(names | {each.name for each in topology.services})), topology)
+    return Discovery(rows, tuple(each.service for each in coverage.services), coverage)
 
 
 def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:

@@ -1,4 +1,4 @@
-"""Validates the URLs that an admin enters, without using the network. Error messages never repeat the input."""
+"""Validates what an admin enters, without using the network. Error messages never repeat a URL or a secret."""
 
 import re
 from collections.abc import Collection
@@ -10,13 +10,17 @@ from apprise import Apprise
 from apprise.plugins import url_to_dict
 from apprise.utils.parse import parse_urls
 
+from ..domain.telemetry import Topology
 from ..paging.channels.channel import silence_apprise
 from ..telemetry.prometheus.sigv4 import Signing
+from .corrections import KINDS, Claim, claims_of
+from .coverage import Coverage
 from .saved import SavedChannel, SavedPrometheus
 
 LONGEST_URL = 2048
 LONGEST_SECRET = 8192
 LONGEST_NAME = 40
+LONGEST_SERVICE = 200
 
 _LOCAL_SCHEMES = frozenset({"blink1", "dbus", "gio", "glib", "gnome", "kde", "macosx", "qt", "syslog", "windows"})
 """The URL schemes for which Apprise uses a program, a device or a system service on the server itself."""
@@ -61,6 +65,30 @@ def prometheus_entry(url: str, token: str = "", user: str = "", password: str = 
     if not (token.isascii() and (token + user + password).isprintable()):
         raise NotSaved("The credentials contain a line break or another invalid character. Copy them again.")
     return SavedPrometheus(address, token, f"{user}:{password}" if user else "")
+
+
+def correction_entry(name: str, about: str, value: str, coverage: Coverage, file: Topology) -> Claim:
+    """Check a correction against the services and the topology file. For an alias, `value` is the service."""
+    name, value = map(str.strip, (value, name) if about == "alias" else (name, "" if about == "tool" else value))
+    listed = (*coverage.ignored, *(each.service for each in coverage.services))
+    known = coverage.topology.main_names() | {each.lower(): each for each in listed}
+    claim = Claim(known.get(name.lower(), name), about, known.get(value.lower(), value) if "call" in about else value)
+    names, is_in_file = {claim.service, claim.value}, claim.subject in {each.subject for each in claims_of(file)}
+    mistakes = {
+        "Choose one of the listed corrections.": about not in ("call", "not_call", "kind", "machine", "alias", "tool"),
+        f"Enter one of these kinds: {', '.join(KINDS)}.": about == "kind" and value not in KINDS,
+        "Fill in every field.": not name or not (value or about == "tool"),
+        f"A name can have at most {LONGEST_SERVICE} characters.": max(len(name), len(value)) > LONGEST_SERVICE,
+        "A name cannot contain control characters, or a comma or an arrow in a call.": not claim.can_be_stated,
+        f"There is no service named {name}. Check the spelling.": about != "tool" and name.lower() not in known,
+        "Both names mean the same service.": about in ("call", "alias") and len({*map(str.lower, names)}) == 1,
+        "This is set by the topology file, which takes precedence.": is_in_file or names & {*file.not_services},
+        "That name is ignored. To make it a service, give it a kind.": "call" in about and names & {*coverage.ignored},
+        f"There is no call from {name} to {value}.": about == "not_call" and claim[::2] not in coverage.topology.calls,
+    }
+    if message := next((message for message, applies in mistakes.items() if applies), ""):
+        raise NotSaved(message)
+    return claim
 
 
 def channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:

@@ -12,9 +12,11 @@ from ..domain.settings import Settings
 from ..paging.channels import BadChannel
 from ..paging.routes.routing import Routing
 from ..store import Database
+from ..telemetry.prometheus import PrometheusSource
 from ..telemetry.source import Source, SourceState
 from ..telemetry.sources import Sources, with_prometheus
 from .changes import NEW_METRICS
+from .corrections import with_corrections
 from .saved import NOTHING_SAVED, Part, SavedChannel, SavedPrometheus, load_saved, problem_row
 
 RELOAD_SECONDS = 1.0
@@ -30,7 +32,7 @@ class LiveConnections:
         configured: The telemetry sources that are configured by environment variables. `environment` queries them.
 
     Attributes:
-        environment: The environment of real incidents. It is replaced when another Prometheus connection is saved.
+        environment: The environment of real incidents. It is replaced when Prometheus or a correction is saved.
         listeners: Callbacks that receive each new environment.
     """
 
@@ -45,7 +47,7 @@ class LiveConnections:
         self.saved = NOTHING_SAVED
         self.listeners: list[Callable[[Environment], None]] = []
         self._unusable: dict[Part, str] = {}
-        self._prometheus: Source | None = None
+        self._prometheus: PrometheusSource | None = None
         self._retired: list[tuple[float, Source]] = []
         self._checking: asyncio.Task[SourceState] | None = None
         self._lock = asyncio.Lock()
@@ -58,7 +60,9 @@ class LiveConnections:
                 self._notify(saved.channels)
             if saved.prometheus != self.saved.prometheus:
                 self._use(saved.prometheus)
-            self.saved = saved
+            before, self.saved = self.saved, saved
+            if (saved.prometheus, saved.services) != (before.prometheus, before.services):
+                self._combine()
             while self._retired and self._retired[0][0] < time.monotonic():
                 await self._retired.pop(0)[1].close()
 
@@ -108,6 +112,7 @@ class LiveConnections:
         """Close all sources. The next `reload` reconnects to the saved Prometheus server."""
         self._use(None)
         self.saved = replace(self.saved, prometheus=None)
+        self._combine()
         while self._retired:
             await self._retired.pop()[1].close()
         await self._configured.close()
@@ -133,7 +138,10 @@ class LiveConnections:
         if self._checking is not None:
             self._checking.cancel()
         self._prometheus, self._checking = source, asyncio.create_task(source.check()) if source else None
-        self.sources = with_prometheus(self._configured, source) if source else self._configured
+
+    def _combine(self) -> None:
+        sources = with_prometheus(self._configured, self._prometheus) if self._prometheus else self._configured
+        self.sources = with_corrections(sources, self.saved.services)
         ports = self.sources.live(self.environment.policy)
         self.environment = replace(
             self.environment,

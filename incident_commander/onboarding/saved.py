@@ -12,13 +12,15 @@ from ..domain.settings import Settings
 from ..paging.channels import Channel
 from ..store import Database, Unit
 from ..telemetry.prometheus import PrometheusAt, PrometheusSource
+from ..telemetry.topology_file import Statements
 
-Part = Literal["metrics", "notifications"]
+Part = Literal["metrics", "notifications", "services"]
 T = TypeVar("T")
 
 _UNREADABLE: dict[Part, str] = {
     "metrics": "The saved Prometheus connection cannot be decrypted, so it is not used. Enter it again.",
     "notifications": "The saved notification channels cannot be decrypted, so they are not notified. Add them again.",
+    "services": "The saved corrections to the services cannot be decrypted, so they are not used. Enter them again.",
 }
 
 
@@ -59,6 +61,7 @@ class Saved:
     prometheus: SavedPrometheus | None = None
     channels: tuple[SavedChannel, ...] = ()
     unreadable: tuple[Part, ...] = ()
+    services: Statements = field(default_factory=Statements)
 
     def problems(self) -> tuple[HealthRow, ...]:
         """A health row for each saved setting that cannot be read."""
@@ -102,7 +105,8 @@ class SavedValues:
 
         prometheus = None if settings.prometheus_url else await part("metrics", _PROMETHEUS.validate_json)
         channels = None if settings.notify_urls else await part("notifications", _CHANNELS.validate_json)
-        return Saved(prometheus, channels or (), tuple(unreadable))
+        services = await part("services", Statements.model_validate_json)
+        return Saved(prometheus, channels or (), tuple(unreadable), services or Statements())
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
         """Replace or remove the Prometheus connection."""
@@ -111,6 +115,10 @@ class SavedValues:
     async def put_channels(self, channels: tuple[SavedChannel, ...]) -> None:
         """Replace all notification channels."""
         await self._put("notifications", _CHANNELS.dump_json(channels) if channels else None)
+
+    async def put_services(self, services: Statements) -> None:
+        """Replace what admins have stated about the services. Raises ValueError if it could not be read back."""
+        await self._put("services", Statements.model_validate(services.model_dump()).model_dump_json().encode())
 
     async def _put(self, name: Part, document: bytes | None) -> None:
         if document is None:

@@ -30,6 +30,7 @@ from .checks import (
     resources_row,
     source_rows,
 )
+from .coverage import LatestCoverage
 from .live import LiveConnections
 
 if TYPE_CHECKING:
@@ -58,6 +59,7 @@ class Setup:
     notifications: Notifications
     catalogue: Catalogue
     model: "EndpointProvider | None" = None
+    latest: LatestCoverage = field(default_factory=LatestCoverage)
     _checks: TtlCache[PrometheusSource, SourceState] = field(default_factory=lambda: TtlCache(CHECK_SECONDS, most=1))
 
     @property

@@ -1,12 +1,15 @@
 """Generates an initial routes file, topology file and policy for the discovered services."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import get_args
 
+from ..domain.base import ServiceName
 from ..domain.plan import ActionName
-from ..domain.telemetry import Topology
+from ..domain.telemetry import Service, Topology
+from ..domain.texts.wording import one_line
+from .corrections import Claim, claims_of
 
 _ROUTES = """\
 # Who is notified of which alert. The first route that matches is used, and changes need no restart.
@@ -21,8 +24,18 @@ _ROUTES = """\
 # payments-team = "https://hooks.slack.com/services/T000/B000/XXXX"
 """
 _TOPOLOGY = """\
-# Which service calls which. Add the calls that your telemetry does not show, such as "checkout -> orders-db".
-# A service of tier 1 is the most visible to customers.
+# Your services and their calls. This file takes precedence over discovery and the Setup page, and counts for the
+# conditions of your policy, so review it before you use it. The comment on a line says why it was inferred.
+# Assumed calls were not observed, so they are commented out. Enable those that exist, because nothing is assumed
+# about a service whose calls are listed here. A service of tier 1 is the most visible to customers.
+# To correct what was discovered, or to read log files, add entries like these:
+#   calls = ["checkout -> orders-db"]
+#   not_calls = ["checkout -> search"]      # discovered calls that do not exist
+#   not_services = ["backup-exporter"]      # names in your telemetry that are not services
+#   [services.checkout]
+#   aliases = ["shop.example.com"]          # other names that mean this service
+#   logs = ["/var/log/checkout/*.log"]
+
 """
 _POLICY = """\
 # A person must approve every action. To let one run without approval,
@@ -60,16 +73,33 @@ def _routes(services: Sequence[str]) -> str:
 
 
 def _topology(services: Sequence[str], topology: Topology) -> str:
-    # A comma or an arrow in a name would be read as the end of the name.
-    calls = [" -> ".join(call) for call in topology.calls if not any("," in name or "->" in name for name in call)]
+    inferred = {each.key: each for each in topology.inferred}
     known = {str(each.name): each for each in topology.services}
-    tables = (
-        f"\n[services.{_string(name)}]\n"
-        f"kind = {_string(known[name].kind if name in known else 'unknown')}\n"
-        f"tier = {known[name].tier if name in known else 2}\n"
-        for name in services
-    )
-    return f"{_TOPOLOGY}calls = {_list(calls, 1)}\n{''.join(tables)}"
+    names = topology.main_names() | {name.lower(): "" for name in services}  # an alias must have only one meaning
+    claims: dict[tuple[str, str], list[Claim]] = {}
+    for each in claims_of(topology):
+        if each.is_lasting and (each.about != "alias" or names[each.value.lower()] == each.service):
+            claims.setdefault((each.service if each.about in ("alias", "machine") else "", each.about), []).append(each)
+
+    def line(text: str, claim: Claim, indent: str = "") -> str:
+        if (of := inferred.get(claim)) is None:
+            return f"{indent}{text}\n"
+        return f"{indent}{'# ' * of.is_assumed}{text}  # {'Assumed: ' * of.is_assumed}{one_line(of.reason, 300)}\n"
+
+    def array(key: str, items: Iterable[Claim]) -> str:
+        texts = {of: f"{of.service} -> {of.value}" if "call" in of.about else of.value or of.service for of in items}
+        lines = "".join(line(f"{_string(text)},", of, "  ") for of, text in texts.items())
+        return f"{key} = [\n{lines}]\n" if lines else ""
+
+    parts = [_TOPOLOGY, array("calls", claims.get(("", "call"), ())) or "calls = []\n"]
+    parts.append(array("not_calls", claims.get(("", "not_call"), ())))
+    parts.append(array("not_services", (of for of in claims.get(("", "tool"), ()) if of.service not in services)))
+    for name in (name for name in services if Claim(name, "service").can_be_stated):
+        service = known.get(name) or Service(name=ServiceName(name), kind="unknown")
+        parts.append(line(f"\n[services.{_string(name)}]", Claim(name, "service")))
+        parts.append(line(f'kind = "{service.kind}"', Claim(name, "kind", service.kind)) + f"tier = {service.tier}\n")
+        parts += (array(key, claims.get((name, of), ())) for key, of in (("runs_on", "machine"), ("aliases", "alias")))
+    return "".join(parts)
 
 
 def _list(values: Sequence[str], per_line: int) -> str:

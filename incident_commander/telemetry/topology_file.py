@@ -112,6 +112,7 @@ class TopologyFile:
     Attributes:
         folder: The absolute path of the folder that contains the file.
         services: The `[services.NAME]` tables of the file, keyed by service name.
+        stated: The topology that the file defines.
 
     Raises:
         TopologyFileError: The file cannot be read, is not TOML, or has an invalid entry.
@@ -122,16 +123,16 @@ class TopologyFile:
         written = _read(path)
         self.folder = path.absolute().parent
         self.services = written.services
-        self._topology = stated = written.topology(self._last.state.name)
+        self.stated = stated = written.topology(self._last.state.name)
         self._last.note("ok", f"{len(stated.calls)} calls between {len(stated.services)} services")
 
     async def topology(self) -> Topology:
         """Return the services and calls that the file defines."""
-        return self._topology
+        return self.stated
 
     async def service_names(self) -> Topology:
         """Return the same as `topology`."""
-        return self._topology
+        return self.stated
 
     def seen(self) -> SourceState:
         """Return the state that was recorded when the file was read."""

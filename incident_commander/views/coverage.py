@@ -1,79 +1,84 @@
-"""Reports which telemetry is available or missing for each service, and how missing telemetry limits a diagnosis."""
+"""Puts the services, their calls and their telemetry into words, for the terminal and the Setup page."""
 
-from collections import defaultdict
+from ..domain.telemetry import Inference
+from ..domain.texts.messages import some_of
+from ..domain.texts.wording import one_line
+from ..onboarding.corrections import Claim
+from ..onboarding.coverage import COSTS, MOST_ITEMS, MOST_SERVICES, Coverage, ServiceCoverage
+from .terminal import wrapped
 
-from ..analysis.anomalies.metric_kinds import meaning_of
-from ..analysis.call_graph import call_graph
-from ..domain.base import ServiceName, Value
-from ..domain.telemetry import Gap, Observations
-
-_COSTS = {
-    "latency": "high latency is visible only in the services that call it, which may be blamed instead",
-    "errors": "errors are visible only in the services that call it, and fixes are hard to verify",
-    "traffic": "more demand cannot be distinguished from a slower machine",
-    "cpu": "overload is not recognised",
-    "memory": "a memory leak is not recognised or predicted",
-    "logs": "expired certificates, providers and wrong settings are not recognised; overload is never confirmed",
-    "traces": "a slow network and requests that end early are not found",
-    "calls": "a cause may be confused with an affected service, and related alerts may not be grouped",
-}
-
-
-class ServiceCoverage(Value):
-    """The kinds of telemetry of one service."""
-
-    service: ServiceName
-    read: tuple[str, ...]
-    missing: tuple[str, ...]
-
-
-class Coverage(Value):
-    """The output of `doctor --services`. `costs` describes the consequence of each missing kind of telemetry."""
-
-    services: tuple[ServiceCoverage, ...]
-    costs: dict[str, str]
-    gaps: tuple[Gap, ...]
-
-
-def coverage_of(observations: Observations) -> Coverage:
-    """Return the kinds of telemetry that are available for each service in the observations."""
-    read: defaultdict[ServiceName, set[str]] = defaultdict(set, {s.name: set() for s in observations.topology.services})
-    for series in observations.metrics:
-        meaning = meaning_of(series.metric, series.unit)
-        read[series.service] |= {meaning.kind, meaning.resource}
-    graph = call_graph(observations)
-    for kind, names in (
-        ("logs", {record.service for record in observations.logs}),
-        ("traces", {span.service for span in observations.traces}),
-        ("calls", {*graph.callers, *graph.callees}),
-    ):
-        for name in names:
-            read[name].add(kind)
-    services = tuple(
-        ServiceCoverage(
-            service=name,
-            read=tuple(kind for kind in _COSTS if kind in kinds),
-            missing=tuple(kind for kind in _COSTS if kind not in kinds),
-        )
-        for name, kinds in sorted(read.items())
-    )
-    costs = {kind: cost for kind, cost in _COSTS.items() if any(kind in each.missing for each in services)}
-    return Coverage(services=services, costs=costs, gaps=observations.gaps)
+CONFIRMING = (
+    "Items that you confirm or correct count for the conditions of your policy. "
+    "Once a call from a service is confirmed or added, no other calls are assumed for that service."
+)
+_LONGEST_NAME = 80
 
 
 def coverage_text(coverage: Coverage) -> str:
-    """Format the coverage as a table, followed by the consequences of missing telemetry and any errors from sources."""
-    names = [repr(each.service)[1:-1] for each in coverage.services]
-    width = max(map(len, ("service", *names)))
-    rows = [("service", tuple(_COSTS))]
-    rows += [
-        (name, tuple("yes" if kind in each.read else "-" for kind in _COSTS))
-        for name, each in zip(names, coverage.services, strict=True)
-    ]
+    """Format the coverage as a table, followed by the graph, the consequences of missing telemetry and any errors."""
+    rows = [("service", (*COSTS, "probe"))]
+    for each in coverage.services[:MOST_SERVICES]:
+        cells = (*(kind in each.read for kind in COSTS), each.is_probed)
+        rows.append((one_line(each.service, _LONGEST_NAME), tuple("yes" if cell else "-" for cell in cells)))
+    width = max(len(name) for name, _ in rows)
     table = [f"{name:{width}}  {' '.join(f'{cell:8}' for cell in cells)}".rstrip() for name, cells in rows]
     parts = (
-        table if names else ["No service was found in the telemetry of the last hour."],
+        table if coverage.services else ["No service was found in the telemetry of the last hour."],
+        graph_lines(coverage, reasons=True),
         [f"Without {kind}: {cost}." for kind, cost in coverage.costs.items()],
-        [f"{gap.signal}: {gap.reason}; {gap.remedy}" for gap in coverage.gaps],
+        [one_line(f"{gap.signal}: {gap.reason}; {gap.remedy}", 2000) for gap in coverage.gaps],
     )
     return "\n\n".join("\n".join(part) for part in parts if part)
+
+
+def graph_lines(coverage: Coverage, *, reasons: bool = False) -> list[str]:
+    """Format each service with its calls for the terminal, followed by the machines and the ignored names."""
+    lines: list[str] = []
+    for each in coverage.services[:MOST_SERVICES]:
+        lines += ("", f"{one_line(each.service, _LONGEST_NAME)} ({kind_text(each)})")
+        lines += (line for fact in facts_of(each, coverage) for line in wrapped(fact, "  "))
+        shown = [of for of in each.inferred[:MOST_ITEMS] if reasons and Claim(*of.key).is_lasting]
+        lines += (line for of in shown for line in wrapped(reason_text(of), "    - "))
+    lines += (line for fact in others_of(coverage) for line in ("", *wrapped(fact, "")))
+    return lines[1:] + [line for why in ignored_reasons(coverage) if reasons for line in wrapped(why, "    - ")]
+
+
+def kind_text(service: ServiceCoverage) -> str:
+    """Return a service's kind and machines, such as `database on db-1`."""
+    kind = "unknown kind" if service.kind == "unknown" else service.kind
+    return f"{kind} on {one_line(some_of(service.machines, MOST_ITEMS), 500)}" if service.machines else kind
+
+
+def facts_of(service: ServiceCoverage, coverage: Coverage) -> list[str]:
+    """Return sentences about a service's calls, its other names and what is measured of it."""
+    assumed = {(each.service, each.value) for each in coverage.topology.inferred if each.is_assumed}
+    name, read = service.service, [kind.replace("cpu", "CPU") for kind in service.read if kind != "calls"]
+    probe = ["a probe" if read else "only a probe, which does not show real requests"] if service.is_probed else []
+    lists = {
+        "Calls": [other + " (assumed)" * ((name, other) in assumed) for other in service.dependencies],
+        "Called by": [other + " (assumed)" * ((other, name) in assumed) for other in service.callers],
+        "Other names": list(service.aliases),
+        "Measured": [*read, *probe] or ["none of the main signals"],
+    }
+    return _sentences(lists)
+
+
+def others_of(coverage: Coverage) -> list[str]:
+    """Return sentences about what is not shown as a service."""
+    lists = {"Machines": [each.name for each in coverage.machines], "Ignored as not services": list(coverage.ignored)}
+    more = f"Only {MOST_SERVICES} of {len(coverage.services):,} services are shown; doctor --services --json lists all."
+    return [more] * (len(coverage.services) > MOST_SERVICES) + _sentences(lists)
+
+
+def ignored_reasons(coverage: Coverage) -> list[str]:
+    """Return the reason for each name that was recognised as a monitoring tool."""
+    return [one_line(f"{name}: {why}", 500) for name, why in list(coverage.ignored.items())[:MOST_ITEMS] if why]
+
+
+def reason_text(of: Inference) -> str:
+    """Return an inferred item with its reason."""
+    return one_line(f"{Claim(*of.key)}{' (assumed)' * of.is_assumed}. {of.reason}", 500)
+
+
+def _sentences(lists: dict[str, list[str]]) -> list[str]:
+    return [one_line(f"{title}: {some_of(names, MOST_ITEMS)}.", 2000) for title, names in lists.items() if names]

@@ -10,6 +10,7 @@ from ..domain.settings import Settings
 from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
 from ..onboarding.checks import NO_POLICY, source_rows
+from ..onboarding.corrections import unconfirmed
 from ..onboarding.origins import origin_of
 from ..paging.health import NAME as NOTIFICATIONS
 from ..telemetry.source import NOT_ASKED
@@ -70,6 +71,7 @@ class SetupView(Value):
 
     alerts: Step = Step()
     metrics: Step = Step()
+    services: Step = Step()
     notifications: Step = Step()
     infrastructure: Step = Step()
     actions: Step = Step()
@@ -94,6 +96,7 @@ async def setup_view(operations: Operations) -> SetupView:
     steps = {
         "alerts": await _alerts(operations),
         "metrics": _of_sources(await setup.metrics_rows(), f"No metrics are connected, so {without_metrics}."),
+        "services": _services(operations),
         "notifications": await _notifications(operations),
         "infrastructure": _infrastructure(operations),
         "actions": _actions(operations),
@@ -140,6 +143,18 @@ def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> Step:
     if any(row.detail == as_sentence(NOT_ASKED) for row in rows):
         return Step(status=f"Connecting to {names}…")
     return Step(state="done", status=f"Connected to {names}.", rows=tuple(rows))
+
+
+def _services(operations: Operations) -> Step:
+    latest = operations.setup.latest
+    if not latest.refresh(operations.setup.connections.environment):
+        return Step(status="Reading the services from the last hour of telemetry…")
+    gaps = [(gap.signal, f"{gap.reason}; {gap.remedy}") for gap in latest.coverage.gaps if not gap.has_no_source]
+    rows = tuple(HealthRow(name=name, state="degraded", detail=as_sentence(detail)) for name, detail in gaps[:3])
+    found, waiting = len(latest.coverage.services), len(unconfirmed(latest.coverage))
+    review = f", with {text.counted(waiting, 'inferred item')} to review" if waiting else ""
+    status = f"Found {text.counted(found, 'service')}{review}." if found else "No service has been found yet."
+    return Step(state="done" if found and not waiting else "todo", status=status, rows=rows)
 
 
 async def _notifications(operations: Operations) -> Step:

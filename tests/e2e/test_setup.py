@@ -29,6 +29,19 @@ def fresh(browser, tmp_path):
         server.stop()
 
 
+def correct_a_service(page):
+    checkout, dialog = page.locator('#services [data-service="checkout"]'), page.locator("dialog[open]")
+    expect(checkout).to_contain_text("Measured: memory.")
+    checkout.get_by_role("button", name="Correct").click()
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_contain_text("Fill in every field.")
+    dialog.get_by_label("Other service, machine or kind").fill("orders-db")
+    dialog.get_by_role("button", name="Save").click()
+    expect(checkout).to_contain_text("Calls: orders-db.")
+    expect(page.locator("#services .graph li")).to_have_count(2)
+    page.get_by_text("Saved corrections and confirmed items").click()
+
+
 def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
     page, frames = fresh.open("/ops/setup"), []
     page.on("websocket", lambda socket: socket.on("framereceived", lambda frame: frames.append(str(frame))))
@@ -74,7 +87,10 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
             expect(metrics.get_by_label("Prometheus URL")).to_have_value(monitoring.url)
             wait_until(lambda: "MemoryHigh" in str(receiver.posted("/s3cret")), 60, "the first real notification")
             expect(page.locator("#setup-progress")).to_have_text("Required steps completed: 3 of 5.")
+            correct_a_service(page)
             assert axe(page) == []
+            page.get_by_role("button", name="Undo: checkout calls orders-db").click()
+            expect(page.locator('[data-service="orders-db"]')).to_have_count(0)
 
     notifications.get_by_role("button", name="Remove").click()
     page.locator("dialog[open]").get_by_role("button", name="Remove").click()

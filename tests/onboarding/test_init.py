@@ -1,15 +1,21 @@
 """`init` saves what the Setup page saves, for every other command, and writes files that the product can load."""
 
 import asyncio
+import json
 
 import pytest
 from typer.testing import CliRunner
 
 from incident_commander.actions.policy_file import load_policy
 from incident_commander.cli import command_line
+from incident_commander.domain.telemetry import Inference, Service, Topology
+from incident_commander.onboarding.starter_files import starter_files
 from incident_commander.paging.matching import RouteCriteria
 from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
+
+from .discovered import SHOP, Discovered
 
 ODD = 'a "b" [*]\\ é'
 
@@ -59,6 +65,40 @@ def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(
     assert "policy.toml exists and was not changed" in run("init", "--no-input").stdout
     assert run("init", "--no-input", "--overwrite").exit_code == 0
     assert load_policy(tmp_path / "policy.toml").name == "starter"
+
+
+@pytest.mark.parametrize(("answer", "said"), [("y", "The services are confirmed."), ("n", "Correct topology.toml")])
+def test_the_graph_is_printed_for_confirmation_and_written_with_its_reasons(run, tmp_path, monkeypatch, answer, said):
+    sources = Sources(every=(Discovered(),), topology=(Discovered(),))
+    monkeypatch.setattr("incident_commander.connections.connected_sources", lambda *_: sources)
+    printed = run("init", typed=f"\n\n{answer}\n").stdout
+    assert all(each in printed for each in ("Found 4 services", "Calls: db, cache (assumed).", "your policy", said))
+    web = json.loads(run("doctor", "--services", "--json").stdout)["services"][-1]
+    assert ("It counts queries." in [each["reason"] for each in web["inferred"]]) == (answer == "n")
+
+    text, stated = (tmp_path / "topology.toml").read_text(), TopologyFile(tmp_path / "topology.toml").stated
+    assert '  "web -> db",  # It counts queries.\n  # "web -> cache",  # Assumed: It is the only cache.\n' in text
+    assert (stated.calls, stated.not_services) == (SHOP.calls[:2], ("blackbox",))
+    assert stated.services[-1] == Service(name="web", kind="api", runs_on=("host-1",), aliases=("shop.example.com",))
+
+
+def test_no_name_or_reason_breaks_out_of_the_topology_file(tmp_path):
+    odd = 'x"\n[services.added]\nlogs = "/var/log/*"\r\x1b[2J\x9b\x7f\ud800'
+    topology = Topology.model_construct(
+        services=(
+            Service.model_construct(name=ODD, kind="api", runs_on=(odd, "#"), aliases=(odd, "A, B", "shared")),
+            Service(name="a, b", kind="api", aliases=("SHARED",)),
+        ),
+        calls=((ODD, odd), (ODD, "a, b"), (ODD, "db")),
+        not_services=(odd,),
+        inferred=(Inference.model_construct(service=ODD, about="call", value="db", reason=odd),),
+    )
+    text = starter_files([ODD, odd, "a, b"], topology)[1].text
+    (tmp_path / "topology.toml").write_text(text)
+    file = TopologyFile(tmp_path / "topology.toml")
+    assert all(map(str.isprintable, text.split("\n")))
+    assert (list(file.services), file.stated.calls) == ([ODD, "a, b"], ((ODD, "db"),))
+    assert (file.services[ODD].runs_on, file.services[ODD].aliases) == (("#",), ("shared",))
 
 
 def test_it_says_where_it_saves_and_whether_that_installation_is_new(run, tmp_path):

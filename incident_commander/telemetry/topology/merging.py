@@ -43,6 +43,7 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     certain = Topology(services=tuple(facts.values()), calls=tuple(call for part in known for call in part.calls))
     by_hand = {(each.name, "alias", alias) for part in stated for each in part.services for alias in each.aliases}
     remaining = _claims(merged) - {claim for claim in _claims(certain) if claim[1] != "alias"} - by_hand
+    remaining -= {(name, "tool", "") for name in denied}
     unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
     return merged.updated({"inferred": tuple(reversed(unique.values()))})
 

@@ -11,6 +11,7 @@ TOPICS = {
     "no action": "how-to/troubleshooting.html#why-did-it-not-act",
     "alerts": "integrations/",
     "metrics": "integrations/prometheus.html",
+    "services": "how-to/setup.html#review-your-services",
     "notifications": "how-to/paging.html",
     "infrastructure": "integrations/kubernetes.html",
     "actions": "how-to/policy.html",

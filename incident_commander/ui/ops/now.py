@@ -4,10 +4,10 @@ import reflex as rx
 
 from ...views.findings import EvidenceRow, HypothesisRow, PredictionRow
 from ...views.pages.inaction import Obstacle
-from ...views.pages.topology import Node
 from ..components.badges import provenance
 from ..components.charts import plot
 from ..components.commands import command
+from ..components.graph import graph_node, service_graph
 from ..components.help import help_link
 from ..components.icons import icon
 from ..components.panels import fact, panel, rows
@@ -113,18 +113,8 @@ def _topology() -> rx.Component:
         graph.nodes,
         panel(
             "Affected services",
-            rx.el.div(
-                rx.el.svg(
-                    rx.el.svg.path(d=graph.edges),
-                    view_box="0 0 100 100",
-                    preserve_aspect_ratio="none",
-                    aria_hidden="true",
-                ),
-                rx.el.ul(rx.foreach(graph.nodes, _node)),
-                class_name="graph",
-                style={"--rows": graph.rows, "--width": f"{graph.width}%"},
-            ),
-            rx.el.ol(rx.foreach(graph.path, _node), class_name="graph-path"),
+            service_graph(graph),
+            rx.el.ol(rx.foreach(graph.path, graph_node), class_name="graph-path"),
             rx.cond(
                 graph.hidden > 0, rx.el.p(graph.hidden, " more affected services are not shown.", class_name="muted")
             ),
@@ -132,11 +122,6 @@ def _topology() -> rx.Component:
             aside=rx.el.span("Each service is listed before its dependencies", class_name="muted"),
         ),
     )
-
-
-def _node(node: Node) -> rx.Component:
-    place = {"--x": f"{node.x}%", "--y": f"{node.y}%"}
-    return rx.el.li(rx.el.strong(node.name), rx.el.span(node.note), title=node.name, data_role=node.role, style=place)
 
 
 def _why() -> rx.Component:

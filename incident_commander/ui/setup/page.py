@@ -12,7 +12,7 @@ from ..components.icons import icon
 from ..components.operator import SIGNED_IN
 from ..components.panels import expandable
 from ..ops.connection import connection
-from . import connections, files
+from . import connections, files, services
 from .parts import IS_ADMIN, STEPS, mark
 from .state import SetupState
 
@@ -26,6 +26,7 @@ def setup() -> rx.Component:
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
         connections.alerts(),
         connections.metrics(),
+        services.services(),
         connections.notifications(),
         files.infrastructure(),
         files.actions(),
@@ -36,6 +37,7 @@ def setup() -> rx.Component:
         _checklist(),
         steps,
         connections.dialogs(),
+        services.correction_dialog(),
         rx.cond(SetupState.ready, rx.el.span(data_ready="", class_name="sr-only")),
         class_name="console setup",
     )

@@ -14,6 +14,7 @@ from .state import SetupState
 STEPS = {
     "alerts": "Send your alerts",
     "metrics": "Connect metrics",
+    "services": "Review your services (optional)",
     "notifications": "Get notified",
     "infrastructure": "Connect a cluster or AWS account",
     "actions": "Allow actions",
@@ -22,6 +23,7 @@ STEPS = {
 _GUIDES = {
     "alerts": "See all alert sources.",
     "metrics": "Read the Prometheus guide.",
+    "services": "Read how to correct them.",
     "notifications": "Read the paging guide.",
     "infrastructure": "Read the Kubernetes guide.",
     "actions": "Read the policy guide.",

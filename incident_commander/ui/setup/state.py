@@ -1,5 +1,6 @@
 """The event handlers of the Setup page. Form input is never stored in a Reflex state."""
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from urllib.parse import urlsplit
 
@@ -12,12 +13,15 @@ from ...domain.health import HealthRow
 from ...domain.texts import wording as text
 from ...onboarding import snippets
 from ...onboarding.checks import Discovery
+from ...onboarding.corrections import digest_of, file_of, unconfirmed
+from ...onboarding.entries import correction_entry
 from ...onboarding.origins import origin_of, program
 from ...onboarding.service import Setup
 from ...store import DatabaseClosed
 from ...views.operations import Operations
 from ...views.pages.address import LONGEST, incident_href
 from ...views.setup import SetupView, setup_view
+from ...views.setup_services import ServicesView, services_view
 from ..hosting.links import server_url
 from ..operator import OperatorState, act, sentence
 from ..services import NotRunning, access, running
@@ -52,6 +56,7 @@ class SetupState(OperatorState):
     ready: bool = False
     trouble: str = ""
     view: SetupView = SetupView()
+    services: ServicesView = ServicesView()
     outcome: Outcome = Outcome()
     saves: int = 0
     token_origin: str = ""
@@ -127,16 +132,23 @@ class SetupState(OperatorState):
 
         await _apply(self, "notifications", "toast:remove channel", change)
 
+    @rx.event(background=True)
+    async def change_services(self, form: Form) -> None:
+        """Confirm the inferred items that the page shows, save a correction, or undo a saved item."""
+        control = "toast:correct" if "about" in form else "save services"
+        await _apply(self, "services", control, lambda *of: _change_services(form, *of))
+
     async def _read(self) -> None:
         try:
             view = await setup_view(running().operations)
+            services = await asyncio.to_thread(services_view, running().operations.setup)
         except NotRunning as error:
             self.trouble = text.as_sentence(str(error))
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
             return
-        for name, value in {"ready": True, "trouble": "", "view": view}.items():
+        for name, value in {"ready": True, "trouble": "", "view": view, "services": services}.items():
             if getattr(self, name) != value:  # Reflex sends every var that is assigned
                 setattr(self, name, value)
 
@@ -178,6 +190,22 @@ async def _test(step: str, form: Form, setup: Setup, by: str) -> Outcome:
         case "ai":
             return _checked(await setup.test_ai(), "No language model is configured.")
     raise ValueError("There is no such step.")
+
+
+async def _change_services(form: Form, setup: Setup, by: str) -> Outcome:
+    coverage = setup.latest.coverage
+    if "about" in form:
+        name, about, value = (_field(form, name) for name in ("service", "about", "value"))
+        claims = [correction_entry(name, about, value, coverage, file_of(setup.connections.sources))]
+    elif "undo" in form:
+        await setup.changes.undo(by, _field(form, "undo"))
+        return Outcome(summary="The change is undone.")
+    elif _field(form, "shown") != digest_of(coverage):
+        raise ValueError("The services have changed since they were shown. Review them and confirm again.")
+    elif not (claims := unconfirmed(coverage, assumed=bool(form.get("assumed")))):
+        raise ValueError("Only assumed calls are left. To confirm them, select the checkbox.")
+    await setup.changes.state(by, claims)
+    return Outcome(summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.")
 
 
 def _discovered(found: Discovery) -> Outcome:

@@ -1,6 +1,6 @@
 """Lays out the affected services as a graph from callers to callees, and as one path for narrow screens."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Literal
 
 from ...domain.base import Value
@@ -12,13 +12,15 @@ _NODE_WIDTH = 0.78
 """The share of its column that a node fills."""
 
 Call = tuple[str, str]
+Role = Literal["cause", "affected", "near"]
+Roles = dict[str, tuple[Role, str]]
 
 
 class Node(Value):
     """A service in the graph. `x` and `y` locate its centre, as percentages of the drawing's size."""
 
     name: str
-    role: Literal["cause", "affected", "near"]
+    role: Role
     note: str
     x: float
     y: float
@@ -28,7 +30,7 @@ class TopologyView(Value):
     """The service graph, which is empty if no calls between services are known.
 
     Attributes:
-        edges: One SVG path in a box of 100 by 100.
+        edges, assumed_edges: The known and the assumed calls, each as one SVG path in a box of 100 by 100.
         width: The width of a node in percent. `rows` is the largest number of nodes in a column.
         path: A chain of calls that ends at the service where the problem started.
         hidden: The number of affected services that are not drawn.
@@ -36,6 +38,7 @@ class TopologyView(Value):
 
     nodes: tuple[Node, ...] = ()
     edges: str = ""
+    assumed_edges: str = ""
     width: float = 0
     rows: int = 0
     path: tuple[Node, ...] = ()
@@ -58,7 +61,15 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView
     drawn = [call for call in calls if {*call} <= {*names}]
     if not drawn:
         return TopologyView()
-    chains = _chains(names, drawn)
+    roles: Roles = {n: ("affected", "affected") if n in affected else ("near", "no effect seen") for n in names}
+    if cause:
+        roles[cause.service] = "cause", note
+    return laid_out(roles, drawn).updated({"hidden": max(0, len(affected) - MOST_NODES)})
+
+
+def laid_out(roles: Roles, calls: Sequence[Call], assumed: Container[Call] = ()) -> TopologyView:
+    """Arrange services in columns. `roles` has the role and the note of each, and the path leads to the first."""
+    chains = _chains(names := list(roles), calls)
     columns: list[list[str]] = [[] for _ in range(min(MOST_COLUMNS, max(map(len, chains.values()))))]
     for name in names:
         columns[min(len(chains[name]), len(columns)) - 1].append(name)
@@ -66,20 +77,16 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView
     for across, column in enumerate(columns):
         for down, name in enumerate(column):
             x, y = round(100 * (across + 0.5) / len(columns), 1), round(100 * (down + 0.5) / len(column), 1)
-            if cause and name == cause.service:
-                nodes[name] = Node(name=name, role="cause", note=note, x=x, y=y)
-            elif name in affected:
-                nodes[name] = Node(name=name, role="affected", note="affected", x=x, y=y)
-            else:
-                nodes[name] = Node(name=name, role="near", note="no effect seen", x=x, y=y)
+            nodes[name] = Node(name=name, role=roles[name][0], note=roles[name][1], x=x, y=y)
     width = round(100 * _NODE_WIDTH / max(3, len(columns)), 1)
+    edges = {call: _edge(nodes[call[0]], nodes[call[1]], width) for call in calls}
     return TopologyView(
         nodes=tuple(nodes.values()),
-        edges="".join(_edge(nodes[caller], nodes[callee], width) for caller, callee in drawn),
+        edges="".join(edge for call, edge in edges.items() if call not in assumed),
+        assumed_edges="".join(edge for call, edge in edges.items() if call in assumed),
         width=width,
         rows=max(map(len, columns)),
         path=tuple(nodes[name] for name in chains[names[0]]),
-        hidden=max(0, len(affected) - MOST_NODES),
     )
 
 

@@ -1,0 +1,147 @@
+"""Describes the services, their calls and what is measured of each, for `init`, `doctor` and the Setup page."""
+
+import asyncio
+import logging
+import time
+from collections import defaultdict
+from dataclasses import dataclass, replace
+from datetime import timedelta
+
+from pydantic import Field
+
+from ..analysis.anomalies.metric_kinds import meaning_of, words_in
+from ..analysis.call_graph import call_graph
+from ..analysis.vocabulary import word_set
+from ..domain.base import ServiceName, Value, utc_now
+from ..domain.ports import Environment
+from ..domain.telemetry import Gap, Inference, Machine, MetricSeries, Observations, Service, ServiceKind, Topology
+from ..response.observe import LOOKBACK, observe
+
+COSTS = {
+    "latency": "high latency is visible only in the services that call it, which may be blamed instead",
+    "errors": "errors are visible only in the services that call it, and fixes are hard to verify",
+    "traffic": "more demand cannot be distinguished from a slower machine",
+    "cpu": "overload is not recognised",
+    "memory": "a memory leak is not recognised or predicted",
+    "logs": "expired certificates, providers and wrong settings are not recognised; overload is never confirmed",
+    "traces": "a slow network and requests that end early are not found",
+    "calls": "a cause may be confused with an affected service, and related alerts may not be grouped",
+}
+MOST_SERVICES, MOST_ITEMS = 50, 20
+"""How many services are shown in detail, and how many items of each list. Only what is shown can be confirmed."""
+FRESH_SECONDS = 120.0  # how long the Setup page shows a result before it reads the telemetry again
+_FAILURES = word_set("error errors err 5xx failed failure failures fault faults exception exceptions")
+
+
+class ServiceCoverage(Value):
+    """One service. `read` and `missing` are kinds of telemetry, and `inferred` has the reasons for inferred items."""
+
+    service: ServiceName
+    read: tuple[str, ...]
+    missing: tuple[str, ...]
+    is_probed: bool
+    kind: ServiceKind
+    machines: tuple[str, ...]
+    aliases: tuple[str, ...]
+    dependencies: tuple[ServiceName, ...]
+    callers: tuple[ServiceName, ...]
+    inferred: tuple[Inference, ...]
+
+
+class Coverage(Value):
+    """The services. `costs` has the effect of missing telemetry, and `ignored` the reason for each non-service."""
+
+    services: tuple[ServiceCoverage, ...] = ()
+    costs: dict[str, str] = Field(default_factory=dict)
+    gaps: tuple[Gap, ...] = ()
+    machines: tuple[Machine, ...] = ()
+    ignored: dict[str, str] = Field(default_factory=dict)
+    topology: Topology = Field(default=Topology(), exclude=True)
+
+
+@dataclass(slots=True)
+class LatestCoverage:
+    """The coverage that the viewers of the Setup page share. It is read in the background, one read at a time."""
+
+    coverage: Coverage = Coverage()  # noqa: RUF009 - it is immutable
+    _of: Environment | None = None
+    _read_at: float = 0.0
+    _reading: asyncio.Task[None] | None = None
+
+    def refresh(self, environment: Environment) -> bool:
+        """Start a read if the result is out of date. Return whether the result is from this environment."""
+        is_old = self._of is not environment or time.monotonic() > self._read_at + FRESH_SECONDS
+        if is_old and (self._reading is None or self._reading.done()):
+            self._reading = asyncio.create_task(self._read(environment))
+        return self._of is environment
+
+    async def _read(self, environment: Environment) -> None:
+        try:
+            self.coverage = await read_coverage(environment)
+        except Exception:
+            logging.getLogger(__name__).exception("The services could not be read")
+            self.coverage = Coverage(gaps=(Gap(signal="topology", reason="reading failed", remedy="see the log"),))
+        self._of, self._read_at = environment, time.monotonic()
+
+
+async def read_coverage(environment: Environment, period: timedelta = LOOKBACK) -> Coverage:
+    """Read the telemetry of the last `period` as a diagnosis would, and describe the services in it."""
+    seen, _ = await observe(replace(environment, clusters=()), (now := utc_now()) - period + LOOKBACK, now)
+    gaps = tuple(gap for gap in seen.gaps if gap.signal not in ("changes", "impact"))
+    return await asyncio.to_thread(coverage_of, replace(seen, gaps=gaps))
+
+
+def coverage_of(observations: Observations) -> Coverage:
+    """Describe each service in the observations. Machines and monitoring tools are listed separately."""
+    topology, graph = observations.topology, call_graph(observations)
+    known = {each.name: each for each in topology.services}
+    read: defaultdict[ServiceName, set[str]] = defaultdict(set, {name: set() for name in known})
+    for series in observations.metrics:
+        read[series.service] |= _measured(series)
+    for kind, names in (
+        ("logs", {record.service for record in observations.logs}),
+        ("traces", {span.service for span in observations.traces}),
+        ("calls", {*graph.callers, *graph.callees}),
+    ):
+        for name in names:
+            read[name].add(kind)
+    inferred: defaultdict[str, list[Inference]] = defaultdict(list)
+    for each in sorted(topology.inferred, key=lambda each: each.about == "alias"):
+        inferred[each.service].append(each)
+
+    def described(of: Service) -> ServiceCoverage:
+        return ServiceCoverage(
+            service=of.name,
+            read=tuple(kind for kind in COSTS if kind in read[of.name]),
+            missing=tuple(kind for kind in COSTS if kind not in read[of.name]),
+            is_probed="probe" in read[of.name],
+            kind=of.kind,
+            machines=of.runs_on,
+            aliases=of.aliases,
+            dependencies=topology.callees(of.name),
+            callers=topology.callers(of.name),
+            inferred=tuple(inferred[of.name]),
+        )
+
+    others = {each.service for each in observations.metrics if not each.metric.startswith("node_")} | known.keys()
+    machines = {str(m.service): Machine(name=m.service) for m in observations.metrics if m.service not in others}
+    machines |= {each.name: each for each in topology.machines}
+    listed = sorted(read.keys() - (machines.keys() - known.keys()) - {*topology.not_services})
+    services = tuple(described(known.get(name) or Service(name=name, kind="unknown")) for name in listed)
+    return Coverage(
+        services=services,
+        costs={kind: cost for kind, cost in COSTS.items() if any(kind in each.missing for each in services)},
+        gaps=observations.gaps,
+        machines=tuple(machines.values()),
+        ignored={name: next((each.reason for each in inferred[name]), "") for name in topology.not_services},
+        topology=topology,
+    )
+
+
+def _measured(series: MetricSeries) -> set[str]:
+    if series.metric.startswith("probe_"):
+        return {"probe"}
+    meaning, words = meaning_of(series.metric, series.unit), set(words_in(series.metric))
+    if meaning.kind == "errors":  # restarts and failed health checks do not show whether requests fail
+        return {"errors"} if words & _FAILURES and meaning.resource == "none" and "checks" not in words else set()
+    return {meaning.kind, meaning.resource}
