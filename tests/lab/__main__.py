@@ -12,7 +12,12 @@ from .isolation import in_host_of
 
 
 def main() -> None:
-    asked = _parser().parse_args()
+    parser = _parser()
+    asked, rest = parser.parse_known_args()
+    if asked.command == "record" and not any(word.startswith("-") for word in rest):
+        asked.scenarios += rest  # argparse does not collect the names that follow an option
+    elif rest:
+        parser.error(f"unrecognized arguments: {' '.join(rest)}")
     if asked.command == "list":
         return _list()
     if asked.command in ("pack", "replay", "discover", "score"):

@@ -102,6 +102,8 @@ def _launch(system: System, copy: str, trial: bool) -> tuple[subprocess.Popen, P
     folder.mkdir(parents=True)
     with (folder / "output.txt").open("w") as output:
         command = in_new_host("inside", system.name, copy, *["--trial"] * trial)
+        if copy != LIVE:
+            command = ["setpriv", "--pdeathsig", "KILL", *command]  # a recording ends with the command that started it
         process = subprocess.Popen(
             command, cwd=PROJECT, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=copy == LIVE
         )
