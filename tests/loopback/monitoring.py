@@ -89,12 +89,14 @@ def prometheus(
     history: str = "",
     jobs: Mapping[str, str] | None = None,
     features: str = "",
+    scrape_configs: Sequence[JsonValue] = (),
 ) -> Iterator[Server]:
     """Prometheus that scrapes the URL `scrape` every second, judges `rules` every second and alerts `alertmanagers`.
 
     Args:
         jobs: Host and port of other targets, by the job's name.
         features: Experimental features to switch on, separated by commas.
+        scrape_configs: Complete scrape configurations, to use instead of `jobs`.
         history: What it has measured before, in OpenMetrics' text format with times.
     """
     program = require_program("prometheus")
@@ -140,7 +142,8 @@ def prometheus(
             }
         ]
         if scrape
-        else [{"job_name": job, "static_configs": [{"targets": [at]}]} for job, at in (jobs or {}).items()],
+        else list(scrape_configs)
+        or [{"job_name": job, "static_configs": [{"targets": [at]}]} for job, at in (jobs or {}).items()],
         "alerting": {
             "alertmanagers": [
                 {"path_prefix": urlsplit(url).path or "/", "static_configs": [{"targets": [urlsplit(url).netloc]}]}

@@ -26,7 +26,7 @@ RETRY_SECONDS = 20.0
 SURVEY_SECONDS = 60.0
 """The time limit for a survey."""
 WAIT_SECONDS = 10.0
-"""How long an investigation waits for a survey. It then goes on with the previous one."""
+"""How long after a survey starts an investigation still waits for it. It then goes on with the previous one."""
 
 _NARROW = "restrict what is read with IC_PROMETHEUS_MATCH, or describe the services in IC_TOPOLOGY_FILE"
 _log = logging.getLogger(__name__)
@@ -67,27 +67,28 @@ class Surveyor:
         self._inventory = Inventory(Topology())
         self._running: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self._due_at = -float("inf")
+        self._due_at = self._started_at = -float("inf")
 
     def known(self) -> Inventory:
         """Return the latest inventory at once, and start a survey if it is out of date."""
         # CloudWatch's PromQL cannot list its metrics.
         if not self._client.cloudwatch and self._running is None and time.monotonic() >= self._due_at:
-            self._running = asyncio.create_task(self._survey())
+            self._running, self._started_at = asyncio.create_task(self._survey()), time.monotonic()
         return self._inventory
 
     async def current(self) -> Inventory:
         """Return the inventory, after waiting for a survey if it is out of date."""
         self.known()
         if self._running is not None:
-            await asyncio.wait([self._running], timeout=WAIT_SECONDS)
+            await asyncio.wait([self._running], timeout=self._started_at + WAIT_SECONDS - time.monotonic())
         return self._inventory
 
     def close(self) -> None:
         """Cancel the running survey and the next one."""
         self._due_at = float("inf")
-        for each in filter(None, (self._running, self._timer)):
-            each.cancel()
+        for each in (self._running, self._timer):
+            if each is not None:
+                each.cancel()
 
     async def _survey(self) -> None:
         queries, name, problem = self._queries, self._client.name, None

@@ -35,6 +35,7 @@ _OF_TOOLS = frozenset(("go", "process", "promhttp", "scrape", "probe", "node", "
 _OF_CLIENTS = frozenset(("client", "consumer", "producer", "driver", "app", "pool"))
 _PER_PREFIX = 3
 _TARGETS_PER_JOB = 20
+_PEERS_PER_TARGET = 500  # for each metric, so that a high-cardinality one leaves room for the others
 
 Labels = Mapping[str, str]
 
@@ -98,17 +99,17 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
             warnings.extend(answer.warnings)
         return [each for each in found if each.name in wanted]
 
-    def one_each(selector: str) -> str:
-        return f"topk by (__name__, job, instance, groupname) (1, {selector})"
+    def per_target(selector: str, most: int = 1) -> str:
+        return f"topk by (__name__, job, instance, groupname) ({most}, {selector})"
 
     plain = (name for name in naming_labels if name.isidentifier())
     by = ",".join(dict.fromkeys(("__name__", "job", "instance", *plain, *chain(*peer_labels()), *CLIENT_LABELS)))
     targets = await sample(["up"] if "up" in names else [], str)
     survey = Survey(
         targets,
-        await sample(of_roles, one_each),
-        await sample(own, lambda selector: f"topk by (__name__, job) ({_TARGETS_PER_JOB}, {one_each(selector)})"),
-        await sample(of_peers, lambda selector: f"count by ({by}) ({selector})"),
+        await sample(of_roles, per_target),
+        await sample(own, lambda selector: f"topk by (__name__, job) ({_TARGETS_PER_JOB}, {per_target(selector)})"),
+        await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", _PEERS_PER_TARGET)),
         measures,
     )
     if len(names) > MOST_NAMES or len(targets) >= MOST_SERIES:
