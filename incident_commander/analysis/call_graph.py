@@ -39,7 +39,7 @@ def call_graph(observations: Observations) -> CallGraph:
 
     If there is no topology, also use service names in log lines.
     """
-    edges = set(observations.topology.calls) | set(span_edges(observations.traces))
+    edges = set(observations.topology.calls) | set(span_edges(observations.traces)) - {*observations.topology.not_calls}
     if not observations.topology.calls:
         names = {series.service for series in observations.metrics} | {log.service for log in observations.logs}
         for record in observations.logs:

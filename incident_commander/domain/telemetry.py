@@ -434,6 +434,7 @@ class Topology(Value):
         not_services: Names in the telemetry that are not services, such as those of exporters.
         not_calls: The calls that a person has ruled out.
         is_stated: Whether a person wrote this topology, so that it takes precedence over others.
+        is_partial: Whether it comes from discovery or from corrections to it, so that calls are probably missing.
     """
 
     services: tuple[Service, ...] = ()
@@ -445,6 +446,7 @@ class Topology(Value):
     not_services: tuple[str, ...] = Field(default=(), exclude_if=lambda values: not values)
     not_calls: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda values: not values)
     is_stated: bool = Field(default=False, exclude_if=lambda value: not value)
+    is_partial: bool = Field(default=False, exclude_if=lambda value: not value)
 
     def main_names(self) -> dict[str, ServiceName]:
         """Return the service that each name or address means, keyed in lower case."""

@@ -130,7 +130,7 @@ async def observe(
         logs=logs,
         traces=traces,
         changes=changes,
-        topology=await asyncio.to_thread(with_logged_calls, topology, logs) if topology.inferred else topology,
+        topology=await asyncio.to_thread(with_logged_calls, topology, logs) if topology.is_partial else topology,
         clusters=clusters,
         alerts=tuple(signals),
         gaps=tuple(sorted(dict.fromkeys(gaps), key=lambda gap: gap.signal)),

@@ -183,7 +183,7 @@ class MergedTopology:
         answers, gaps = await _all(readings)
         parts = (Topology(gaps=gaps), *answers)
         if parts != self._last[0]:  # every request with alerts asks, and the answers rarely change
-            merged = with_assumed_calls(merged_topology(parts))
+            merged = with_assumed_calls(merged_topology(parts), parts)
             # That one source has no calls is not worth reporting if there are calls.
             remaining = tuple(gap for gap in merged.gaps if not (gap.has_no_source and merged.calls))
             self._last = parts, merged.updated({"gaps": remaining})

@@ -487,6 +487,18 @@ def test_whoever_may_answer_is_named_by_every_rule_that_names_anybody(
         assert set(answer.approvers) == set.intersection(*named) != set()
 
 
+def test_an_alias_of_a_service_restricts_actions_but_allows_none(tmp_path: Path) -> None:
+    topology = Topology(services=(Service(name=SEARCH, kind="api", aliases=("finder",)),))
+    rule = '[[rules]]\nid = "{0}"\ndecision = "{0}"\nactions = ["restart"]\nservices = ["{1}"]\n'.format
+
+    def decision(*rules: str) -> str:
+        policy = load_policy(written(tmp_path, "\n".join(('name = "ours"', *rules))))
+        return decide(policy, plan(target=SEARCH), topology=topology).decision
+
+    assert decision(rule("allow", "search")) == "allow"
+    assert decision(rule("allow", "finder")) == decision(rule("allow", "search"), rule("deny", "finder")) == "deny"
+
+
 @pytest.mark.parametrize(
     ("more", "target", "decision"),
     [

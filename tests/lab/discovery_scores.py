@@ -37,6 +37,7 @@ class DiscoveryScore:
         incidents: The incidents that got an alert after the first fault began, and were not merged into another.
         strangers: The services of the graph and of the alerts that are no true component.
         found: The share of the true dependencies in the graph, as a mean over the investigations during a fault.
+        observed: The same share without the dependencies that were only assumed.
         false: The share of the graph's dependencies that are not true, as a mean over the same investigations.
         missed, invented: The dependencies that were missing, and the false ones, at any of those investigations.
     """
@@ -46,6 +47,7 @@ class DiscoveryScore:
     incidents: int
     strangers: tuple[str, ...]
     found: float
+    observed: float
     false: float
     missed: tuple[Call, ...]
     invented: tuple[Call, ...]
@@ -70,6 +72,7 @@ def score_discovery(system: System, replayed: Replayed) -> DiscoveryScore:
         incidents=sum(_counts(record, recording.onset) for record in replayed.incidents),
         strangers=tuple(sorted(strangers)),
         found=fmean(len(graph.true) / max(1, len(truth)) for graph in graphs),
+        observed=fmean(len(compared(_observed(each), system).true) / max(1, len(truth)) for each in topologies),
         false=fmean(len(graph.false) / max(1, len(graph.true) + len(graph.false)) for graph in graphs),
         missed=tuple(sorted({call for graph in graphs for call in truth - graph.true})),
         invented=tuple(sorted({call for graph in graphs for call in graph.false})),
@@ -97,6 +100,11 @@ def merged_at(record: IncidentRecord) -> float | None:
     changes = record.of_kind("incident.status_changed")
     merges = (each for each in changes if coded_reason(each.kind, each.payload).code == "merged")
     return next((each.occurred_at.timestamp() for each in merges), None)
+
+
+def _observed(topology: Topology) -> Topology:
+    assumed = {(each.service, each.value) for each in topology.inferred if each.is_assumed}
+    return topology.updated({"calls": tuple(call for call in topology.calls if call not in assumed)})
 
 
 def _counts(record: IncidentRecord, onset: float) -> bool:

@@ -49,6 +49,8 @@ from .prometheus.api import Parameters
 from .recording import Json, Recording
 
 T = TypeVar("T")
+SERVER_STARTS_SECONDS = 120.0
+"""How long after Prometheus the server starts. It then checks its sources, and so discovers the services."""
 LAST_LOOK_SECONDS = 1.0
 """How long before a fault ends its open incidents are investigated once more, as if a person had asked for it."""
 
@@ -119,7 +121,8 @@ async def replay(
     end = recording.end if until is None else until
     looks = {fault["off"] - LAST_LOOK_SECONDS for fault in recording.faults} | ({until} if until else set())
     requests = deque(sorted(recording.requests, key=lambda request: request["at"]))
-    async with staged(system, recording, recording.start) as scene, _server(scene, diagnose) as server:
+    start = min(recording.start + SERVER_STARTS_SECONDS, end, *(each["at"] for each in requests))
+    async with staged(system, recording, start) as scene, _server(scene, diagnose) as server:
         while True:
             due = server.follow_up.due_at
             following = [*looks, *(each["at"] for each in requests), *([due.timestamp()] if due else [])]
@@ -243,6 +246,7 @@ async def _server(scene: Scene, diagnose: bool) -> AsyncIterator[_Server]:
     server.follow_up.open()
     log.addHandler(errors)
     try:
+        await server.environments.connections.check()
         yield server
     finally:
         log.removeHandler(errors)

@@ -59,7 +59,7 @@ def discovery_text(score: Json) -> str:
             table(("scenario", "faults", "incidents", "true found", "false"), rows),
             "",
             f"Services that are no true component: {', '.join(totals['strangers']) or 'none'}",
-            f"True dependencies found: {_share(totals['found'])}",
+            f"True dependencies found: {_share(totals['found'])}, or {_share(totals['observed'])} without assumptions",
             f"False dependencies: {_share(totals['false'])}",
             f"Incidents for each fault that raised an alert: {'-' if per_fault is None else f'{per_fault:.2f}'}",
             "",

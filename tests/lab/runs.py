@@ -22,8 +22,6 @@ LIVE = "live"
 """The name of the copy that `up` starts."""
 _WARM_UP_SECONDS = 20
 _TRIAL_BASELINE_MINUTES = 1.5
-_PRIORITY = -10
-"""The programs take precedence over other work on the machine, so that it does not disturb their baseline."""
 _SECONDS_BETWEEN_STARTS = 15
 
 
@@ -85,7 +83,6 @@ def inside(system: System, copy: str, trial: bool) -> None:
     folder = folder_of(system, copy, trial)
     furnish(system, folder)
     received, host = recorder.listen(), Host(system)
-    os.nice(0 if copy == LIVE or trial else _PRIORITY)
     host.boot(_WARM_UP_SECONDS if copy != LIVE else 0)
     (folder / "ready").touch()
     while copy == LIVE:

@@ -77,8 +77,7 @@ def discover(system: System, raw: bool = False) -> Json:
     alerted = [each for each in faulty if each["incidents"]]
     totals = {
         "strangers": sorted({name for each in results for name in each["strangers"]}),
-        "found": _ratio(sum(each["found"] for each in faulty), len(faulty)),
-        "false": _ratio(sum(each["false"] for each in faulty), len(faulty)),
+        **{key: _ratio(sum(each[key] for each in faulty), len(faulty)) for key in ("found", "observed", "false")},
         "incidents_per_fault": _ratio(*(sum(each[key] for each in alerted) for key in ("incidents", "faults"))),
     }
     return {"system": system.name, "totals": totals, "scenarios": results}

@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
@@ -48,7 +49,7 @@ class Watched:
         self.metrics = AsyncMock(side_effect=lambda window: self.shop.case().observations.metrics)
         patch.setattr(follow_up, "LOOK_EVERY_SECONDS", 0.01)
         if shop is not None:
-            ports = AsyncMock(metrics=self.metrics, topology=AsyncMock(return_value=TOPOLOGY))
+            ports = SimpleNamespace(metrics=self.metrics, topology=AsyncMock(return_value=TOPOLOGY))
             patch.setattr(environments, "sources_of", lambda *_: Sources(metrics=(ports,), topology=(ports,)))
             patch.setattr(stages, "observe", self._observe)
 

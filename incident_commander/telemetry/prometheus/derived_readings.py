@@ -25,6 +25,7 @@ _UTILIZATIONS = {
     "files": "open_fds_utilization",
     "disk": "disk_utilization",
 }
+_JOBS = frozenset(("job", "jobs", "task", "tasks"))
 _MILLISECONDS = {"seconds": 1000.0, "milliseconds": 1.0, "ms": 1.0, "microseconds": 0.001}
 
 
@@ -49,18 +50,13 @@ def derived_readings(components: Components, survey: Survey) -> tuple[Reading, .
             best.setdefault(reading.metric, reading)
         found += best.values()
         if name := components.draft.named(service):
-            works = next(
-                (
-                    metric
-                    for metric, each in measures.items()
-                    if not {"job", "jobs", "task", "tasks"}.isdisjoint(each.words)
-                ),
-                "",
-            )
-            if serves := best.get("request_rate"):
-                components.draft.set_kind(name, "api", f"It counts its requests in {min(serves.names)}.")
-            elif works:
-                components.draft.set_kind(name, "worker", f"It counts jobs in {works}, and no requests.")
+            counters = best["request_rate"].names if "request_rate" in best else ()
+            web = (metric for metric, each in measures.items() if "http" in each.words and not each.is_outbound)
+            works = (metric for metric, each in measures.items() if not _JOBS.isdisjoint(each.words))
+            if serves := min(counters, default="") or next(web, ""):
+                components.draft.set_kind(name, "api", f"It counts its requests in {serves}.")
+            elif jobs := next(works, ""):
+                components.draft.set_kind(name, "worker", f"It counts jobs in {jobs}, and no requests.")
     return tuple(dict.fromkeys((*found, *backends)))[:MOST_READINGS]
 
 

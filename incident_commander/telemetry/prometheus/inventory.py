@@ -54,7 +54,7 @@ def inventory_of(survey: Survey, naming: Naming, source: str) -> Inventory:
     add_probed_services(components, survey)
     readings = derived_readings(components, survey)
     topology = components.draft.topology().updated(
-        {"gaps": partial_gaps("topology", survey.warnings), "source": source}
+        {"gaps": partial_gaps("topology", survey.warnings), "source": source, "is_partial": bool(survey.targets)}
     )
     return Inventory(topology, components.jobs, readings, frozenset(each.target for each in components.probes))
 

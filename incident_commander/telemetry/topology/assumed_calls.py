@@ -1,5 +1,7 @@
 """Adds the calls that follow from how software is usually deployed, where only one reading is possible."""
 
+from collections.abc import Iterable
+
 from ...domain.base import ServiceName
 from ...domain.telemetry import Topology
 from .draft import Draft
@@ -12,20 +14,22 @@ _FOR_EVERY_PROCESS = ("sql", "cache", "queue", "search")
 _FOR_MAIN_PROCESS = ("ldap", "smtp", "imap", "forward_proxy", "s3", "dns")
 
 
-def with_assumed_calls(topology: Topology) -> Topology:
+def with_assumed_calls(topology: Topology, parts: Iterable[Topology]) -> Topology:
     """Return a partly discovered topology with kinds that follow from names, and with the calls that are usual.
 
-    Nothing is assumed about a caller whose calls a person or a source has stated.
+    Nothing is assumed about a caller whose calls one of the topology's parts lists. Corrections are no such list.
     """
-    if not topology.inferred:
+    if not topology.is_partial:
         return topology
     draft = Draft(topology)
     for name in draft.services:
         draft.set_program(name, program_in_name(name), "Its name is that of well-known software.")
     if len(draft.services) > MOST_SERVICES:
         return draft.topology()
-    stated = {caller for caller, _ in topology.established().calls}
-    callers = [name for name in draft.services if name not in stated]
+    draft.route_through_poolers()
+    listing = (part.established() for part in parts if not (part.is_stated and part.is_partial))
+    listed = {draft.named(caller) for part in listing for caller, _ in part.calls}
+    callers = [name for name in draft.services if name not in listed]
     for name in callers:
         _add_needs(draft, name)
     _connect_applications(draft, callers)
@@ -38,6 +42,9 @@ def _add_needs(draft: Draft, caller: ServiceName) -> None:
         if callee := draft.offering(protocol, caller):
             reason = f"{key} normally needs a server such as {callee}, and there is no other."
             draft.add_call(caller, callee, reason, assumed=True)
+    own, resolver = draft.services[caller], draft.offering("dns", caller)
+    if resolver and own.kind in ("edge", "api") and {*own.runs_on} & {*draft.services[resolver].runs_on}:
+        draft.add_call(caller, resolver, f"{resolver} is the DNS server on its own machine.", assumed=True)
 
 
 def _connect_applications(draft: Draft, callers: list[ServiceName]) -> None:

@@ -127,6 +127,16 @@ class Draft:
         elif not assumed:
             self._inferred = [new if each.is_assumed and each.key == new.key else each for each in self._inferred]
 
+    def route_through_poolers(self) -> None:
+        """Redirect the inferred calls of a server to its connection pooler, which may have been found after them."""
+        for old in [each for each in self._inferred if each.about == "call"]:
+            server = ServiceName(old.value)
+            pooler = self.entrance(self.running([self.services[server].program]), old.service)
+            if pooler and program(self.services[pooler].program).forwards and pooler != server:
+                self._inferred.remove(old)
+                del self.calls[old.service, server]
+                self.add_call(old.service, pooler, old.reason, assumed=old.is_assumed)
+
     def named(self, text: str) -> ServiceName | None:
         """Return the service that has exactly this name or alias."""
         return self._names.get(text.lower())
@@ -153,7 +163,7 @@ class Draft:
         found = list(candidates)
         offered = {protocol for name in found for protocol in program(self.services[name].program).offers}
         poolers = self.running(
-            key for key in self._by_program if program(key).forwards and offered & {*program(key).offers}
+            key for key in self._by_program if program(key).forwards and offered & {*program(key).uses}
         )
         if len(poolers) == 1 and caller not in poolers and len({*found} - {*poolers}) <= 1:
             return poolers[0]

@@ -6,7 +6,7 @@ from functools import reduce
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Inference, Machine, Service, Topology
-from .programs import program_named
+from .programs import program, program_named
 
 
 def merged_topology(parts: Sequence[Topology]) -> Topology:
@@ -37,6 +37,7 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
         machines=_machines(each for part in ordered for each in part.machines),
         not_services=tuple(sorted(not_services)),
         not_calls=tuple(sorted(not_calls)),
+        is_partial=any(part.is_partial for part in parts),
     )
     if not (inferred := [*reasons, *(each for part in ordered for each in part.inferred)]):
         return merged
@@ -60,6 +61,10 @@ def _better_names(parts: Sequence[Topology]) -> tuple[dict[str, ServiceName], li
     known = [each.name for part in parts for each in part.established().services if each.name not in taken]
     by_name = {name.lower(): name for name in known if name.lower() not in better}
     by_program = {program_named(name): name for name in by_name.values()}
+    # A probe of a port may show only the protocol, such as DNS. The one known server for it is then meant.
+    for protocol in {each.program for each in discovered} - by_program.keys():
+        if len(servers := [name for key, name in by_program.items() if protocol in program(key).offers]) == 1:
+            by_program[protocol] = servers[0]
     programs, named = Counter(each.program for each in discovered), {each.name for each in stated}
     reasons = []
     for each in discovered:

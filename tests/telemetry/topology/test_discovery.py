@@ -6,8 +6,9 @@ import pytest
 
 from incident_commander.actions.policy import DenyAll
 from incident_commander.domain.telemetry import Suspect, Window, from_epoch
+from incident_commander.onboarding.corrections import with_corrections
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, inventory, survey
-from incident_commander.telemetry.topology_file import TopologyFileError
+from incident_commander.telemetry.topology_file import Statements, TopologyFileError
 
 from .site import END, SITE, START, seen_at, serving
 
@@ -125,6 +126,37 @@ async def test_the_usual_calls_are_assumed_only_where_there_is_one_choice(tmp_pa
     assert all(each.is_assumed for each in seen.topology.inferred if each.about == "call")
     targets["wiki", "localhost:8001"] = ['wiki_requests_total{code="200"} 1']
     assert (await seen_at(tmp_path, targets=targets)).topology.calls == (("pgbouncer", "postgres"),)
+
+
+async def test_a_pooler_that_only_a_probe_shows_takes_the_calls_of_its_own_database(tmp_path):
+    targets = {
+        ("blog", "app1:8000"): [f'blog_db_queries_total{{vendor="{name}"}} 1' for name in ("postgresql", "mysql")],
+        ("postgres", "db1:9187"): ["pg_up{} 1"],
+        ("mysql", "db2:9104"): ["mysql_up{} 1"],
+        ("tcp", "db1:6432"): ["probe_success{} 1"],
+    }
+    seen = await seen_at(tmp_path, targets=targets)
+    assert set(seen.topology.calls) == {("blog", "pgbouncer"), ("pgbouncer", "db1"), ("blog", "db2")}
+
+
+async def test_a_probed_dns_port_is_the_known_dns_server_which_its_machine_uses(tmp_path):
+    targets = {
+        **{target: lines for target, lines in SITE.items() if target[0] in ("node", "haproxy")},
+        ("dns", "edge1:53"): ["probe_success{} 1"],
+    }
+    seen = await seen_at(tmp_path, targets=targets, stated="[services.unbound]")
+    assert "dns" not in kinds(seen)
+    assert latest(seen, "unbound")["probe_success_ratio"] == 1
+    assert reason(seen, "haproxy", "call", "unbound") == "unbound is the DNS server on its own machine."
+
+
+async def test_a_correction_adds_to_the_assumed_calls_but_a_list_in_the_file_replaces_them(tmp_path):
+    targets = {("blog", "app1:80"): ['blog_requests_total{code="200"} 1'], ("redis", "db1:9121"): ["redis_up{} 1"]}
+    async with serving(tmp_path, targets) as (sources, _):
+        corrected = with_corrections(sources, Statements(calls=("blog -> mail",)))
+        assert set((await corrected.live(DenyAll()).topology.topology()).callees("blog")) == {"mail", "redis"}
+    listed = await seen_at(tmp_path, targets=targets, stated='calls = ["blog -> mail"]')
+    assert listed.topology.callees("blog") == ("mail",)
 
 
 async def test_the_topology_file_wins(tmp_path):
