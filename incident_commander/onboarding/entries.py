@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Collection
+from difflib import get_close_matches
 from itertools import count
 from urllib.parse import unquote, urlsplit
 
@@ -74,6 +75,7 @@ def correction_entry(name: str, about: str, value: str, coverage: Coverage, file
     known = coverage.topology.main_names() | {each.lower(): each for each in listed}
     claim = Claim(known.get(name.lower(), name), about, known.get(value.lower(), value) if "call" in about else value)
     names, is_in_file = {claim.service, claim.value}, claim.subject in {each.subject for each in claims_of(file)}
+    similar = get_close_matches(value.lower(), known, 1, 0.85) if about == "call" and value.lower() not in known else []
     mistakes = {
         "Choose one of the listed corrections.": about not in ("call", "not_call", "kind", "machine", "alias", "tool"),
         f"Enter one of these kinds: {', '.join(KINDS)}.": about == "kind" and value not in KINDS,
@@ -81,6 +83,7 @@ def correction_entry(name: str, about: str, value: str, coverage: Coverage, file
         f"A name can have at most {LONGEST_SERVICE} characters.": max(len(name), len(value)) > LONGEST_SERVICE,
         "A name cannot contain control characters, or a comma or an arrow in a call.": not claim.can_be_stated,
         f"There is no service named {name}. Check the spelling.": about != "tool" and name.lower() not in known,
+        f"Did you mean {''.join(similar)}? To add a service with a similar name, use the topology file.": similar,
         "Both names mean the same service.": about in ("call", "alias") and len({*map(str.lower, names)}) == 1,
         "This is set by the topology file, which takes precedence.": is_in_file or names & {*file.not_services},
         "That name is ignored. To make it a service, give it a kind.": "call" in about and names & {*coverage.ignored},

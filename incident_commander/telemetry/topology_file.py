@@ -10,6 +10,7 @@ from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 from ..domain.base import ServiceName, Value
 from ..domain.files.toml import TomlFile
 from ..domain.telemetry import Machine, Service, Topology
+from ..domain.texts.wording import counted
 from .prometheus.queries import Facts
 from .source import LastSeen, SourceMisconfigured, SourceState
 
@@ -124,7 +125,9 @@ class TopologyFile:
         self.folder = path.absolute().parent
         self.services = written.services
         self.stated = stated = written.topology(self._last.state.name)
-        self._last.note("ok", f"{len(stated.calls)} calls between {len(stated.services)} services")
+        self._last.note(
+            "ok", f"{counted(len(stated.calls), 'call')} between {counted(len(stated.services), 'service')}"
+        )
 
     async def topology(self) -> Topology:
         """Return the services and calls that the file defines."""

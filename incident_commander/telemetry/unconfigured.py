@@ -27,6 +27,7 @@ from ..domain.ports import (
 from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Signal, Span, Topology, Window
 
 _REMEDY = "connect one on the Setup page"
+_FOR_LOGS = "connect a log server, or list your log files in IC_TOPOLOGY_FILE"
 
 
 class WallClock:
@@ -95,7 +96,8 @@ class NoTelemetry:
 
     def _unavailable(self, signal: Signal) -> NotConfigured:
         reason = self._reason.format(signal=signal)
-        return NotConfigured(Gap(signal=signal, reason=reason, remedy=self._remedy, has_no_source=True))
+        remedy = _FOR_LOGS if (signal, self._remedy) == ("logs", _REMEDY) else self._remedy
+        return NotConfigured(Gap(signal=signal, reason=reason, remedy=remedy, has_no_source=True))
 
 
 def live_environment(

@@ -7,10 +7,7 @@ from ..onboarding.corrections import Claim
 from ..onboarding.coverage import COSTS, MOST_ITEMS, MOST_SERVICES, Coverage, ServiceCoverage
 from .terminal import wrapped
 
-CONFIRMING = (
-    "Items that you confirm or correct count for the conditions of your policy. "
-    "Once a call from a service is confirmed or added, no other calls are assumed for that service."
-)
+CONFIRMING = "The conditions of your policy use only the items that you confirm or correct."
 _LONGEST_NAME = 80
 
 
@@ -65,7 +62,7 @@ def facts_of(service: ServiceCoverage, coverage: Coverage) -> list[str]:
 
 def others_of(coverage: Coverage) -> list[str]:
     """Return sentences about what is not shown as a service."""
-    lists = {"Machines": [each.name for each in coverage.machines], "Ignored as not services": list(coverage.ignored)}
+    lists = {"Machines": [each.name for each in coverage.machines], "Ignored names": list(coverage.ignored)}
     more = f"Only {MOST_SERVICES} of {len(coverage.services):,} services are shown; doctor --services --json lists all."
     return [more] * (len(coverage.services) > MOST_SERVICES) + _sentences(lists)
 

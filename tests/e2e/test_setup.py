@@ -32,7 +32,7 @@ def fresh(browser, tmp_path):
 def correct_a_service(page):
     checkout, dialog = page.locator('#services [data-service="checkout"]'), page.locator("dialog[open]")
     expect(checkout).to_contain_text("Measured: memory.")
-    checkout.get_by_role("button", name="Correct").click()
+    checkout.get_by_role("button", name="Edit").click()
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_contain_text("Fill in every field.")
     dialog.get_by_label("Other service, machine or kind").fill("orders-db")

@@ -82,4 +82,4 @@ def test_discovery_is_scored_without_a_diagnosis(tmp_path: Path, monkeypatch: py
     archive.pack(system, [toy_recording()])
     monkeypatch.delattr(diagnosis, "examine")
     totals = scoring.discover(system)["totals"]
-    assert totals == {"strangers": [], "found": 0.5, "false": 0, "incidents_per_fault": 1}
+    assert totals == {"strangers": [], "found": 0.5, "observed": 0.5, "false": 0, "incidents_per_fault": 1}

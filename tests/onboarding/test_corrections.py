@@ -140,6 +140,7 @@ async def test_a_bad_correction_is_refused_with_the_reason(database, file):
         ("proxy", "alias", "db"): "topology file",
         ("web", "tool", ""): "topology file",
         ("cron", "kind", "worker"): "topology file",
+        ("web", "call", "cachee"): "Did you mean cache",
     }.items():
         with pytest.raises(NotSaved, match=message):
             correction_entry(*entered, coverage, file.stated)

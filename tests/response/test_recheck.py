@@ -7,7 +7,6 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
-from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest

@@ -59,7 +59,7 @@ def causes(
             mode: Mode = "fitted" if fit else "shipped" if shipped else "held_out"
             report = run_causes(sets, mode, with_ablation=ablate, trial=trial, most_asked=model_cases)
             fields, texts = json.loads(report.model_dump_json()), [report_text(report, misses=misses)]
-        if of_lab or not (only or is_experiment):
+        if of_lab or not (data or only or is_experiment):
             if not of_lab and not lab.FOLDER.is_dir():
                 typer.echo(lab.ABSENT, err=True)
             elif as_json:

@@ -88,7 +88,7 @@ class Components:
             job = targets[0].target[0]
             own = [sample.name for each in targets for sample in self._roles.get(each.target, {}).values()]
             if not own and _EXPORTER.fullmatch(name):
-                draft.add_tool(name, f"The job {job} scrapes an exporter, and nothing shows what it reports on.")
+                draft.add_tool(name, f"The job {job} scrapes an exporter whose service could not be identified.")
             if not name or (not own and re.fullmatch(self.naming.scrapers.pattern, name)):
                 continue
             if not (service := draft.add_service(name, f"Prometheus scrapes it as the job {job}.")):

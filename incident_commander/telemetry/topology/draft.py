@@ -186,7 +186,8 @@ class Draft:
         found = [name for name in self.running(keys, machine) if self._may_run_on(name, machine)]
         if found or not (reason and len(keys) == 1 and address.host):
             return found[0] if len(found) == 1 else None
-        return self._add_server(keys[0], reason, machine)
+        why = f" Port {address.port} is the default port of {keys[0]}." if programs_at(address.port) else ""
+        return self._add_server(keys[0], reason + why, machine)
 
     def server_for(self, key: str, caller: ServiceName, reason: str = "") -> ServiceName | None:
         """Return the service that a caller reaches when it uses a program, such as a database.

@@ -63,7 +63,7 @@ def correction_dialog() -> rx.Component:
 
 def _service(row: ServiceRow) -> rx.Component:
     return rx.el.li(
-        rx.cond(IS_ADMIN, opener("Correct", "correct", "quiet-button", service=row.name, value="")),
+        rx.cond(IS_ADMIN, opener("Edit", "correct", "quiet-button", service=row.name, value="")),
         rx.el.p(rx.el.strong(row.name), " ", rx.el.span(row.kind, class_name="muted")),
         rows(row.facts, rx.el.li, class_name="service-facts"),
         _reasons("Reasons", row.reasons),

@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.causes import lab
+from incident_commander.bench.causes import lab, sets
 
 from .made_up import bench_causes, write_case
 
@@ -23,11 +23,14 @@ def _lab_that_prints_its_arguments() -> None:
 
 
 @pytest.mark.usefixtures("_lab_that_prints_its_arguments")
-def test_the_lab_is_scored_beside_the_other_sets_unless_others_are_chosen(data: Path) -> None:
-    both = json.loads(bench_causes("--data", data, "--json").stdout)
+def test_the_lab_is_scored_beside_the_other_sets_unless_others_are_chosen(
+    data: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sets, "RECORDINGS", data)
+    both = json.loads(bench_causes("--json").stdout)
     assert both["lab"] == ["score", "--json", "--"]
     assert len(both["cases"]) == 1
-    assert "lab" not in json.loads(bench_causes("--data", data, "--set", "data", "--json").stdout)
+    assert "lab" not in json.loads(bench_causes("--data", data, "--json").stdout)
     assert json.loads(bench_causes("--set", "lab/chat").stdout) == ["score", "--brief", "--", "chat"]
 
 
@@ -38,8 +41,9 @@ def test_a_failure_of_the_lab_fails_the_command() -> None:
     assert "no such system" in result.stderr
 
 
-def test_an_installed_package_says_that_it_has_no_lab(data: Path) -> None:
-    others, asked = bench_causes("--data", data), bench_causes("--set", "lab")
+def test_an_installed_package_says_that_it_has_no_lab(data: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sets, "RECORDINGS", data)
+    others, asked = bench_causes(), bench_causes("--set", "lab")
     assert (others.exit_code, asked.exit_code) == (0, 1)
     assert "Run this command in a Git clone" in others.stderr
     assert "Run this command in a Git clone" in asked.stderr
