@@ -153,6 +153,7 @@ class MergedTopology:
     def __init__(self, sources: Sequence[TopologyPort]) -> None:
         self._sources = sources
         self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
+        self._names, self._lock = self._last, asyncio.Lock()
 
     async def topology(self) -> Topology:
         """Return the combined topology of all sources.
@@ -175,18 +176,20 @@ class MergedTopology:
 
     async def service_names(self) -> Topology:
         """Return the combined topology of the sources that know aliases."""
-        return merged_topology(
-            [await source.service_names() for source in self._sources if isinstance(source, NamesPort)]
-        )
+        parts = tuple([await source.service_names() for source in self._sources if isinstance(source, NamesPort)])
+        if parts != self._names[0]:
+            self._names = parts, await asyncio.to_thread(merged_topology, parts)
+        return self._names[1]
 
     async def _merged(self, readings: Iterable[Awaitable[Topology]]) -> Topology:
         answers, gaps = await _all(readings)
         parts = (Topology(gaps=gaps), *answers)
-        if parts != self._last[0]:  # every request with alerts asks, and the answers rarely change
-            merged = with_assumed_calls(merged_topology(parts), parts)
-            # That one source has no calls is not worth reporting if there are calls.
-            remaining = tuple(gap for gap in merged.gaps if not (gap.has_no_source and merged.calls))
-            self._last = parts, merged.updated({"gaps": remaining})
+        async with self._lock:
+            if parts != self._last[0]:  # every request with alerts asks, and the answers rarely change
+                merged = await asyncio.to_thread(lambda: with_assumed_calls(merged_topology(parts), parts))
+                # That one source has no calls is not worth reporting if there are calls.
+                remaining = tuple(gap for gap in merged.gaps if not (gap.has_no_source and merged.calls))
+                self._last = parts, merged.updated({"gaps": remaining})
         return self._last[1]
 
 

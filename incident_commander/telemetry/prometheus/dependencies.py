@@ -96,7 +96,8 @@ def _behind(draft: Draft, backend: _Backend) -> ServiceName | None:
     if known := next((each for each in found if each and each != backend.proxy), None):
         return known
     words = set(words_in(name)) - _FILLER
-    others = {each: set(words_in(each)) for each in draft.services if each != backend.proxy}
+    longest = max(words, key=len, default="")
+    others = {each: set(words_in(each)) for each in draft.services if longest in each.lower() and each != backend.proxy}
     similar = [each for each, own in others.items() if own == words] or [
         each for each, own in others.items() if words and words < own
     ]

@@ -26,7 +26,7 @@ RETRY_SECONDS = 20.0
 SURVEY_SECONDS = 60.0
 """The time limit for a survey."""
 WAIT_SECONDS = 10.0
-"""How long after a survey starts an investigation still waits for it. It then goes on with the previous one."""
+"""How long after the first survey starts an investigation still waits for it."""
 
 _NARROW = "restrict what is read with IC_PROMETHEUS_MATCH, or describe the services in IC_TOPOLOGY_FILE"
 _log = logging.getLogger(__name__)
@@ -77,10 +77,11 @@ class Surveyor:
         return self._inventory
 
     async def current(self) -> Inventory:
-        """Return the inventory, after waiting for a survey if it is out of date."""
+        """Return the latest inventory. Wait for a survey only if no services are known yet."""
         self.known()
         if self._running is not None:
-            await asyncio.wait([self._running], timeout=self._started_at + WAIT_SECONDS - time.monotonic())
+            left = self._started_at + WAIT_SECONDS - time.monotonic()
+            await asyncio.wait([self._running], timeout=0 if self._inventory.topology.services else left)
         return self._inventory
 
     def close(self) -> None:

@@ -47,7 +47,7 @@ def _by_port(draft: Draft, text: str, reason: str) -> ServiceName | None:
     keys = programs_at(address.port)
     if len(keys) < 2 or draft.running(keys) or not (protocols := program(keys[0]).offers):
         return None
-    if service := draft.add_service(protocols[0], reason):
+    if service := draft.add_service(protocols[0], reason) or draft.add_service(f"{protocols[0]}-server", reason):
         draft.set_program(service, protocols[0], reason)
         draft.place(service, draft.machine_of(address), reason)
     return service

@@ -20,6 +20,8 @@ MOST_SAMPLED = 240
 NAMES_AT_ONCE = 80
 MOST_SERIES = 5_000
 """The maximum number of series that a query returns for one moment. This is also the maximum number of targets."""
+MOST_PEERS = 500
+"""The maximum number of peers for each metric and target, so that a high-cardinality one leaves room for others."""
 MOST_QUERIES = 4 + 3 * MOST_SAMPLED // NAMES_AT_ONCE
 LOOK_BACK_SECONDS = 600.0
 """Each query also covers this long ago, because the metrics of a failed component may be missing now."""
@@ -35,7 +37,6 @@ _OF_TOOLS = frozenset(("go", "process", "promhttp", "scrape", "probe", "node", "
 _OF_CLIENTS = frozenset(("client", "consumer", "producer", "driver", "app", "pool"))
 _PER_PREFIX = 3
 _TARGETS_PER_JOB = 20
-_PEERS_PER_TARGET = 500  # for each metric, so that a high-cardinality one leaves room for the others
 
 Labels = Mapping[str, str]
 
@@ -109,7 +110,7 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
         targets,
         await sample(of_roles, per_target),
         await sample(own, lambda selector: f"topk by (__name__, job) ({_TARGETS_PER_JOB}, {per_target(selector)})"),
-        await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", _PEERS_PER_TARGET)),
+        await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", MOST_PEERS)),
         measures,
     )
     if len(names) > MOST_NAMES or len(targets) >= MOST_SERIES:

@@ -1,5 +1,6 @@
 """Builds the service call graph from the metrics of a service mesh or of traces, and from what was discovered."""
 
+import asyncio
 from collections.abc import Mapping
 
 from ...domain.base import ServiceName
@@ -36,12 +37,13 @@ class PrometheusTopology:
         self._surveyor = surveyor
         self._cache = TtlCache[None, Topology](KNOWN_SECONDS)
         self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
+        self._lock = asyncio.Lock()
 
     async def topology(self, *, waits: bool = True) -> Topology:
         """Return the services and the calls between them.
 
         Args:
-            waits: Whether to wait for a survey of the server, if the last one is out of date.
+            waits: Whether to wait for the first survey of the server.
 
         Raises:
             SourceUnavailable: The server does not answer.
@@ -56,8 +58,9 @@ class PrometheusTopology:
             reported = Topology(gaps=error.gaps)
         if not (reported.services or found.inferred):
             raise SourceUnavailable(*found.gaps) if found.gaps else NotConfigured(self._nothing())
-        if (reported, found) != self._last[0]:
-            self._last = (reported, found), merged_topology((reported, found))
+        async with self._lock:
+            if (reported, found) != self._last[0]:
+                self._last = (reported, found), await asyncio.to_thread(merged_topology, (reported, found))
         return self._last[1]
 
     def close(self) -> None:

@@ -151,7 +151,7 @@ async def test_a_probed_dns_port_is_the_known_dns_server_which_its_machine_uses(
 
 
 async def test_a_correction_adds_to_the_assumed_calls_but_a_list_in_the_file_replaces_them(tmp_path):
-    targets = {("blog", "app1:80"): ['blog_requests_total{code="200"} 1'], ("redis", "db1:9121"): ["redis_up{} 1"]}
+    targets = {("blog", "app1:80"): ['blog_requests_total{code="200"} 1'], ("redis", "redis:9121"): ["redis_up{} 1"]}
     async with serving(tmp_path, targets) as (sources, _):
         corrected = with_corrections(sources, Statements(calls=("blog -> mail",)))
         assert set((await corrected.live(DenyAll()).topology.topology()).callees("blog")) == {"mail", "redis"}
