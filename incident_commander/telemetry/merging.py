@@ -153,7 +153,8 @@ class MergedTopology:
     def __init__(self, sources: Sequence[TopologyPort]) -> None:
         self._sources = sources
         self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
-        self._names, self._lock = self._last, asyncio.Lock()
+        self._names: tuple[tuple[Topology, ...], Topology] = self._last
+        self._lock = asyncio.Lock()
 
     async def topology(self) -> Topology:
         """Return the combined topology of all sources.
