@@ -1,6 +1,7 @@
 """The diagnosis agent, which ranks the possible root causes and lists the evidence for and against each."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from pydantic import Field
@@ -8,10 +9,13 @@ from pydantic import Field
 from ..actions.catalogue import load_catalogue
 from ..analysis.changes.effects import flags_read
 from ..analysis.changes.reverting import revert_step
+from ..analysis.facts import form_of
 from ..analysis.logs.database_findings import with_database_findings
+from ..analysis.root_cause.headline import false_alarm, headline, state_behind
 from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
 from ..analysis.root_cause.reading import Reading
 from ..analysis.root_cause.remedies import remedy_for
+from ..analysis.root_cause.walk import State
 from ..analysis.weights import Weights, says
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
@@ -33,7 +37,7 @@ from ..domain.plan import Plan
 from ..domain.telemetry import TESTIMONY, Gap, Observations, Signal
 from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT
 from ..domain.texts.fault_texts import fault_text, hypothesis_phrase
-from ..domain.texts.wording import share
+from ..domain.texts.wording import listed, share
 from .case import Case
 from .cures import cures
 from .preference import abstain, prefer
@@ -151,24 +155,31 @@ def conclude(
     doubt = min(1.0, (1.0 - ranking.unaided) / _OPEN_QUESTION)
     blind = _GAP_DISCOUNT ** (doubt * len({gap.signal for gap in gaps} - _COST_SIGNALS))
     sure = (lead.probability if lead else 0.0) * blind
-    verdict = verdict_of(lead, sure, gaps)
+    state, misleading = lead and state_behind(lead, gathered.context), false_alarm(gathered.context)
+    # An observation can say why a component fails although no kind of fault fits it.
+    is_stated = state is not None and state.is_end and not state.facts[0].is_effect
+    verdict = _sureness(lead, sure, gaps) if lead and is_stated else verdict_of(lead, sure, gaps)
+    ranking = replace(ranking, guessed=True) if misleading else ranking
     if verdict == "confirmed" and ranking.unaided * blind < CONFIRMED:
         verdict = "likely"
     if _is_open(ranking) or (verdict == "likely" and ranking.unaided * blind < SEEN_UNAIDED):
         verdict = "inconclusive"
     revert = revert_step(lead, observations) if lead and verdict != "inconclusive" else ""
     finding = next((alert.finding for alert in observations.alerts if alert.finding), "")
+    step = _step(lead, state, misleading) or _next_question(ranking, verdict, gaps, reading)
+    is_worth_saying = lead is not None and (verdict != "inconclusive" or _there(ranking) >= _OPEN_QUESTION)
     diagnosis = Diagnosis(
         verdict=verdict,
         hypotheses=with_database_findings(ranking.hypotheses[:_REPORTED], observations, alerting),
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=f"{finding} {_next_question(ranking, verdict, gaps, reading)} {revert}".strip(),
+        next_question=f"{finding} {step} {revert}".strip(),
         location=_location(ranking, blind, gaps),
         also_changed=_also_changed(gathered, ranking.first_failing),
         side_notes=_side_notes(gathered, ranking),
         has_path=ranking.link == "known",
+        headline=misleading or (headline(lead, gathered.context) if lead and is_worth_saying else ""),
     )
     cited = (*lead.evidence, *lead.against) if lead else ()
     return DiagnosisFindings(
@@ -271,17 +282,16 @@ def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location
 def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
     """Return whether the diagnosis is certain enough to run a plan.
 
-    The diagnosis must either identify a single cause, or identify the failing service and show that the plan will
+    The diagnosis must either identify a cause that the plan can cure, or identify the failing service and show that the plan will
     probably fix that service.
     """
     if diagnosis is None or plan.action is None:
         return False
-    if diagnosis.verdict != "inconclusive":
-        return True
-    place = diagnosis.location
+    place, addresses = diagnosis.location, load_catalogue()[plan.action.name].addresses
+    if diagnosis.cause is not None:
+        return _fix_chance(plan, diagnosis.cause, addresses) >= LIKELY
     if place is None or place.verdict == "inconclusive" or place.service != plan.action.target:
         return False
-    addresses = load_catalogue()[plan.action.name].addresses
     return sum(h.probability * _fix_chance(plan, h, addresses) for h in diagnosis.hypotheses) >= LIKELY
 
 
@@ -383,6 +393,18 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
     )
 
 
+def _step(lead: Hypothesis | None, state: State | None, misleading: str) -> str:
+    """Return what to do about a misleading alert or an observation without a kind, or an empty string."""
+    if misleading:
+        return "Check the alert's threshold." if "threshold" in misleading else "Check the exporter and its login."
+    if lead is None or state is None or lead.fault != "unknown":
+        return ""
+    if state.facts[0].is_effect and state.unobserved:
+        names = listed(state.unobserved[:3])
+        return f"Check {names}. {lead.service} depends on {names}, but there are no metrics or logs to show how that is doing."
+    return form_of(state.facts[0].form).step.replace("SERVICE", lead.service)
+
+
 def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], reading: Reading) -> str:
     suspect = ranking.hypotheses[0] if ranking.hypotheses else None
     if suspect is not None and suspect.defect is not None:
@@ -401,8 +423,6 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], re
     lead = ranking.hypotheses[0]
     if ranking.link == "none":
         return f"{CHECK_THE_ALERT} {lead.service} has a problem too, but nothing links that problem to the alert."
-    if any(each.rule == "signal_did_not_move" for each in lead.against):
-        return "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
     if verdict == "inconclusive":
         if ranking.harm < 0.5:
             return "Check whether customers are still affected. Latency and errors are back to normal."

@@ -31,10 +31,7 @@ class _Rule(Value):
 
 
 class _Tables(Value):
-    stated: dict[FaultKind, _Phrases]
-    hints: dict[FaultKind, _Phrases]
     alerts: dict[FaultKind, _Phrases]
-    metrics: dict[FaultKind, _Phrases]
     lines: dict[str, _Phrases]
 
 

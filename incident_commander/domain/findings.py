@@ -222,6 +222,8 @@ class Diagnosis(Value):
             comes first.
         side_notes: Defects in the Kubernetes clusters that do not explain the alerts.
         has_path: Whether the leading hypothesis is in an alerting service, or is known to be able to affect one.
+        headline: The observation that the diagnosis rests on, as a clause that names the component. If no cause is
+            suspected, it may say why the alert is misleading. It may quote untrusted input, and may be empty.
     """
 
     verdict: Verdict
@@ -234,6 +236,7 @@ class Diagnosis(Value):
     also_changed: tuple[ChangedMetric, ...] = Field(default=(), exclude_if=lambda changed: not changed)
     side_notes: tuple[Defect, ...] = Field(default=(), exclude_if=lambda notes: not notes)
     has_path: bool = Field(default=True, exclude_if=lambda has_path: has_path)
+    headline: str = Field(default="", exclude_if=lambda text: not text)
 
     @property
     def cause(self) -> Hypothesis | None:

@@ -326,11 +326,13 @@ class Suspect:
     Attributes:
         labels: The labels of its alerts, as (name, value) pairs.
         aliases: Its other names and its addresses.
+        is_machine: Whether it is a machine that such a service runs on.
     """
 
     service: ServiceName
     labels: tuple[tuple[str, str], ...] = ()
     aliases: tuple[str, ...] = ()
+    is_machine: bool = False
 
 
 @dataclass(frozen=True, slots=True)

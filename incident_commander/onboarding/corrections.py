@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import NamedTuple, get_args
 
+from ..domain.discovery.draft import Address
 from ..domain.telemetry import ServiceKind, Topology
 from ..telemetry.sources import Sources
-from ..telemetry.topology.draft import Address
 from ..telemetry.topology_file import StatedService, Statements, TopologyFile
 from .coverage import MOST_ITEMS, MOST_SERVICES, Coverage
 

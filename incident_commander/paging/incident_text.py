@@ -13,7 +13,7 @@ from ..domain.notification import Phase
 from ..domain.plan import Plan
 from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, place_text
+from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, cause_statement, lead_statement, place_text
 from ..domain.texts.fault_texts import cause_words, fault_text
 from ..domain.texts.messages import some_of
 from ..domain.texts.stored_reasons import current_question
@@ -210,13 +210,15 @@ def cause_line(record: IncidentRecord, *, under_heading: bool = False) -> str:
     if diagnosis is None:
         return ""
     if cause := diagnosis.cause:
-        said = one_line(cause.defect.what, LONGEST_SENTENCE).removesuffix(".") if cause.defect else cause_words(cause)
+        said = one_line(cause_statement(diagnosis), LONGEST_SENTENCE)
         return f"{'' if under_heading else 'Root cause: '}{said} ({text.share(cause.probability)} confidence)"
     if phase_of(record) in ENDED:
         return f"{place_text(diagnosis.place, ended=True)}." if diagnosis.place else ""
     closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
     unknown = "Not known yet." if under_heading else "The root cause is not known yet."
     told = f"{place_text(diagnosis.place)}." if diagnosis.place else unknown
+    if diagnosis.headline:
+        return f"{told} {one_line(lead_statement(diagnosis), LONGEST_SENTENCE)}"
     if closest is None or closest.fault == "unknown" or closest.probability < _CLOSEST:
         return told
     return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"

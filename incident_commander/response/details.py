@@ -8,6 +8,7 @@ from datetime import timedelta
 
 from ..analysis.changes.releases.cohorts import unreported_releases
 from ..analysis.root_cause.suspects import leading_suspects
+from ..domain.base import ServiceName
 from ..domain.ports import DetailsPort, SourceUnavailable
 from ..domain.telemetry import Details, Gap, Observations, Suspect, Window
 
@@ -16,6 +17,8 @@ AROUND_ONSET = timedelta(minutes=30)
 
 The period is long enough to show what changed when the incident began.
 """
+
+MOST_MACHINES = 8
 
 _log = logging.getLogger(__name__)
 
@@ -28,11 +31,7 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
     """
     if not sources or not observations.alerts:
         return observations
-    suspects = [
-        Suspect(name, tuple(label for alert in observations.alerts if alert.service == name for label in alert.labels))
-        for name in await asyncio.to_thread(leading_suspects, observations)
-    ]
-    if not suspects:
+    if not (suspects := await asyncio.to_thread(_suspects, observations)):
         return observations
     onset, whole = observations.onset_hint, observations.window
     window = Window(start=max(whole.start, onset - AROUND_ONSET), end=min(whole.end, onset + AROUND_ONSET))
@@ -45,6 +44,26 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
         if unreported
         else seen
     )
+
+
+def _suspects(seen: Observations) -> list[Suspect]:
+    """Return the services along the paths from the alerts, followed by their machines and the alerting machines."""
+    machines, names = {each.name: each for each in seen.topology.machines}, leading_suspects(seen)
+    runs_on = {each.name: each.runs_on for each in seen.topology.services}
+    alerted = {value for alert in seen.alerts for _, value in alert.labels}
+    hosts = [name for name, each in machines.items() if not alerted.isdisjoint((name, *each.aliases))]
+    hosts += [host for name in names for host in runs_on.get(name, ()) if host in machines]
+    return [
+        *(
+            Suspect(name, tuple(label for alert in seen.alerts if alert.service == name for label in alert.labels))
+            for name in names
+            if name in runs_on or name not in machines
+        ),
+        *(
+            Suspect(ServiceName(host), aliases=machines[host].aliases, is_machine=True)
+            for host in list(dict.fromkeys(hosts))[:MOST_MACHINES]
+        ),
+    ]
 
 
 async def _read(source: DetailsPort, suspects: Sequence[Suspect], window: Window) -> Details:

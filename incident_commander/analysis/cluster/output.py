@@ -4,7 +4,7 @@ import re
 from datetime import timedelta
 
 from ...domain.telemetry import LAST_WORDS, LogRecord
-from ..weights import fault_named
+from ..facts.errors import fault_in
 from ..words import quoted
 from .troubles import SETTLED, Trouble
 from .view import Cluster
@@ -38,7 +38,7 @@ def last_words(output: list[LogRecord]) -> str:
     marked = [record for record in output if any(name == LAST_WORDS for name, _ in record.attributes)]
     errors = [record for record in output if is_error(record) and not _FRAME.match(record.message)]
     lines = [_ROOT.split(record.message)[-1].strip() for record in (*marked, *errors, *output[:1])]
-    return next((line for line in lines if fault_named("stated", line[:600])), lines[0] if lines else "")
+    return next((line for line in lines if fault_in(line)), lines[0] if lines else "")
 
 
 def is_error(record: LogRecord) -> bool:

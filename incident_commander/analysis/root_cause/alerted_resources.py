@@ -5,7 +5,6 @@ it.
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 import numpy as np
 
@@ -13,14 +12,14 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.texts.wording import metric_of
 from ..anomalies.deviations import clean
-from ..anomalies.metric_kinds import meaning_of, words_in
-from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
-from ..weights import fault_named, says
+from ..anomalies.metric_kinds import meaning_of
+from ..clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Passing
+from ..weights import says
 from ..words import amount, sentence
 from .alerts import ReadAlert
 from .reading import Reading
 from .registry import lead_rule, shared_lead_rule
-from .resources import FAULT_OF_RESOURCE, fault_of, jumped, traffic_factor
+from .resources import FAULT_OF_RESOURCE, fault_of, jumped
 from .stopped_services import starts_again
 
 _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
@@ -122,15 +121,3 @@ def held_connections(reading: Reading) -> Iterator[Lead]:
         ):
             what = f"{shift.sentence} {holder} calls {database}, and its requests are affected."
             yield Lead(holder, "connection_pool_exhaustion", reading.onset, (Clue("metrics", what, STRONG),), 0.0)
-
-
-@shared_lead_rule
-def telling_metric(reading: Reading) -> Iterator[Lead]:
-    """Suggest a fault based on the name of a discovered metric, if that metric rose when the problem began."""
-    found: dict[tuple[ServiceName, FaultKind], list[Clue]] = {}
-    for shift in reading.shifts:
-        beyond_load = shift.factor / max(1.0, traffic_factor(shift.series.service, reading.found))
-        if beyond_load >= _GREW and (fault := fault_named("metrics", " ".join(words_in(shift.series.metric)))):
-            found.setdefault((shift.series.service, fault), []).append(Clue("metrics", shift.sentence, STRONG))
-    for (service, fault), (first, *more) in found.items():
-        yield Lead(service, fault, reading.onset, (first, *(replace(c, strength=SLIGHT) for c in more[:1])), 0.0)

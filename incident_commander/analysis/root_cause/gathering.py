@@ -17,14 +17,13 @@ from ..changes.suspicion import Trouble, text_said
 from ..clues import Clue
 from ..symptoms import Symptom
 from ..weights import Weights, prior_weights
-from . import rules
 from .candidates import Candidate
 from .links import Link, link_of
 from .plugin_rules import PREFIX, plugin_leads, weight_of
 from .reading import Reading
 from .registry import CANDIDATE_RULES, FOR_ALL_AGENTS
 from .remedies import settings_only
-from .resources import SIMULTANEOUS_SECONDS, harm_now
+from .resources import SIMULTANEOUS_SECONDS, WAITING, harm_now
 from .weighing import CauseContext
 
 _CLAIMED, _BORNE_OUT = 0.5, 0.8
@@ -32,6 +31,7 @@ _CLAIMED, _BORNE_OUT = 0.5, 0.8
 
 The higher value, `_BORNE_OUT`, applies if a dependency of the alerting service has a clear fault.
 """
+_WAITING = ("unknown", "connection_pool_exhaustion", "queue_backlog", "slow_queries", "cache_failure", "service_down")
 _LOOKED_INTO = 8
 """The number of top suspects whose changes are reviewed."""
 _LEAST = 0.02
@@ -184,14 +184,32 @@ def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]
     service, review = candidate.service, context.blamed(candidate.service)
     if release := context.release_of(candidate):
         return candidate.fault, release.is_doubtful
-    hinted = rules.logs.hinted_fault(service, context)
-    if hinted and (candidate.fault == "unknown" or (candidate.fault == "dependency_failure" and not candidate.led)):
-        return hinted[0], not (candidate.own or review)
-    if review and candidate.fault in ("unknown", "slow_instance", "service_down"):
+    fault = candidate.fault if context.reading.allows(service, candidate.fault) else "unknown"
+    if review and fault in ("unknown", "slow_instance", "service_down"):
         return "bad_config" if review.change.kind == "config" and settings_only(review.change) else "bad_deploy", False
-    if candidate.fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
+    if fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
         return "network_fault", False
-    return candidate.fault, False
+    return fault, not review and not _is_grounded(candidate, context)
+
+
+def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
+    """Return whether an observation at a candidate shows a fault that nothing unobserved could explain.
+
+    An alert is only a lead. Latency, errors and full pools may come from a dependency that is unknown or unmeasured.
+    """
+    reading, service, own = context.reading, candidate.service, candidate.own
+    if reading.alerts and all(each.is_steady for each in reading.alerts):
+        return False
+    if context.is_end(service) or context.requests.suspects():
+        return True
+    leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
+    signals = {clue.signal for lead in leads for clue in lead.clues}
+    if candidate.fault not in _WAITING and signals - {"alerts"}:
+        return True
+    is_used = own is not None and candidate.strength > 0 and own.meaning.resource not in WAITING
+    if reading.observations.topology.is_partial:
+        return is_used and (bool(signals) or (own is not None and own.capacity is not None))
+    return is_used or reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
 
 
 def _reviews(context: CauseContext) -> tuple[Review, ...]:
@@ -206,7 +224,7 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
         (lead.strength for lead in context.leads.leads if lead.rule not in FOR_ALL_AGENTS and lead.fault != "unknown"),
         default=0.0,
     )
-    stops = (lead for lead in context.leads.leads if lead.rule == "stopped_service")
+    stops = (lead for lead in context.leads.leads if lead.fault == "service_down" and not lead.defect)
     symptoms = (
         *reading.symptoms,
         *(Symptom("errors", s.service, "metrics", s.strength, s.onset, s.clues[0].what) for s in stops),
@@ -229,6 +247,7 @@ def _harm(context: CauseContext, impact: Impact | None) -> float:
     if (
         context.origin
         or any(c.service in reading.alerting for c in context.seen)
+        or any(state.is_end and state.is_linked for state in context.walk.states.values())
         or any(a.onset and a.is_beyond for a in reading.alerts)
     ):
         return 1.0

@@ -1,17 +1,15 @@
 """Finds problems that a service's average metrics hide, such as a single bad instance or one failing dependency."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from statistics import median
 
 from ...domain.base import ServiceName
 from ...domain.texts.wording import counted
 from ..anomalies.shifts import CLEAR, SLACK_SECONDS, Shift, shift_of
-from ..clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
-from ..words import amount, sentence
+from ..clues import DECISIVE, Clue, Lead
+from ..words import amount
 from .reading import Reading
-from .registry import lead_rule, shared_lead_rule
-from .resources import is_symptom
+from .registry import shared_lead_rule
 
 _APART = 4.0
 """The minimum ratio of an instance's degradation to its peers' median for the instance to count as an outlier."""
@@ -39,29 +37,3 @@ def odd_instance(reading: Reading) -> Iterator[Lead]:
                 service, Lead(service, "slow_instance", reading.onset, (Clue("metrics", what, DECISIVE),), 0.0)
             )
     yield from found.values()
-
-
-@lead_rule
-def failing_for_callers(reading: Reading) -> Iterator[Lead]:
-    """Suggest a service when its callers' metrics show that requests to it are slow or failing."""
-    seen = [
-        (d.series, Clue("metrics", sentence(d), d.score, d.onset))
-        for d in reading.bad
-        if is_symptom(d) and not reading.is_older(d)
-    ]
-    worse = (
-        s
-        for s in reading.shifts
-        if s.factor >= _WORSE and s.meaning.kind == ("errors" if s.series.unit == "per_second" else "latency")
-    )
-    seen += [(shift.series, Clue("metrics", shift.sentence, at=reading.onset)) for shift in worse]
-    by_callee: dict[ServiceName, dict[ServiceName, Clue]] = {}
-    for series, clue in seen:
-        if callee := reading.graph.callee_in(series):
-            by_callee.setdefault(callee, {}).setdefault(series.service, clue)
-    for callee, callers in sorted(by_callee.items()):
-        clues = tuple(
-            replace(c, strength=grade * c.strength)
-            for c, grade in zip(callers.values(), (STRONG, SLIGHT), strict=False)
-        )
-        yield Lead(callee, "unknown", clues[0].at or reading.onset, clues, 0.0)

@@ -1,8 +1,7 @@
 """Provides the views of an incident's observations that the evidence rules use. Each view is computed on first use."""
 
-import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
@@ -10,7 +9,6 @@ from functools import cached_property
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
-from ...domain.texts.wording import counted
 from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..anomalies.shifts import Shift, is_background, shifts_at
@@ -20,12 +18,12 @@ from ..clues import STRONG
 from ..cluster.defects import Cause, causes_in
 from ..cluster.events import without_events
 from ..cluster.view import Cluster
+from ..facts import Components, Fact, Period, facts_in, has_requirements
 from ..logs.patterns import Pattern, rising_patterns
 from ..symptoms import Symptom, kind_of_metric, symptoms_in
-from ..words import quoted
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
-from .resources import SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength
+from .resources import GROWN, SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength, traffic_factor
 
 ALERT_WAITS_SECONDS = 180.0
 """The usual time from the start of a problem to its alert."""
@@ -33,25 +31,7 @@ LONGEST_WAIT_SECONDS = 1200.0
 """The longest time from the start of a problem to its alert. Common alert rules wait for 15 minutes."""
 _SPREADS_SECONDS = 240.0
 """The time within which a sudden fault in a service affects that service's callers."""
-_MORE_OFTEN = 3.0
 _SATURATED = 0.8
-_VARIABLE = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+")
-
-
-@dataclass(frozen=True, slots=True)
-class Line:
-    """A group of similar error logs or failed spans in one service. `since` is in seconds since the epoch."""
-
-    service: ServiceName
-    text: str
-    since: float
-    count: int
-
-    @property
-    def sentence(self) -> str:
-        """A summary such as `orders logged 12 lines like "connection refused".`"""
-        message = re.split(r"(?<=.{12}) [\w.]+=", self.text, maxsplit=1)[0]
-        return f"{self.service} logged {counted(self.count, 'line')} like {quoted(message, 160)}."
 
 
 @dataclass(frozen=True)
@@ -90,6 +70,12 @@ class Reading:
         for each in self.observations.metrics:
             found.setdefault(each.service, []).append(each)
         return found
+
+    @cached_property
+    def measured(self) -> frozenset[ServiceName]:
+        """The services whose latency or errors are measured."""
+        kinds = ((each.service, meaning_of(each.metric, each.unit).kind) for each in self.observations.metrics)
+        return frozenset(service for service, kind in kinds if kind in ("latency", "errors"))
 
     def has_resource_metrics(self, service: ServiceName) -> bool:
         """Whether any metric of the service measures its use of CPU, memory, a pool, a disk or a queue."""
@@ -229,14 +215,39 @@ class Reading:
         return shifts_at(self.observations.discovered, self.since + SIMULTANEOUS_SECONDS)
 
     @cached_property
-    def lines(self) -> tuple[Line, ...]:
-        """The warnings, errors, events and failed spans that became more frequent, with one entry per template."""
-        return tuple(_failing_lines(self.observations, self.onset - SIMULTANEOUS_SECONDS))
+    def components(self) -> Components:
+        """The services and machines that facts can be about."""
+        asked = (each for each in self.observations.metrics if meaning_of(each.metric, each.unit).kind == "traffic")
+        return Components(self.observations.topology, self.graph, self.names, {each.service for each in asked})
+
+    @cached_property
+    def facts(self) -> tuple[Fact, ...]:
+        """What the series, log lines and alerts show about each component, strongest first."""
+        seen = self.observations
+        fired = [each.alert.fired_at.timestamp() for each in self.alerts] or [seen.onset_hint.timestamp()]
+        onset = max(min(self.felt_at or min(fired) - SIMULTANEOUS_SECONDS, min(fired)), min(fired) - LONGEST_WAIT_SECONDS)
+        return facts_in(seen, Period(onset, min(fired), max(fired), seen.window.end.timestamp()), self.components)
 
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:
         """The releases whose steps or instances are known, the likeliest cause first."""
         return judge_releases(self.observations, self.graph)
+
+    def allows(self, service: ServiceName, fault: FaultKind) -> bool:
+        """Return whether the observations that a kind of fault requires were made at a service."""
+        seen, callers = self.observations, self.graph.dependents(service)
+        names = {fact.form for fact in self.facts if service in (fact.about, fact.source) and not fact.is_vague}
+        own = [d for d in self.harmful if d.series.service == service]
+        names |= {d.meaning.resource for d in own} | {"misses" for d in own if d.meaning.kind == "cache"}
+        changes = [each for each in seen.changes if each.service in (service, None)]
+        names |= {"change" for _ in changes} | {"deployment" for each in changes if each.kind != "scaling"}
+        if any(traffic_factor(name, self.found) > GROWN for name in (service, *callers)):
+            names.add("traffic")
+        failing = {*self.symptomatic, *self.alerted, *(fact.source for fact in self.facts if fact.form != "unmonitored")}
+        is_missed = not failing.isdisjoint(callers) or (self.components.is_partial and bool(failing - {service}))
+        if "unmonitored" not in names and (is_missed or self.series.keys().isdisjoint(callers)):
+            names.add("missed")
+        return has_requirements(fault, names)
 
     def is_older(self, deviation: Deviation) -> bool:
         """Return whether a deviation is a separate problem, because it began long before any alerting service was
@@ -283,27 +294,3 @@ def bad_patterns(observations: Observations, began: float) -> tuple[Pattern, ...
     start, end = observations.window.start, observations.window.end
     split = from_epoch(began - SIMULTANEOUS_SECONDS)
     return tuple(pattern for pattern in rising_patterns(observations.logs, start, split, end) if pattern.bad)
-
-
-def _failing_lines(observations: Observations, since: float) -> Iterator[Line]:
-    seen: dict[tuple[ServiceName, str], tuple[str, list[float]]] = {}
-    for record in observations.logs:
-        if record.level not in ("DEBUG", "INFO") or any(
-            name in ("reason", "event_type") for name, _ in record.attributes
-        ):
-            fields = " ".join(f"{name}={value}" for name, value in record.attributes if "trace" not in name)
-            text = f"{record.message} {fields}".strip()
-            seen.setdefault((record.service, _VARIABLE.sub("#", text)), (text, []))[1].append(record.at.timestamp())
-    for span in observations.traces:
-        if span.error:
-            text = " ".join((span.name, *(value for _, value in span.attributes)))
-            seen.setdefault((span.service, _VARIABLE.sub("#", text)), (text, []))[1].append(span.start.timestamp())
-    before = max(since - observations.window.start.timestamp(), 1.0)
-    after = max(observations.window.end.timestamp() - since, 1.0)
-    for (service, _), (text, times) in seen.items():
-        recent = [at for at in times if at >= since]
-        if recent and len(recent) / after >= _MORE_OFTEN * (len(times) - len(recent)) / before:
-            yield Line(service, text, min(recent), len(recent))
-    for summary in observations.log_summaries:
-        if summary.bad and summary.count >= _MORE_OFTEN * max(1, summary.usual):
-            yield Line(summary.service, summary.template, since, summary.count)

@@ -6,15 +6,15 @@ from ..anomalies.deviations import deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import call_graph
 
-MOST_SUSPECTS, _MOST_RELEASED = 6, 4
+MOST_SUSPECTS = 24
 
 
 def leading_suspects(observations: Observations) -> tuple[ServiceName, ...]:
     """Return the services to collect detailed telemetry for, in order of priority.
 
     The order is: the alerting services, the first abnormal dependency, recently deployed dependencies, the other
-    abnormal dependencies, the consumers of affected queues, and the services that any affected service calls. At most
-    `MOST_SUSPECTS` services are returned, plus one for each deployed dependency, up to four.
+    abnormal dependencies, the consumers of affected queues, and everything else that an affected service depends on.
+    If the graph was discovered, calls are probably missing, so the remaining services follow.
     """
     graph = call_graph(observations)
     alerting = [alert.service for alert in observations.alerts if alert.service is not None]
@@ -31,5 +31,8 @@ def leading_suspects(observations: Observations) -> tuple[ServiceName, ...]:
     deployed = (c.service for c in reversed(observations.changes) if c.kind == "deploy" and c.service is not None)
     released = [name for name in deployed if name in below or name in abnormal]
     # Callers become abnormal too, and must not crowd out the releases that may be the cause.
-    chosen = dict.fromkeys((*alerting, *abnormal[:1], *released, *abnormal, *consumers, *called))
-    return tuple(chosen)[: MOST_SUSPECTS + min(len(set(released)), _MOST_RELEASED)]
+    topology = observations.topology
+    around = [name for each in failing for name in (*graph.dependencies(each), *graph.dependents(each))]
+    others = [each.name for each in topology.services if topology.is_partial]
+    chosen = dict.fromkeys((*alerting, *abnormal[:1], *released, *abnormal, *consumers, *called, *around, *others))
+    return tuple(chosen)[:MOST_SUSPECTS]

@@ -11,7 +11,7 @@ from ..anomalies.deviations import Deviation, clean
 from ..changes.planned_work import ANNOUNCED, announcement
 from ..clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
 from ..forecast.limits import time_to_limit
-from ..weights import fault_named, says
+from ..weights import says
 from ..words import multiple, quoted, sentence
 from .reading import Reading
 from .registry import shared_lead_rule
@@ -72,11 +72,10 @@ def slow_volume(reading: Reading) -> Iterator[Lead | Passing]:
     }
     for d in (d for d in reading.harmful if d.meaning.kind == "io"):
         service, grown = d.series.service, traffic_factor(d.series.service, reading.found)
-        own = (record.message for record in reading.observations.logs if record.service == service)
         if planned := announcement(reading.observations.changes, "volume_work", service, d.onset):
             what = f"Planned work on {service} ({quoted(planned.summary)}) slows its volume until the work ends."
             yield Passing(service, Clue("changes", what, ANNOUNCED))
-        elif service not in full and all(fault_named("stated", message) != "disk_full" for message in own):
+        elif service not in full and all((each.about, each.form) != (service, "out_of_space") for each in reading.facts):
             clues = [
                 Clue("metrics", sentence(d), DECISIVE * d.score, d.onset),
                 *_logged(reading, service, "slow_disk", SUPPORTING),

@@ -16,7 +16,7 @@ from .leads import Leads, read_leads
 from .observed_origin import observed_origin
 from .reading import ALERT_WAITS_SECONDS, Reading
 from .request_changes import RequestChanges, request_changes
-from .signs import new_errors
+from .walk import Walk
 
 _CLEAR = 0.7
 """If any cause reaches this strength, weak signs in other services are treated as side effects or noise."""
@@ -41,6 +41,15 @@ class CauseContext:
         return Leads((*own.leads, *(lead for lead in self.from_plugins if lead.support > 0)), own.passing)
 
     @cached_property
+    def walk(self) -> Walk:
+        """The state of each component, and the paths to it from the alerts."""
+        return Walk(self.reading)
+
+    def is_end(self, service: ServiceName) -> bool:
+        """Return whether the walk ends at a service, because it clearly fails by itself."""
+        return service in self.walk.states and self.walk.states[service].is_end
+
+    @cached_property
     def seen(self) -> tuple[Candidate, ...]:
         """The candidate causes that metrics or leads suggest."""
         return seen_candidates(self.reading, self.leads)
@@ -57,15 +66,13 @@ class CauseContext:
         return request_changes(seen.traces, self.reading.since, seen.logs)
 
     @cached_property
-    def weak_signs(self) -> dict[str, dict[ServiceName, Clue]]:
-        """The clues from outliers and new errors, which point to a service without identifying a kind of fault.
+    def weak_signs(self) -> dict[ServiceName, Clue]:
+        """The clues from outliers, which point to a service without identifying a kind of fault.
 
         The result is empty if a service has a clear fault or if the traces clearly show the problem.
         """
-        reading, seen = self.reading, self.reading.observations
-        if self.clear or self.requests.harm >= _CLEAR:
-            return {}
-        return {"outliers": outliers(seen.metrics, seen.window.end.timestamp()), "errors": new_errors(reading)}
+        seen = self.reading.observations
+        return {} if self.clear or self.requests.harm >= _CLEAR else outliers(seen.metrics, seen.window.end.timestamp())
 
     @cached_property
     def candidates(self) -> tuple[Candidate, ...]:
@@ -76,8 +83,8 @@ class CauseContext:
         """
         reading = self.reading
         suspected = {service: at.timestamp() for service, at in reading.alerting.items()}
-        for signs in self.weak_signs.values():
-            suspected |= {s: c.at or reading.onset for s, c in signs.items() if not is_machine(s, reading.observations)}
+        suspected |= {s: c.at or reading.onset for s, c in self.weak_signs.items() if not is_machine(s, reading.observations)}
+        suspected |= {s: state.facts[0].since for s, state in self.walk.states.items() if state.strength >= SLIGHT}
         below = {name for service in reading.alerting for name in reading.graph.dependencies(service)}
         for change in reading.observations.changes:
             if (

@@ -1,7 +1,8 @@
 """Describes a diagnosis's failing service and changed metrics. These details are useful when the cause is unknown."""
 
-from ..findings import ChangedMetric, Location
+from ..findings import ChangedMetric, Diagnosis, Location
 from . import wording as text
+from .fault_texts import cause_words
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
 """The suggested next step when the alert is the only evidence."""
@@ -15,6 +16,23 @@ def place_text(place: Location, *, ended: bool = False) -> str:
     """
     verb = "was" if ended else "is"
     return f"{place.service} {verb} failing ({text.share(place.probability)} confidence); the reason is not known"
+
+
+def cause_statement(diagnosis: Diagnosis) -> str:
+    """Return the cause as a clause, in the words that messages, pages and the postmortem all use.
+
+    It is empty if the diagnosis has no cause. The result contains untrusted input and is not escaped.
+    """
+    if (cause := diagnosis.cause) is None:
+        return ""
+    return diagnosis.headline or (cause.defect.what.removesuffix(".") if cause.defect else cause_words(cause))
+
+
+def lead_statement(diagnosis: Diagnosis) -> str:
+    """Return the main observation of a diagnosis without a cause as a sentence, or an empty string."""
+    if diagnosis.cause is not None or not diagnosis.headline:
+        return ""
+    return f"{'Best lead' if diagnosis.has_path else 'Best lead, with no known link to the alert'}: {diagnosis.headline}."
 
 
 def changed_subject(changed: ChangedMetric) -> str:

@@ -25,6 +25,8 @@ from .readings import Reading, Unit, as_words
 
 MOST_RESOURCES = 8
 """The maximum number of ListMetrics calls for one service. Each call returns up to 500 metrics of one resource."""
+MOST_SERVICES = 10
+"""The maximum number of services whose other metrics are read, because CloudWatch charges for each metric."""
 MOST_METRICS = 150
 """The maximum number of metrics read for one service.
 
@@ -62,7 +64,8 @@ class CloudWatchDiscovery:
 
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         """Return additional metrics of the suspects. Requests that fail or time out are reported as gaps."""
-        return Details.of(await asyncio.gather(*(self._or_gap(each.service, window) for each in suspects)))
+        leading = [each.service for each in suspects if not each.is_machine][:MOST_SERVICES]
+        return Details.of(await asyncio.gather(*(self._or_gap(service, window) for service in leading)))
 
     def close(self) -> None:
         """Cancel running reads."""

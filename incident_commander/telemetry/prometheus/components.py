@@ -5,9 +5,9 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from ...domain.base import ServiceName
+from ...domain.discovery.draft import Address, Draft
+from ...domain.discovery.programs import program_in_name, program_named
 from ...domain.telemetry import Topology
-from ..topology.draft import Address, Draft
-from ..topology.programs import program_in_name, program_named
 from .naming import JOB, Naming
 from .survey import HOST_NAME, OF_MACHINES, PROBE, PROCESSES, Sample, Survey, prefix_of
 

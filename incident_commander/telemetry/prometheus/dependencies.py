@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 
 from ...analysis.meaning import peer_labels
 from ...domain.base import ServiceName
-from ..topology.draft import Address, Draft
-from ..topology.programs import program, program_named, programs_in, protocols_in, words_in
+from ...domain.discovery.draft import Address, Draft
+from ...domain.discovery.programs import program, program_named, programs_in, protocols_in, words_in
 from .components import Components
 from .survey import CLIENT_LABELS, Sample, Survey, is_about_backends
 

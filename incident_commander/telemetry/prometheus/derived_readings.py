@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from ...analysis.meaning import Measure, Pair, failure_pattern, outcome_label, pairs_among, peer_labels
-from ..topology.programs import words_in
+from ...domain.discovery.programs import words_in
 from .components import Components
 from .naming import Label, escaped
 from .readings import Reading, Unit

@@ -6,13 +6,13 @@ from collections.abc import Awaitable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
+from ...analysis.meaning import measure_of
 from ...domain.base import ServiceName
 from ...domain.telemetry import Details, Gap, Suspect
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
 from .client import Metadata, PrometheusClient, RangeAnswer, partial_gaps
-from .derived_readings import DERIVED
 from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
 from .instances import read_instances
 from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
@@ -39,13 +39,13 @@ Each query contains the selector twice, and VictoriaMetrics rejects queries of 1
 READ_SECONDS = 10.0
 """The time limit for reading a service's additional series. Reading the per-instance series has the same limit."""
 
-_WANTED = 'le="",quantile="",__name__!~".+_(?:created|info)|ALERTS.*|scrape_.+|promhttp_.+"'
-"""Matchers that exclude histogram buckets, quantiles, constants and metrics about the scrape itself."""
+_WANTED = 'le="",quantile="",__name__!~".+_(?:created|info)|ALERTS.*|scrape_s.+|promhttp_.+"'
+"""Matchers that exclude histogram buckets, quantiles, constants and the size of the scrape."""
 _EXPORTERS = '__name__=~".+_exporter_build_info"'
 _OF_PROCESS = ("go_", "process_")
 """The prefixes of metrics that describe an exporter's own process rather than the system that it monitors."""
 _NARROW = "restrict what is read with IC_PROMETHEUS_MATCH"
-_CACHED = 24
+_CACHED = 96
 _NAMED = 3
 
 
@@ -56,12 +56,14 @@ class _Listing:
     Attributes:
         selectors: The selectors for the series to read.
         names: The names of the service's metrics. `instances` is the number of pods or targets that report them.
+        limits: The metrics that state the limit of another metric. They are read even if they are constant.
     """
 
     owner: Owner
     selectors: tuple[str, ...]
     names: frozenset[str]
     instances: int
+    limits: frozenset[str]
     common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
     exporters: frozenset[tuple[str, ...]]
     gaps: tuple[Gap, ...]
@@ -129,10 +131,16 @@ class Discovery:
             f"{{{self._match},{claim.matchers},{kind}}}" for claim in owner.claims for kind in (_WANTED, _EXPORTERS)
         ]
         listed, warnings = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
-        return await asyncio.to_thread(self._planned, suspect.service, owner, listed, warnings)
+        metadata = await self._metadata.get(None, lambda: metadata_of(self._client)) if listed else {}
+        return await asyncio.to_thread(self._planned, suspect.service, owner, listed, warnings, metadata)
 
     def _planned(
-        self, service: ServiceName, owner: Owner, listed: Sequence[Labels], warnings: Sequence[str]
+        self,
+        service: ServiceName,
+        owner: Owner,
+        listed: Sequence[Labels],
+        warnings: Sequence[str],
+        metadata: Mapping[str, Metadata],
     ) -> _Listing:
         """Plan which of a service's metrics to read.
 
@@ -159,6 +167,7 @@ class Discovery:
             selectors=tuple(f"{{{self._match},{matchers},{_WANTED}}}" for matchers, _ in batches),
             names=names,
             instances=len({instance_of(each) for each in own} - {""}),
+            limits=frozenset(next(_short([name for name in sorted(chosen) if _is_limit(name, metadata)]))),
             common=common_labels(own),
             exporters=exporters,
             gaps=tuple(gaps),
@@ -168,7 +177,7 @@ class Discovery:
         if not listing.selectors:
             return Details(gaps=listing.gaps)
         metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
-        answers = await asyncio.gather(*(self._changing(selector, grid) for selector in listing.selectors))
+        answers = await asyncio.gather(*(self._changing(each, listing.limits, grid) for each in listing.selectors))
         raw = [
             series
             for answer in answers
@@ -177,27 +186,34 @@ class Discovery:
             and listing.owner.owns(series.labels)
             and not _of_exporter(series.labels, listing.exporters)
         ]
-        catalogued = frozenset(name for each in server.readings if each.exporter != DERIVED for name in each.names)
-        scraped = Scraped(service, self._client.name, metadata, listing.common, catalogued, server.pace.ahead)
+        scraped = Scraped(service, self._client.name, metadata, listing.common, server.pace.ahead, listing.limits)
         found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
         partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
         return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
 
-    async def _changing(self, selector: str, grid: Grid) -> RangeAnswer:
+    async def _changing(self, selector: str, limits: frozenset[str], grid: Grid) -> RangeAnswer:
         """Read the selected series.
 
-        If the server supports it, constant series are omitted, because most series are constant.
+        If the server supports it, constant series other than `limits` are omitted, because most series are constant.
         """
         # Functions and `and` ignore the name of a metric, so a label has to carry it.
         named = f'label_replace({selector}, "ic_name", "$1", "__name__", "(.+)")'
         span = f"[{grid.last - grid.first + grid.step:.0f}s:{grid.step:.0f}s] @ {grid.last:.0f}"
-        changing = f'label_replace({named} and changes({named}{span}) > 0, "ic_name", "", "", "")'
+        changing = f"{named} and changes({named}{span}) > 0"
+        if limits:
+            changing += " or " + named.replace("{", f"{{__name__=~`{'|'.join(map(escaped, sorted(limits)))}`,", 1)
+        changing = f'label_replace({changing}, "ic_name", "", "", "")'
         try:
             return await self._client.range(changing, grid.first, grid.last, grid.step)
         except ApiError as error:
             if error.down:
                 raise
             return await self._client.range(selector, grid.first, grid.last, grid.step)
+
+
+def _is_limit(name: str, metadata: Mapping[str, Metadata]) -> bool:
+    about = metadata.get(name)
+    return measure_of(name, type=about.type if about else "", help=about.help if about else "").kind == "limit"
 
 
 def _of_exporter(labels: Labels, exporters: frozenset[tuple[str, ...]]) -> bool:

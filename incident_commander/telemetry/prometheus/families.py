@@ -48,23 +48,22 @@ class Scraped:
     Attributes:
         common: The labels that all series of a target share, keyed by target. These labels do not help to tell the
             series apart.
-        catalogued: The metrics that the standard query definitions already read. A series of such a metric is returned
-            only if it has labels that distinguish it from the metric's other series.
         ahead: How many seconds the server's clock is ahead of the local clock.
+        limits: The metrics that are returned even if they are constant.
     """
 
     service: ServiceName
     source: str
     metadata: Mapping[str, Metadata]
     common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
-    catalogued: frozenset[str]
     ahead: float
+    limits: frozenset[str] = frozenset()
 
 
 def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
     """Convert counters to rates, and histograms and summaries to a mean and a rate.
 
-    Gauges are unchanged, and constant series are dropped.
+    Gauges are unchanged, and constant series are dropped unless they are limits.
     """
     times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
     steps = max(2, math.ceil(RATE_SECONDS / grid.step))
@@ -95,7 +94,7 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
         else:
             unit, reach = _unit(name, about), 0.0
         known = np.isfinite(values)
-        if (labels or name not in scraped.catalogued) and _varies(values[known]):
+        if _varies(values[known]) or name in scraped.limits:
             yield MetricSeries(
                 service=scraped.service,
                 metric=name + labels,

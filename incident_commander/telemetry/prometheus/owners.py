@@ -12,6 +12,10 @@ from .queries import Queries
 
 _PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
 """The labels that identify a pod. A pod's series belong to its workload, regardless of which exporter reports them."""
+_OF_MACHINE = tuple(
+    f"node_{part}" for part in ("filesystem", "filefd", "network", "netstat", "nf_conntrack", "systemd", "timex")
+)
+"""The metrics of a machine that are read in addition to the standard ones for its CPU, memory and disks."""
 _MOST_ALERT_LABELS = 3
 _MOST_ALIASES = 8
 _GROUP = re.compile(r"(?<!\\)\((?!\?)[^()]*\)")
@@ -47,7 +51,7 @@ class Claim:
         value = labels.get(self.label)
         if value is None or not re.fullmatch(self.pattern, value):
             return False
-        return not self.prefixes or labels.get("__name__", "").partition("_")[0] in self.prefixes
+        return not self.prefixes or labels.get("__name__", "").startswith(tuple(f"{p}_" for p in self.prefixes))
 
 
 class Owner:
@@ -77,6 +81,9 @@ class Owner:
             *islice(_of_alerts(suspect, unconditional), _MOST_ALERT_LABELS),
         )
         self.claims = tuple(dict.fromkeys((*general, *self._specific)))
+        if suspect.is_machine:
+            hosts = f"(?:{'|'.join(map(escaped, self.names))})(?::[0-9]+)?"
+            self.claims = self._specific = (Claim("instance", hosts, _OF_MACHINE),)
 
     def owns(self, labels: Mapping[str, str]) -> bool:
         """Return whether a series belongs to the service.

@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
 from ...domain.alert import Alert
+from ...domain.discovery.draft import Address
 from ...domain.telemetry import AlertSignal, Gap, Incomplete, from_epoch
 from ...domain.texts.wording import date_time
 from ..json_api import ApiError
-from ..topology.draft import Address
 from .client import PrometheusClient, RangeSeries
 from .naming import escaped
 from .pace import Grid

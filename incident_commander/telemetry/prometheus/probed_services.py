@@ -3,8 +3,8 @@
 from collections import defaultdict
 
 from ...domain.base import ServiceName
-from ..topology.draft import Address, Draft
-from ..topology.programs import program, programs_at
+from ...domain.discovery.draft import Address, Draft
+from ...domain.discovery.programs import program, programs_at
 from .components import Components, job_name
 from .survey import PROBED_ADDRESS, Survey
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from itertools import chain, islice
 
 from ...analysis.meaning import Measure, measure_of, pairs_among, peer_labels
+from ...domain.discovery.programs import program, program_named, programs_in, protocols_in
 from ..json_api import ApiError
-from ..topology.programs import program, program_named, programs_in, protocols_in
 from .client import Metadata, PrometheusClient, Warnings
 
 MOST_NAMES = 20_000

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 
 from ...domain.base import ServiceName
+from ...domain.discovery.draft import Draft
+from ...domain.discovery.programs import program, program_in_name, words_in
 from ...domain.telemetry import Topology
-from .draft import Draft
-from .programs import program, program_in_name, words_in
 
 MOST_SERVICES = 25
 """The maximum size of a system in which calls are assumed. In a larger one, being the only database says little."""

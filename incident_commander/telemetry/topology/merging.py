@@ -5,8 +5,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 
 from ...domain.base import ServiceName
+from ...domain.discovery.programs import program, program_named
 from ...domain.telemetry import Inference, Machine, Service, Topology
-from .programs import program, program_named
 
 
 def merged_topology(parts: Sequence[Topology]) -> Topology:

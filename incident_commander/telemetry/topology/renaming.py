@@ -91,7 +91,8 @@ class _RenamingDetails:
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         topology = await self._names.service_names()
         aliases, names = {each.name: each.aliases for each in topology.services}, _names(topology)
-        found = await self._source.details([replace(s, aliases=aliases.get(s.service, ())) for s in suspects], window)
+        known = [each if each.is_machine else replace(each, aliases=aliases.get(each.service, ())) for each in suspects]
+        found = await self._source.details(known, window)
         return replace(
             found,
             instances=tuple(_renamed(found.instances, names)),

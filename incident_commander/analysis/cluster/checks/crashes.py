@@ -6,7 +6,7 @@ from datetime import timedelta
 from ....domain.cluster import Container, ContainerStatus, Job
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration
-from ...weights import fault_named
+from ...facts.errors import fault_in
 from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..kubectl import on
 from ..output import last_words, quote, quote_line, recent_output
@@ -87,4 +87,4 @@ def _crash(trouble: Trouble, container: Container, status: ContainerStatus, clus
 
 
 def _fault(line: str) -> FaultKind:
-    return fault_named("stated", line[:600]) or "service_down"
+    return fault_in(line) or "service_down"

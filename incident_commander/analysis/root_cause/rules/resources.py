@@ -61,7 +61,7 @@ def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 
 @rule
 def outlying_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if clue := context.weak_signs.get("outliers", {}).get(candidate.service):
+    if clue := context.weak_signs.get(candidate.service):
         yield clue
 
 
@@ -102,11 +102,11 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     leads = [lead for lead in context.leads.leads if lead.service == candidate.service]
     # What the cluster itself shows is not vague, and is overruled only by another defect.
     shown = [lead for lead in leads if lead.defect and (lead.strength > 0.5 or lead is own)]
-    others = shown or [lead for lead in leads if lead.fault not in _VAGUE]
+    others = shown or [lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.75)]
     best = max(others, key=lambda lead: lead.support, default=None)
     if best is None or best.strength <= 0.5:
         return
-    if own is None or own.support < best.support or (not own.defect and (own.fault in _VAGUE or best.defect)):
+    if own is None or own.support < best.support or (own is not best and not own.defect and (own.fault in _VAGUE or best.defect)):
         yield Clue(
             "metrics",
             f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}.",

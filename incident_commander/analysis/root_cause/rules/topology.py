@@ -33,7 +33,8 @@ def misses_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clu
 @rule
 def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     # The checks of a cluster have already told its defects from their effects.
-    share, by = (0.0, None) if context.defect_of(candidate) else context.explained[candidate]
+    is_settled = context.defect_of(candidate) or context.is_end(candidate.service)
+    share, by = (0.0, None) if is_settled else context.explained[candidate]
     if release := context.release_of(candidate):
         share *= 1.0 - release.difference  # a dependency would affect the old instances too
     if candidate.own is not None and candidate.own.meaning.resource == "pool" and by not in context.reading.symptomatic:
@@ -78,13 +79,15 @@ def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     called = context.reading.graph.callees.get(candidate.service, frozenset())
     unread = any(c.service in called and c.service not in context.origin for c in context.seen)
     if (clue := context.origin.get(candidate.service)) and clue.strength > 0 and not unread:
-        yield unless_queued(clue, True, candidate, context)
+        # In a discovered graph, most dependencies are unknown or do not measure their requests.
+        sure = SUPPORTING if context.reading.observations.topology.is_partial else 1.0
+        yield unless_queued(replace(clue, strength=sure * clue.strength), True, candidate, context)
 
 
 @rule
 def not_the_origin(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     # Load shows at the service that receives it, below the one that it comes through.
-    if context.release_of(candidate):
+    if context.release_of(candidate) or context.is_end(candidate.service):
         return  # a release can cause errors in other services while its own looks healthy
     if (clue := context.origin.get(candidate.service)) and clue.strength < 0 and candidate.fault not in LOADS:
         yield unless_queued(replace(clue, strength=-clue.strength), False, candidate, context)
@@ -123,15 +126,17 @@ def reached_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
         loaded |= asked_instead(service, graph)
     if (shown := context.defect_of(candidate)) and shown.defect:
         loaded |= {*shown.defect.affected, *(() if shown.is_guess else reading.alerting)}
+    if (state := context.walk.states.get(service)) and state.is_linked:
+        loaded |= reading.alerted
     return loaded.union(*map(graph.dependents, loaded))
 
 
 def graph_certainty(reading: Reading) -> float:
     """Return the confidence that a missing edge in the call graph means that one service does not call another.
 
-    The value is low for a graph that was built from traces and logs, because such a graph is never complete.
+    The value is low for a graph that was discovered or built from traces and logs, because it is never complete.
     """
-    return 1.0 if reading.observations.topology.calls else SUPPORTING
+    return SUPPORTING if reading.components.is_partial else 1.0
 
 
 def _affected(candidate: Candidate, context: CauseContext, *, reached: bool) -> tuple[list[ServiceName], float]:

@@ -8,9 +8,9 @@ from typing import Self
 
 from pydantic import model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.telemetry import ServiceKind
+from ..base import Value
+from ..files.toml import load_toml
+from ..telemetry import ServiceKind
 
 
 class Program(Value):

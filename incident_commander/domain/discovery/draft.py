@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Self
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Inference, Machine, Service, ServiceKind, Topology
+from ..base import ServiceName
+from ..telemetry import Inference, Machine, Service, ServiceKind, Topology
 from .programs import program, program_in_name, programs_at, programs_in
 
 _ADDRESS = re.compile(
@@ -45,7 +45,7 @@ class Draft:
     """Adds inferred services, calls, machines and aliases to a topology. Nothing that it already says is replaced."""
 
     def __init__(self, topology: Topology) -> None:
-        self._first = topology
+        self._first, self.is_partial = topology, topology.is_partial
         self.services = {each.name: each for each in topology.services}
         self.calls = dict.fromkeys(topology.calls)
         self.machines = {each.name: each for each in topology.machines}

@@ -1,0 +1,142 @@
+"""Collects the facts of an incident, and settles which component each of them is about."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import MetricSeries, Observations
+from .components import Components
+from .errors import reason_in
+from .forms import CONNECTING, Fact, form_of
+from .in_logs import facts_in_logs
+from .in_series import facts_in_series
+from .period import Period
+
+_LEAST = 0.15
+"""The smallest size of a fact that is kept."""
+_OF_CLIENT = (*CONNECTING, "bad_login", "forbidden", "name_not_found", "handshake", "missing_in_database", "read_only")
+"""The errors about a dependency that a wrong setting in the caller also produces."""
+_SIDE_EFFECTS = ("idle", "error", "demand", "abandoned")
+_OF_JOBS = re.compile(r"job|task|messages|celery|consumer")
+_AT_ONCE_SECONDS = 45.0
+
+
+def facts_in(seen: Observations, period: Period, components: Components) -> tuple[Fact, ...]:
+    """Return the facts in all series, log lines and alerts, strongest first."""
+    series: defaultdict[ServiceName, list[MetricSeries]] = defaultdict(list)
+    for each in (*seen.metrics, *seen.discovered):
+        series[each.service].append(each)
+    found = [*facts_in_logs(seen, period, components), *_in_alerts(seen, components)]
+    found += [fact for service, own in series.items() for fact in facts_in_series(service, own, period, components)]
+    best: dict[tuple[str, ServiceName, ServiceName, str], Fact] = {}
+    for fact in sorted((each for each in found if each.size >= _LEAST), key=_order):
+        best.setdefault((fact.form, fact.about, fact.source, fact.signal), fact)
+    facts = list(best.values())
+    changes = [(each.about, each.since) for each in facts if each.form == "changed"]
+    changes += [(each.service, each.at.timestamp()) for each in seen.changes if each.service and each.kind != "commit"]
+    facts = [_placed(fact, facts, changes, components) for fact in facts]
+    alive = {name for name in {fact.about for fact in facts} if _is_alive(name, series[name], facts, seen, period)}
+    return tuple(sorted((each for fact in facts if (each := _settled(fact, facts, alive, components))), key=_order))
+
+
+def _order(fact: Fact) -> tuple[float, bool, int, str]:
+    return -round(fact.strength, 2), fact.source != fact.about, len(fact.what), fact.what
+
+
+def _in_alerts(seen: Observations, components: Components) -> Iterator[Fact]:
+    """Yield what the source of an alert measured, such as the phase in which a probe fails."""
+    for alert in seen.alerts:
+        if alert.service and alert.finding and (reason := reason_in(alert.finding)):
+            is_dns = form_of(reason.form).about == "dns"
+            about = (is_dns and components.blamed_in(alert.service, reason, "")) or alert.service
+            what = alert.finding[0].lower() + alert.finding[1:].removesuffix(".")
+            yield Fact(reason.form, about, alert.service, "alerts", what, alert.fired_at.timestamp() - 60, 0.9)
+
+
+def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, float]], components: Components) -> Fact:
+    """Decide which component a fact is about, where its own telemetry leaves that open."""
+
+    def was_changed(name: ServiceName) -> bool:
+        return any(who == name and -_AT_ONCE_SECONDS / 2 <= fact.since - at <= _AT_ONCE_SECONDS for who, at in changes)
+
+    same = [each for each in facts if each.form == fact.form]
+    if fact.about in components.machines and fact.signal == "metrics":
+        hosted = sorted({each.about for each in facts if fact.about in components.machines_of(each.about)})
+        owners = [name for name in hosted if any(each.about == name for each in same) or f"/{name}" in fact.what]
+        return replace(fact, about=owners[0]) if len(owners) == 1 else fact
+    if fact.form == "backlog" and (components.kind_of(fact.about) == "queue" or _OF_JOBS.search(fact.what)):
+        consumers = components.consumers(fact.about) if components.kind_of(fact.about) != "edge" else frozenset()
+        consumers = consumers & {each.about for each in facts} or consumers
+        return replace(fact, about=min(consumers)) if len(consumers) == 1 else fact
+    if not fact.is_placed:
+        return _among_dependencies(fact, facts, was_changed(fact.source), components)
+    # If one caller alone fails to use a dependency that shows nothing else, and was just changed, it is at fault.
+    callers = {each.source for each in same if each.about == fact.about} - {fact.about}
+    own = {each.form for each in facts if each.source == each.about == fact.about} - {fact.form, *_SIDE_EFFECTS}
+    if fact.form in _OF_CLIENT and len(callers) == 1 and not own and was_changed(caller := callers.pop()):
+        return replace(fact, form="misconfigured" if fact.form in CONNECTING else fact.form, about=caller)
+    return fact
+
+
+def _among_dependencies(fact: Fact, facts: Sequence[Fact], was_changed: bool, components: Components) -> Fact:
+    """Attribute an error that names no dependency to the one that shows it too, has stopped, or fails in any way."""
+    is_connecting, source = fact.form in CONNECTING, fact.source
+    if was_changed and not is_connecting:
+        return replace(fact, is_placed=True)
+    called = {name for name in components.callees(source) if components.kind_of(name) != "dns"}
+    possible = called | components.may_call(source)
+    shown = [each for each in facts if each.strength >= 0.2 and each.form not in _SIDE_EFFECTS]
+    is_passed_on = any(each.form == fact.form and source in components.callees(each.source) for each in facts)
+    choices = (
+        {each.about for each in shown if each.form == fact.form and not is_connecting} & called,
+        {each.about for each in shown if each.form in ("down", "hung") and is_connecting} & possible,
+        {each.about for each in shown if is_connecting or (fact.form != "forbidden" and not is_passed_on)} & called,
+        called if is_connecting and possible == called else set(),
+    )
+    suspected = next(filter(None, choices), set())
+    if len(suspected) == 1:
+        is_sure = fact.form != "failing" and (not is_connecting or suspected == choices[1])
+        return replace(fact, about=suspected.pop(), size=0.9 * fact.size, is_placed=is_sure)
+    return replace(fact, form="cut_off") if is_connecting else replace(fact, is_placed=is_passed_on or not possible)
+
+
+def _is_alive(
+    name: ServiceName, own: Sequence[MetricSeries], facts: Sequence[Fact], seen: Observations, period: Period
+) -> bool:
+    """Return whether a component still logs or answers its monitoring around the time of the first alert."""
+    if any((each.about, each.form) == (name, "monitoring_denied") for each in facts):
+        return True
+    stops = [each.since for each in facts if each.about == name and each.form in ("down", "hung")]
+    start, end = max((*stops, period.onset)) + 20, period.first_alert + 60
+    is_silent = any((each.about, each.form, each.signal) == (name, "idle", "logs") for each in facts)
+    if not is_silent and sum(start <= each.at.timestamp() <= end for each in seen.logs if each.service == name) >= 2:
+        return True
+    has_probe_failed = any(each.about == each.source == name and each.form in ("timed_out", "failing") for each in facts)
+    return not stops and not has_probe_failed and any(each.metric in ("instances", "probe_success_ratio") for each in own)
+
+
+def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], components: Components) -> Fact | None:
+    """Correct the form of a fact in the light of the others about the same component, or drop it."""
+    forms = {each.form for each in facts if each.about == fact.about}
+    told = {each.form for each in facts if each.about == fact.about != each.source}
+    if fact.form in ("down", "hung") and fact.about in alive:
+        # Only its exporter has lost it, or it has lost one of several instances.
+        is_instance = fact.what.startswith("up on ")
+        return replace(fact, form="unmonitored") if not told else fact if is_instance else replace(fact, form="unavailable")
+    if fact.form == "idle":
+        # Work that stops because none arrives is no fault.
+        if fact.signal == "logs" and fact.about in alive and "backlog" not in forms:
+            return None
+        if "backlog" in forms or ("timed_out" in told and "down" not in forms):
+            return replace(fact, form="hung", size=fact.size * (1.0 if "backlog" in forms else 0.8))
+        around = {each.form for each in facts if fact.about in components.callees(each.about)}
+        return fact if told or ("cut_off" in around and "idle" not in around) else None
+    if fact.form in ("refused", "timed_out") and fact.about != fact.source and fact.about in alive and fact.is_placed:
+        own = {each.form for each in facts if each.source == fact.about}
+        if not own - {"abandoned", "error"}:
+            return replace(fact, form="unreachable")
+        if fact.form == "refused" and not forms & {"down", "crashed"}:
+            return replace(fact, form="unavailable")
+    return fact

@@ -1,0 +1,132 @@
+"""The components of a system, what each of them needs, and which of them an error or a label refers to."""
+
+import re
+from collections.abc import Iterable, Mapping, Set
+
+from ...domain.base import ServiceName
+from ...domain.discovery.draft import Draft
+from ...domain.discovery.mentions import dependencies_in
+from ...domain.discovery.programs import program, program_in_name, programs_in, protocols_in
+from ...domain.telemetry import Topology
+from ..call_graph import CallGraph
+from ..meaning import peer_labels
+from .errors import Reason
+from .forms import form_of
+
+_STORES = ("database", "cache", "queue", "storage")
+_WORKER = re.compile(r"worker|consumer|celery|sidekiq")
+_EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
+
+
+class Components:
+    """The services and machines that facts can be about."""
+
+    def __init__(self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]) -> None:
+        """`serving` holds the services that are known to answer requests."""
+        self.graph, self._draft = graph, Draft(topology)
+        self.machines = frozenset(ServiceName(each.name) for each in topology.machines)
+        for name in sorted({*names, *graph.callees, *graph.callers} - self.machines):
+            self._draft.add_service(name, "")
+        for name in self._draft.services:
+            self._draft.set_program(name, program_in_name(name), "")
+        self._draft.calls |= dict.fromkeys((one, other) for one, called in graph.callees.items() for other in called)
+        self.is_partial = topology.is_partial or not topology.calls
+        kinds = {name: self.kind_of(name) for name in self._draft.services}
+        uncalled = {name for name, kind in kinds.items() if name not in graph.callers and kind != "edge"}
+        self._workers = {name for name in kinds if kinds[name] == "worker"}
+        self._workers |= {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
+        self._orphans = frozenset(uncalled - self._workers if topology.is_partial else ())
+
+    def kind_of(self, name: ServiceName) -> str:
+        """Return the kind of a service, which may follow from its name. It is `dns` for a name server."""
+        known = self._draft.services.get(name)
+        if known is None or "dns" in program(known.program).offers:
+            return "dns" if known else "machine"
+        return "worker" if known.kind in ("unknown", "api") and _WORKER.search(name) else known.kind
+
+    def is_store(self, name: ServiceName) -> bool:
+        """Return whether a service keeps data."""
+        return self.kind_of(name) in _STORES
+
+    def callees(self, name: ServiceName) -> frozenset[ServiceName]:
+        """Return the services that a service is known to call."""
+        return self.graph.callees.get(name, frozenset())
+
+    def may_call(self, name: ServiceName) -> frozenset[ServiceName]:
+        """Return the services that a service may call although no call is known.
+
+        In a discovered graph, somebody must call the services that have no known caller, and applications may use any
+        store.
+        """
+        if self.kind_of(name) not in ("api", "worker", "unknown") and (self.kind_of(name) != "edge" or self.callees(name)):
+            return frozenset()
+        stores = (other for other in self._draft.services if self._draft.is_partial and self.is_store(other))
+        return self._orphans.union(stores if self.kind_of(name) != "edge" else ()) - {name} - self.callees(name)
+
+    def machines_of(self, name: ServiceName) -> frozenset[ServiceName]:
+        """Return the machines that a service runs on. If the system has only one, everything runs on it."""
+        known = self._draft.services[name].runs_on if name in self._draft.services else ()
+        only = self.machines if len(self.machines) == 1 else frozenset()
+        return (frozenset(map(ServiceName, known)) or only) - {name}
+
+    def machine_at(self, labels: Iterable[tuple[str, str]]) -> ServiceName | None:
+        """Return the machine that an alert's labels name."""
+        values = {value for name, value in labels if name in ("instance", "node", "host", "nodename")}
+        known = self._draft.machines.items()
+        return next((ServiceName(name) for name, each in known if values & {name, *each.aliases}), None)
+
+    def consumers(self, queue: ServiceName) -> frozenset[ServiceName]:
+        """Return the workers that may take their work from a component."""
+        near = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
+        workers = frozenset(self._workers - {queue})
+        return (workers & near) or (workers if self.is_partial else frozenset())
+
+    def blamed_in(self, source: ServiceName, reason: Reason, message: str) -> ServiceName | None:
+        """Return the dependency whose fault an error is, or None if the error does not identify one."""
+        about = form_of(reason.form).about
+        if source not in self._draft.services:
+            return None
+        if about == "dns":
+            servers = [name for name in self._draft.services if self.kind_of(name) == "dns"]
+            return _only([name for name in servers if name in self.callees(source)] or servers)
+        text = f"{reason.line}\n{message.partition(chr(10))[0]}"[:800]
+        named = [name for name, _ in dependencies_in(self._draft, source, text, add=False) if self.kind_of(name) != "dns"]
+        if self.kind_of(source) in ("database", "cache", "queue") and not self.callees(source):
+            return source
+        if about == "peer":
+            return next(iter(named), None) or self._alike(source, reason.line)
+        if about == "self":  # a client passes on that its store is out of space
+            return next((name for name in named if self.is_store(name) and reason.form == "out_of_space"), source)
+        stores = [name for name in named if self.is_store(name)]
+        near = self.callees(source) | self.may_call(source)
+        store = next(iter(stores), None) or _only([name for name in near if self.kind_of(name) == about])
+        # A connection pooler passes on the errors of the server behind it.
+        is_pooler = store is not None and program(self._draft.services[store].program).forwards
+        return (_only(list(self.callees(store))) or store) if store and is_pooler else store
+
+    def called_in(self, source: ServiceName, name: str, labels: Mapping[str, str]) -> ServiceName | None:
+        """Return the dependency that a series about outgoing calls measures, or None."""
+        if source not in self._draft.services:
+            return None
+        values = [labels[each] for each in (*peer_labels()[0], "server", "target", "dependency") if each in labels]
+        named = [self._draft.service_at(value) for value in values]
+        text = " ".join((name.partition("_")[2], *values))
+        named += [self._draft.server_for(key, source) for key in programs_in(text)]
+        named += [self._draft.offering(protocol, source) for protocol, _ in protocols_in(text)]
+        words = set(re.split(r"[^\w-]+|_", f"{name} {' '.join(labels.values())}".lower()))
+        named += [_only([each for each in self.callees(source) if each.lower() in words])]
+        return next((each for each in named if each in self.callees(source)), None)
+
+    def external_host(self, text: str) -> str:
+        """Return the host of another company that a text names, or an empty string."""
+        found = _EXTERNAL.search(text.lower())
+        return found[1] if found and not self._draft.service_at(found[1]) else ""
+
+    def _alike(self, source: ServiceName, line: str) -> ServiceName | None:
+        """Return the dependency whose name contains the first label of a host name in a line, as `opendkim` does."""
+        labels = re.findall(r"(?<![\w./-])([a-z][\w-]{3,})\.[a-z][\w.-]*:\d", line.lower())
+        return _only([name for name in self.callees(source) if any(label in name.lower() for label in labels)])
+
+
+def _only(names: list[ServiceName]) -> ServiceName | None:
+    return names[0] if len(names) == 1 else None

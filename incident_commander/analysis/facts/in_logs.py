@@ -1,0 +1,131 @@
+"""Finds facts in log lines, events and failed spans: new errors, restarts, and logs that fell silent."""
+
+import math
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import DATABASE_FINDING, Observations, Signal, from_epoch
+from ...domain.texts.wording import counted
+from ..logs.database_findings import text_of
+from ..logs.patterns import templates_of
+from ..words import quoted
+from .components import Components
+from .errors import Reason, excerpt_of, reason_in
+from .forms import CONNECTING, Fact, form_of
+from .period import Period
+
+MONITORING = "monitoring_denied"
+"""The form of a rejected login by an exporter, which affects no user."""
+
+_MORE_OFTEN = 4.0
+_SURE = 6
+"""The number of lines at which an error counts in full."""
+_REGULAR, _SILENT_GAPS = 15, 2.5
+"""A log has fallen silent if it had this many lines, and now has a gap this many times as long as any before."""
+_BY_MONITORING = re.compile(
+    r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ ]"""
+    r"|stub_status|server-status|/metrics\b"
+)
+_NUMBERS = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b")
+
+
+@dataclass(slots=True)
+class _Group:
+    """Similar messages of one service, as (time, text) pairs."""
+
+    service: ServiceName
+    signal: Signal
+    is_routine: bool = True
+    lines: list[tuple[float, str]] = field(default_factory=list)
+
+
+def facts_in_logs(seen: Observations, period: Period, components: Components) -> Iterator[Fact]:
+    """Yield a fact for each reason that a service gives much more often than before, and for each silent log."""
+    begins = min((record.at.timestamp() for record in seen.logs), default=seen.window.start.timestamp())
+    split = period.baseline_end(begins)
+    new: defaultdict[tuple[ServiceName, str, ServiceName | None], list[tuple[_Group, Reason]]] = defaultdict(list)
+    for group in _groups(seen):
+        recent = [line for line in group.lines if line[0] >= split]
+        if not recent or not (reason := _reason(group, recent[len(recent) // 2][1])):
+            continue
+        earlier = len(group.lines) - len(recent)
+        expected = earlier * max(min(period.now, recent[-1][0]) - recent[0][0], 60.0) / max(split - begins, 1.0)
+        # A program logs its start once, so a restart is new even if the first start is in the baseline.
+        if not earlier or len(recent) >= _MORE_OFTEN * max(expected, 1.0) or (reason.form == "changed" and earlier < 3):
+            group.lines = [line for line in recent if not earlier or line[0] >= period.onset - 120] or recent
+            peer = components.blamed_in(group.service, reason, recent[len(recent) // 2][1])
+            new[group.service, reason.form, peer].append((group, reason))
+    for (service, _, peer), similar in new.items():
+        yield _fact(service, peer, similar, period)
+    yield from _silences(seen, period, split)
+    for record in seen.logs:
+        if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:
+            what = text_of(record).removesuffix(".")
+            yield Fact("locked", record.service, record.service, "logs", what, record.at.timestamp())
+
+
+def _groups(seen: Observations) -> list[_Group]:
+    groups: dict[object, _Group] = {}
+    for record, template in zip(seen.logs, templates_of(seen.logs), strict=True):
+        said = [value for name, value in record.attributes if name in ("reason", "error", "err", "exception")]
+        group = groups.setdefault((record.service, template, *said[:1]), _Group(record.service, "logs"))
+        is_event = any(name in ("reason", "event_type", DATABASE_FINDING) for name, _ in record.attributes)
+        group.is_routine &= record.level in ("DEBUG", "INFO") and not is_event
+        extra = "".join(f": {each}" for each in said if each not in record.message)
+        group.lines.append((record.at.timestamp(), record.message + extra))
+    for span in (span for span in seen.traces if span.error):
+        if text := " ".join(value for name, value in span.attributes if re.search("error|exception|message", name)):
+            group = groups.setdefault((span.service, _NUMBERS.sub("", text)), _Group(span.service, "traces", False))
+            group.lines.append((span.start.timestamp(), text))
+    for each in (each for each in seen.log_summaries if each.bad and each.count >= _MORE_OFTEN * max(1, each.usual)):
+        lines = [(seen.onset_hint.timestamp(), each.template)] * min(each.count, 1000)
+        groups[each] = _Group(each.service, "logs", False, lines)
+    for group in groups.values():
+        group.lines.sort()
+    return list(groups.values())
+
+
+def _reason(group: _Group, text: str) -> Reason | None:
+    reason = reason_in(text, is_routine=group.is_routine)
+    if reason is None:
+        return None if group.is_routine else Reason("error", False, text, excerpt_of(text))
+    if reason.form in ("bad_login", "forbidden") and _BY_MONITORING.search(reason.line):
+        return Reason(MONITORING, False, reason.line, reason.excerpt)
+    return reason
+
+
+def _fact(
+    service: ServiceName, peer: ServiceName | None, similar: Sequence[tuple[_Group, Reason]], period: Period
+) -> Fact:
+    group, reason = max(similar, key=lambda each: (not each[1].is_vague, len(each[0].lines), each[1].excerpt))
+    times = sorted(at for each, _ in similar for at, _ in each.lines)
+    # One line is enough for what happens once, such as a restart or a crash, but not for what every request would show.
+    least = 1.0 if reason.form == "changed" else 0.3 if group.is_routine or form_of(reason.form).tells < 0.6 else 0.7
+    size = min(1.0, least + (1.0 - least) * (len(times) - 1) / (_SURE - 1)) * period.timeliness(times[0], times[-1])
+    since = f"{from_epoch(times[0]):%H:%M} UTC"
+    often = f"at {since}" if len(times) == 1 or reason.form == "changed" else f"{counted(len(times), 'time')} since {since}"
+    what = f"{service} {'logged' if group.signal == 'logs' else 'reported'} {quoted(reason.excerpt)} {often}"
+    if reason.form in CONNECTING:  # a restart causes a few of these, which are over before an alert fires
+        size *= math.exp(-max(0.0, period.first_alert - times[-1] - 20.0) / 20.0)
+    return Fact(reason.form, peer or service, service, group.signal, what, times[0], size, reason.is_vague, bool(peer))
+
+
+def _silences(seen: Observations, period: Period, split: float) -> Iterator[Fact]:
+    if any(gap.signal == "logs" for gap in seen.gaps):
+        return
+    times: defaultdict[ServiceName, list[float]] = defaultdict(list)
+    for record in seen.logs:
+        times[record.service].append(record.at.timestamp())
+    for service, own in times.items():
+        gaps = list(pairwise((*sorted(own), period.now)))
+        usual = [later - at for at, later in gaps if later < split]
+        longest = max(_SILENT_GAPS * max(usual, default=0.0), 45.0)
+        for at, later in gaps if len(usual) >= _REGULAR else ():
+            if at >= split and later - at >= longest and later >= period.first_alert - 30:
+                what = f"{service} logged regularly until {from_epoch(at):%H:%M} UTC and then fell silent"
+                yield Fact("idle", service, service, "logs", what, at, period.timeliness(at, later))
+                break

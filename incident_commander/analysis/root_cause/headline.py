@@ -1,0 +1,78 @@
+"""States the observation that a diagnosis rests on, or why an alert is misleading."""
+
+from ...domain.findings import Hypothesis
+from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.wording import listed
+from ..facts import Fact, form_of
+from ..words import quoted
+from .walk import State
+from .weighing import CauseContext
+
+_OF_CAPACITY = ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
+"""The forms that a surge of traffic can bring about."""
+_ORIGINS = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
+_WORTH_SAYING = 0.2
+
+
+def headline(lead: Hypothesis, context: CauseContext) -> str:
+    """Return the observation behind a hypothesis as a clause, or an empty string if there is only an alert."""
+    if lead.defect is not None:
+        return lead.defect.what.removesuffix(".")
+    if state := state_behind(lead, context):
+        affected = sorted(context.reading.alerted - {lead.service}) if state.is_linked else []
+        felt = f"; this affects {listed(affected[:2])}" if affected else ""
+        return _stated(state, is_open=state.facts[0].is_effect and not state.is_end and lead.fault == "unknown") + felt
+    seen = [each for each in lead.evidence if each.signal in ("metrics", "logs", "traces", "changes", "cluster")]
+    seen = sorted(seen, key=lambda each: each.rule in ("fails_by_itself", "origin_of_excess"))
+    seen += [each for each in lead.evidence if each.rule == "alert_on_resource"]
+    said = f"the problem is at or behind {lead.service}" if lead.fault == "unknown" else cause_words(lead)
+    return f"{said}: {_clause(seen[0].what, lead.service)}" if seen else ""
+
+
+def state_behind(lead: Hypothesis, context: CauseContext) -> State | None:
+    """Return the state of the suspected component, if its clearest fact is what the hypothesis states."""
+    state = context.walk.states.get(lead.service)
+    if state is None or state.facts[0].strength < _WORTH_SAYING or lead.defect is not None:
+        return None
+    return state if lead.fault in ("unknown", *form_of(state.facts[0].form).kinds) or _is_surge(lead, state) else None
+
+
+def false_alarm(context: CauseContext) -> str:
+    """Return why the alerts do not show a problem for users, or an empty string if they may."""
+    alerts, states = context.reading.alerts, context.walk.states
+    if not alerts or any(state.is_end and state.is_linked for state in states.values()):
+        return ""
+    if all(each.is_steady for each in alerts):
+        rule = f"the threshold of the alert rule {quoted(alerts[0].alert.name, 80)} may be wrong"
+        return f"{rule}, because the value that it watches has not changed"
+    lost = [fact for fact in context.reading.facts if fact.form == "unmonitored"]
+    if not lost or context.reading.alerted - {fact.about for fact in lost}:
+        return ""
+    shown = (*(fact for fact in context.reading.facts if fact.form == "monitoring_denied"), *lost)
+    return f"users do not seem to be affected, but {_said(shown[0])}: {shown[0].what}"
+
+
+def _stated(state: State, *, is_open: bool) -> str:
+    first, *others = state.facts
+    origins = [form for form in _ORIGINS if form != "demand" or first.form in _OF_CAPACITY]
+    telling = [each for each in others if each.strength >= (0.25 if each.form in origins else 0.4)]
+    telling = [each for each in telling if (each.signal, each.form) != (first.signal, first.form)]
+    # A second sign confirms a fault, and what led to it says more than its effects do.
+    telling.sort(key=lambda each: (each.form != "demand", each.form != first.form, each.form not in origins))
+    said = _said(first) + "".join(_ORIGINS.get(each.form, "") for each in telling[:1])
+    behind = f", so the problem is at or behind {first.about}" if is_open else ""
+    return f"{said}{behind}: {', and '.join(dict.fromkeys(each.what for each in (first, *telling[:1])))}"
+
+
+def _is_surge(lead: Hypothesis, state: State) -> bool:
+    return lead.fault == "overload" and any(each.form == "demand" for each in state.facts)
+
+
+def _said(fact: Fact) -> str:
+    return form_of(fact.form).says.replace("SERVICE", fact.about)
+
+
+def _clause(sentence: str, service: str) -> str:
+    """Turn a sentence into a clause. A name or an abbreviation at its start keeps its capital."""
+    keeps_capital = sentence.startswith(service) or not sentence[1:2].islower()
+    return (sentence if keeps_capital else sentence[0].lower() + sentence[1:]).removesuffix(".")

@@ -1,0 +1,64 @@
+"""Rules that use the facts about a service, and its place on the walk from the alerts."""
+
+from collections.abc import Iterator
+
+from ....domain.findings import FaultKind
+from ....domain.telemetry import LAST_WORDS
+from ...clues import SLIGHT, Clue, Lead
+from ...facts import Fact, form_of
+from ...words import quoted
+from ..candidates import Candidate
+from ..reading import LONGEST_WAIT_SECONDS, Reading
+from ..registry import rule, shared_lead_rule
+from ..weighing import CauseContext
+
+_OF_EFFECT = 0.6
+"""The weight of a fact that may be an effect, as evidence for a kind of fault."""
+
+
+@shared_lead_rule
+def stated_fault(reading: Reading) -> Iterator[Lead]:
+    """Suggest, for each component, the kind of fault that its clearest fact states."""
+    for fact in {each.about: each for each in reversed(reading.facts) if each.form != "demand"}.values():
+        if fact.strength >= 0.4 and not fact.is_vague:
+            kinds: tuple[FaultKind, ...] = form_of(fact.form).kinds
+            fault = next((kind for kind in kinds if reading.allows(fact.about, kind)), "unknown")
+            if fault != "unknown" or not fact.is_effect:
+                strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
+                yield Lead(fact.about, fault, fact.since, (_clue(fact, strength),), 0.8 * strength)
+
+
+@rule
+def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    state = context.walk.states.get(candidate.service)
+    if state and state.strength >= SLIGHT and not context.defect_of(candidate):
+        first = state.facts[0]
+        said = form_of(first.form).says.replace("SERVICE", first.about)
+        # The fact is quoted here unless the lead for this kind of fault quotes it.
+        is_quoted = any(lead.rule == "stated_fault" for lead in context.leads.to(candidate.service, candidate.fault))
+        what = f"No dependency explains that {said}." if is_quoted else _clue(first, 1.0).what
+        yield Clue(first.signal, what, state.strength, first.since)
+        yield from (_clue(each, SLIGHT / 4) for each in state.facts[1:3] if each.strength > SLIGHT)
+
+
+@rule
+def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    share, by = context.walk.waits_for(candidate.service)
+    if by and not context.defect_of(candidate) and not context.release_of(candidate):
+        # The rule about abnormal metrics in dependencies has counted part of this.
+        share = max(0.0, share - context.explained[candidate][0]) * min(1.0, context.walk.clearest(by) / 0.7)
+        yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {by}.", share)
+
+
+@rule
+def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    seen = context.reading.observations
+    own = (record for record in reversed(seen.logs) if record.service == candidate.service)
+    for record, who in [(each, value) for each in own for name, value in each.attributes if name == LAST_WORDS][:1]:
+        if (seen.onset_hint - record.at).total_seconds() <= LONGEST_WAIT_SECONDS:
+            yield Clue("logs", f"The last output of {who} was {quoted(record.message, 320)}.", at=record.at.timestamp())
+
+
+def _clue(fact: Fact, strength: float) -> Clue:
+    what = fact.what[0].upper() + fact.what[1:] if fact.what.startswith("the ") else fact.what
+    return Clue(fact.signal, f"{what}.", strength, fact.since)
