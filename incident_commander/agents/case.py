@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ..domain.alert import Alert
-from ..domain.findings import Impact
+from ..domain.findings import Diagnosis, Impact
 from ..domain.incident import Incident
 from ..domain.memory import NOTHING_RECALLED, Recalled, Witness
 from ..domain.model_hypotheses import NO_ADVICE, Advice
@@ -28,6 +28,7 @@ class Case:
         hints: The causes that people suspect. Only the diagnosis agent uses them.
         weights: The (rule, weight) pairs that this installation has learned. Other rules use their default weights.
         plugins: The plugins whose evidence rules are used. If None, only the built-in rules are used.
+        earlier: The incident's previous diagnosis, if its alerts have fired without a break since then.
     """
 
     incident: Incident
@@ -41,3 +42,4 @@ class Case:
     hints: tuple[Witness, ...] = ()
     weights: tuple[tuple[str, float], ...] = ()
     plugins: PluginChoice | None = None
+    earlier: Diagnosis | None = None

@@ -20,6 +20,7 @@ from ..domain.texts.wording import listed
 from .case import Case
 from .cluster_opinions import Opinions, affects_customers, opinions
 from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
+from .objections import Objection, nobody_notices, objections, overrule
 from .postmortem import postmortem
 from .preference import abstain, prefer
 from .signs import leads_to_act_on, support_for
@@ -80,6 +81,7 @@ class CommunicationFindings(Value):
     evidence: tuple[Evidence, ...]
     confidence: float
     in_cluster: Opinions = Opinions()
+    objections: tuple[Objection, ...] = ()
 
 
 def examine(case: Case) -> CommunicationFindings:
@@ -119,6 +121,7 @@ def examine(case: Case) -> CommunicationFindings:
         alerting=case.incident.services,
         notices=case.notices,
         in_cluster=in_cluster,
+        objections=objections(case.observations, nobody_notices),
         evidence=in_cluster.evidence + _evidence(case, felt, paths),
         confidence=max(sum(readable), bool(in_cluster.every)) / len(readable),
     )
@@ -154,6 +157,12 @@ def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement
             score, because = opinion.score, opinion.evidence.what
         score *= 1.0 - 0.07 * spec.disturbs
         scores[plan.digest], why[plan.digest] = _held_back(plan.action, score, because, findings)
+    overrule(
+        (plan for plan in plans if plan.action and not findings.in_cluster.on(plan.action)),
+        findings.objections,
+        scores,
+        why,
+    )
     for plan in plans:
         if plan.action is None:
             scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)

@@ -17,6 +17,7 @@ from ..domain.telemetry import Observations, from_epoch
 from .case import Case
 from .cluster_opinions import Opinions, fails_now, opinions
 from .coverage import coverage
+from .objections import Objection, objections, overrule, starts_elsewhere
 from .preference import abstain, prefer
 from .signs import OF_THE_PROCESS, leads_to_act_on
 
@@ -67,6 +68,7 @@ class DetectionFindings(Value):
     evidence: tuple[Evidence, ...]
     confidence: float
     in_cluster: Opinions = Opinions()
+    objections: tuple[Objection, ...] = ()
 
 
 def examine(case: Case) -> DetectionFindings:
@@ -111,6 +113,7 @@ def examine(case: Case) -> DetectionFindings:
         real=harm * firing,
         series_read=len(observations.metrics),
         in_cluster=in_cluster,
+        objections=objections(observations, starts_elsewhere),
         evidence=in_cluster.evidence
         + tuple(
             Evidence(
@@ -181,6 +184,7 @@ def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
             if fit > 0.3
             else f"{noun} is unlikely to fix anything in {target}."
         )
+    overrule(plans, findings.objections, scores, why)
     findings.in_cluster.apply(plans, scores, why)
     for plan in plans:
         if plan.action is None:

@@ -64,6 +64,8 @@ _DISTINGUISHED_BY: dict[FaultKind, frozenset[Signal]] = {
     "credential_compromise": frozenset({"changes", "logs"}),
 }
 """For each kind of fault, the telemetry needed to rule out similar causes, such as noisy neighbours or planned work."""
+_TELLING = 2.0
+"""The weight at which new evidence may replace a cause that was already given."""
 _WORTH_ASKING = 0.05
 _REPORTED = 5
 _SIDE_NOTES = 20
@@ -110,10 +112,25 @@ def examine(case: Case, weights: Weights | None = None) -> DiagnosisFindings:
     """
     gathered, learned = gather(case.observations, alerting_since(case), case.impact, case.plugins), dict(case.weights)
     own = conclude(gathered, weights, (*case.recalled.testimony, *case.hints), learned)
+    if case.earlier is not None and not case.hints and _still_stands(case.earlier, own.diagnosis):
+        return own.model_copy(update={"diagnosis": case.earlier.updated({"gaps": own.diagnosis.gaps})})
     if not case.advice.testimony:
         return own
     advised = conclude(gathered, weights, (*case.recalled.testimony, *case.advice.testimony, *case.hints), learned)
     return advised if _conclusion(advised.diagnosis) == _conclusion(own.diagnosis) else own
+
+
+def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
+    """Return whether an earlier cause is kept, because only time has passed and no new evidence points elsewhere.
+
+    A cluster's defect is not kept, because the cluster shows whether it still exists.
+    """
+    if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
+        return False
+    known = {(each.service, evidence.rule) for each in earlier.hypotheses for evidence in each.evidence}
+    found = now.cause or next((each for each in now.hypotheses[:1] if now.place), None)
+    new = (each for each in (found.evidence if found else ()) if (each.service, each.rule) not in known)
+    return not any(each.weight >= _TELLING for each in new)
 
 
 def diagnose(

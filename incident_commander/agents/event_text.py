@@ -271,6 +271,8 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
                 f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
                 cause.defect.what
                 if cause.defect
+                else text.full_stop(diagnosis.headline)
+                if diagnosis.headline
                 else f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
                 "mark",
             )

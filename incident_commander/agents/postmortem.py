@@ -13,7 +13,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord, impact_now
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import changed_text, place_text
+from ..domain.texts.diagnosis_texts import changed_text, lead_statement, place_text
 from ..domain.texts.fault_texts import cause_phrase, cause_words, fault_text, hypothesis_phrase
 from ..domain.texts.stored_reasons import current_wording, lacks_source
 from ..domain.texts.wording import one_line
@@ -83,10 +83,12 @@ def root_cause(record: IncidentRecord) -> str:
         parts = [f"**{words[0].upper()}{words[1:]}.**{change} {sure}", _evidence(cause)]
         if cause.defect:
             parts = [parts[0], _sentence(cause.defect.what, 500), parts[1], *_fix(cause.defect)]
+        elif diagnosis.headline:
+            parts.insert(1, f"What was observed: {plain(diagnosis.headline, 500)}.")
     elif diagnosis.place:
         parts = [f"**{_place(record)}**{_unread(diagnosis)}", *map(_evidence, diagnosis.hypotheses[:1])]
     else:
-        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies))]
+        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies)), plain(lead_statement(diagnosis), 550)]
     if changed := diagnosis.also_changed[:_MOST_CHANGED]:
         parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
     return "\n\n".join(part for part in (_label(record), *parts) if part)

@@ -34,6 +34,7 @@ from .case import Case
 from .cluster_opinions import Opinions, opinions, would_recover
 from .coverage import coverage
 from .error_budget import budget_told
+from .objections import Objection, adds_load, objections, overrule
 from .preference import abstain, prefer
 from .signs import OF_THE_PROCESS, RUNS_AWAY, leads_to_act_on, stopped_since, support_for
 
@@ -132,6 +133,7 @@ class PredictionFindings(Value):
     evidence: tuple[Evidence, ...]
     confidence: float
     in_cluster: Opinions = Opinions()
+    objections: tuple[Objection, ...] = ()
 
 
 def examine(case: Case) -> PredictionFindings:
@@ -201,6 +203,7 @@ def examine(case: Case) -> PredictionFindings:
         bad_releases={f"{release.service} {release.change.reference}": release.certainty} if release else {},
         series_read=len(observations.metrics),
         in_cluster=in_cluster,
+        objections=objections(observations, adds_load),
         evidence=in_cluster.evidence + tuple(
             Evidence(
                 signal="metrics", what=sentence(d), when=from_epoch(d.onset), service=d.series.service,
@@ -236,6 +239,7 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
             lasting, because = stuck, f"A restart replaces hung or leaking processes in {plan.action.target}."
         scores[plan.digest] = lasting * (1.0 - 0.5 * spec.risk) * (1.0 - harm)
         why[plan.digest] = because if harm < 0.5 else f"{spec.noun} would overload {victim}."
+    overrule(plans, findings.objections, scores, why)
     findings.in_cluster.apply(plans, scores, why)
     for plan in plans:
         if plan.action is None:

@@ -22,6 +22,7 @@ from .case import Case
 from .cluster_opinions import Opinions, can_be_applied, opinions
 from .coverage import coverage
 from .cures import MORE_MEMORY, cure_for, defects_seen, why_useless
+from .objections import Objection, cannot_cure, objections, overrule
 from .preference import abstain, prefer
 from .signs import RUNS_AWAY, Signs, read_signs
 from .verification import checks_for
@@ -116,6 +117,7 @@ class ResolutionFindings(Value):
     confidence: float
     experience: tuple[Experience, ...] = ()
     in_cluster: Opinions = Opinions()
+    objections: tuple[Objection, ...] = ()
 
 
 def tell_a_person() -> Plan:
@@ -150,6 +152,8 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
         in_the_way = [each for each in defects if each.service == target or each.object not in aside]
         if useless := why_useless(name, target, in_the_way, graph):
             ruled_out.append(f"{catalogue[name].noun} was ruled out for {target}. {useless}")
+        elif name == "failover" and observations.topology.established().kind_of(target) == "unknown":
+            ruled_out.append(f"{catalogue[name].noun} was ruled out. No standby of {target} is known.")
         else:
             _add(plans, ruled_out, _plan(name, target, hypothesis, signs, observations, catalogue))
 
@@ -230,6 +234,7 @@ def examine(case: Case) -> ResolutionFindings:
         services=len(signs),
         series_read=len(observations.metrics),
         in_cluster=in_cluster,
+        objections=objections(observations, cannot_cure),
         evidence=(
             *in_cluster.evidence,
             *_evidence(signs, observations),
@@ -253,6 +258,7 @@ def judge(plans: tuple[Plan, ...], findings: ResolutionFindings) -> Judgement:
             scores[plan.digest], why[plan.digest] = _chance(
                 plan.action, plan, catalogue[plan.action.name], prospects, findings.services
             )
+            overrule((plan,), findings.objections, scores, why)
             findings.in_cluster.apply((plan,), scores, why)
             failed = next((each for each in findings.experience if _is_about(each, plan.action)), None)
             if failed is not None and failed.refuted:

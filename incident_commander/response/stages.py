@@ -464,7 +464,14 @@ class Stages:
         case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
         if self.learning is not None and incident.traits.learns:
             case = replace(case, weights=tuple((w.rule, w.local) for w in (await self.learning.learned()).weights))
-        return with_hints(replace(case, plugins=environment.plugins), record.hints)
+        made = record.latest("diagnosis.made")
+        firing = [alert.starts_at for alert in alerts if alert.status == "firing"]
+        # A later alert or an action may mean that the problem is a different one now.
+        is_same = (
+            made is not None and max(firing, default=now) <= made.occurred_at and not record.latest("action.received")
+        )
+        earlier = record.diagnosis if is_same and incident.traits.followed_up else None
+        return with_hints(replace(case, plugins=environment.plugins, earlier=earlier), record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
         done = await ask(context, "diagnosis", case, self.analysts.examine(diagnosis.examine, case))

@@ -44,6 +44,8 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     lead = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
     yield from wrapped(_headline(diagnosed, lead), "")
     yield ""
+    if diagnosis.headline and not (lead and lead.defect):
+        yield from _labelled("Observed", f"{diagnosis.headline}.")
     if lead is not None and lead.defect is not None:
         yield from _labelled("Defect" if diagnosis.cause else "Best guess", lead.defect.what)
         yield from defect_lines(lead.defect, width=_INDENT + 1)

@@ -19,6 +19,7 @@ _LEAST = 0.15
 _OF_CLIENT = (*CONNECTING, "bad_login", "forbidden", "name_not_found", "handshake", "missing_in_database", "read_only")
 """The errors about a dependency that a wrong setting in the caller also produces."""
 _SIDE_EFFECTS = ("idle", "error", "demand", "abandoned")
+_USED_UP = ("out_of_space", "out_of_memory", "memory_limit")
 _OF_JOBS = re.compile(r"job|task|messages|celery|consumer")
 _AT_ONCE_SECONDS = 45.0
 
@@ -29,7 +30,9 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
     for each in (*seen.metrics, *seen.discovered):
         series[each.service].append(each)
     found = [*facts_in_logs(seen, period, components), *_in_alerts(seen, components)]
-    found += [fact for service, own in series.items() for fact in facts_in_series(service, own, period, components)]
+    standard = frozenset(seen.metrics)
+    for service, own in series.items():
+        found += facts_in_series(service, own, standard, period, components)
     best: dict[tuple[str, ServiceName, ServiceName, str], Fact] = {}
     for fact in sorted((each for each in found if each.size >= _LEAST), key=_order):
         best.setdefault((fact.form, fact.about, fact.source, fact.signal), fact)
@@ -113,8 +116,12 @@ def _is_alive(
     is_silent = any((each.about, each.form, each.signal) == (name, "idle", "logs") for each in facts)
     if not is_silent and sum(start <= each.at.timestamp() <= end for each in seen.logs if each.service == name) >= 2:
         return True
-    has_probe_failed = any(each.about == each.source == name and each.form in ("timed_out", "failing") for each in facts)
-    return not stops and not has_probe_failed and any(each.metric in ("instances", "probe_success_ratio") for each in own)
+    has_probe_failed = any(
+        each.about == each.source == name and each.form in ("timed_out", "failing") for each in facts
+    )
+    return (
+        not stops and not has_probe_failed and any(each.metric in ("instances", "probe_success_ratio") for each in own)
+    )
 
 
 def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], components: Components) -> Fact | None:
@@ -124,7 +131,18 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
     if fact.form in ("down", "hung") and fact.about in alive:
         # Only its exporter has lost it, or it has lost one of several instances.
         is_instance = fact.what.startswith("up on ")
-        return replace(fact, form="unmonitored") if not told else fact if is_instance else replace(fact, form="unavailable")
+        return (
+            replace(fact, form="unmonitored")
+            if not told
+            else fact
+            if is_instance
+            else replace(fact, form="unavailable")
+        )
+    if fact.form in _USED_UP and fact.signal == "metrics":
+        # A gauge can be wrong, and a resource can be full without harm.
+        around = (fact.about, *components.graph.dependents(fact.about))
+        felt = (each for each in facts if each.about in around and (each.form, each.signal) != (fact.form, "metrics"))
+        return fact if any(each.strength >= 0.2 for each in felt) else replace(fact, size=0.3 * fact.size)
     if fact.form == "idle":
         # Work that stops because none arrives is no fault.
         if fact.signal == "logs" and fact.about in alive and "backlog" not in forms:

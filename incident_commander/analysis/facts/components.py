@@ -21,7 +21,9 @@ _EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|
 class Components:
     """The services and machines that facts can be about."""
 
-    def __init__(self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]) -> None:
+    def __init__(
+        self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]
+    ) -> None:
         """`serving` holds the services that are known to answer requests."""
         self.graph, self._draft = graph, Draft(topology)
         self.machines = frozenset(ServiceName(each.name) for each in topology.machines)
@@ -34,7 +36,12 @@ class Components:
         kinds = {name: self.kind_of(name) for name in self._draft.services}
         uncalled = {name for name, kind in kinds.items() if name not in graph.callers and kind != "edge"}
         self._workers = {name for name in kinds if kinds[name] == "worker"}
-        self._workers |= {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
+        # Something that is not called and answers no requests may be a worker.
+        self._workers |= (
+            {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
+            if not self._workers
+            else set()
+        )
         self._orphans = frozenset(uncalled - self._workers if topology.is_partial else ())
 
     def kind_of(self, name: ServiceName) -> str:
@@ -58,7 +65,9 @@ class Components:
         In a discovered graph, somebody must call the services that have no known caller, and applications may use any
         store.
         """
-        if self.kind_of(name) not in ("api", "worker", "unknown") and (self.kind_of(name) != "edge" or self.callees(name)):
+        if self.kind_of(name) not in ("api", "worker", "unknown") and (
+            self.kind_of(name) != "edge" or self.callees(name)
+        ):
             return frozenset()
         stores = (other for other in self._draft.services if self._draft.is_partial and self.is_store(other))
         return self._orphans.union(stores if self.kind_of(name) != "edge" else ()) - {name} - self.callees(name)
@@ -79,7 +88,7 @@ class Components:
         """Return the workers that may take their work from a component."""
         near = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
         workers = frozenset(self._workers - {queue})
-        return (workers & near) or (workers if self.is_partial else frozenset())
+        return (workers & near) or (workers if self.is_partial or not near else frozenset())
 
     def blamed_in(self, source: ServiceName, reason: Reason, message: str) -> ServiceName | None:
         """Return the dependency whose fault an error is, or None if the error does not identify one."""
@@ -90,7 +99,9 @@ class Components:
             servers = [name for name in self._draft.services if self.kind_of(name) == "dns"]
             return _only([name for name in servers if name in self.callees(source)] or servers)
         text = f"{reason.line}\n{message.partition(chr(10))[0]}"[:800]
-        named = [name for name, _ in dependencies_in(self._draft, source, text, add=False) if self.kind_of(name) != "dns"]
+        named = [
+            name for name, _ in dependencies_in(self._draft, source, text, add=False) if self.kind_of(name) != "dns"
+        ]
         if self.kind_of(source) in ("database", "cache", "queue") and not self.callees(source):
             return source
         if about == "peer":

@@ -14,7 +14,9 @@ _FRAME = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.M
 """Matches the lines that show code or a query rather than what went wrong."""
 _ONLY_MENTIONED = re.compile(r"(?<![\w.])[A-Z]\w*(?:Error|Exception)(?= [a-z])|-XX:\S+|\b\w+ ?= ?\d\w*")
 """Matches the settings and the names of exceptions that a routine line merely mentions."""
-_HEADER = re.compile(r"^(?:Caused by: |.{0,120}?\b(?:ERROR|WARN(?:ING)?|FATAL|INFO|LOG|[Ee]rror|[Ww]arning)\b[\]: -]+(?:[\d#]+: \*\d+ )?)")
+_HEADER = re.compile(
+    r"^(?:Caused by: |.{0,120}?\b(?:ERROR|WARN(?:ING)?|FATAL|INFO|LOG|[Ee]rror|[Ww]arning)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,6 +27,7 @@ class Form(Value):
     tells: float = Field(gt=0)
     about: Literal["self", "peer", "database", "cache", "dns"] = "self"
     is_effect: bool = False
+    is_event: bool = False
     kinds: tuple[FaultKind, ...] = ()
     step: str = ""
     phrases: tuple[re.Pattern[str], ...] = ()

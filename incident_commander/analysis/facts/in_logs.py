@@ -22,10 +22,11 @@ MONITORING = "monitoring_denied"
 """The form of a rejected login by an exporter, which affects no user."""
 
 _MORE_OFTEN = 4.0
+_HOLDS_SECONDS = 600.0
 _SURE = 6
 """The number of lines at which an error counts in full."""
-_REGULAR, _SILENT_GAPS = 15, 2.5
-"""A log has fallen silent if it had this many lines, and now has a gap this many times as long as any before."""
+_REGULAR, _SILENT_GAPS = 15, 4.0
+"""A log has fallen silent if it had this many lines, and now has a gap this many times as long as most before."""
 _BY_MONITORING = re.compile(
     r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ ]"""
     r"|stub_status|server-status|/metrics\b"
@@ -103,13 +104,17 @@ def _fact(
 ) -> Fact:
     group, reason = max(similar, key=lambda each: (not each[1].is_vague, len(each[0].lines), each[1].excerpt))
     times = sorted(at for each, _ in similar for at, _ in each.lines)
-    # One line is enough for what happens once, such as a restart or a crash, but not for what every request would show.
-    least = 1.0 if reason.form == "changed" else 0.3 if group.is_routine or form_of(reason.form).tells < 0.6 else 0.7
-    size = min(1.0, least + (1.0 - least) * (len(times) - 1) / (_SURE - 1)) * period.timeliness(times[0], times[-1])
+    form = form_of(reason.form)
+    least = 1.0 if form.is_event else 0.3 if group.is_routine or form.tells < 0.6 else 0.5
+    size = min(1.0, least + (1.0 - least) * (len(times) - 1) / (_SURE - 1))
+    # What a platform announces stays true for a while, although it is not repeated.
+    size *= period.timeliness(times[0], times[-1] + (_HOLDS_SECONDS if form.is_event and form.kinds else 0.0))
     since = f"{from_epoch(times[0]):%H:%M} UTC"
-    often = f"at {since}" if len(times) == 1 or reason.form == "changed" else f"{counted(len(times), 'time')} since {since}"
+    often = (
+        f"at {since}" if len(times) == 1 or reason.form == "changed" else f"{counted(len(times), 'time')} since {since}"
+    )
     what = f"{service} {'logged' if group.signal == 'logs' else 'reported'} {quoted(reason.excerpt)} {often}"
-    if reason.form in CONNECTING:  # a restart causes a few of these, which are over before an alert fires
+    if reason.form in (*CONNECTING, "name_not_found"):  # a start causes some of these, which end before any alert
         size *= math.exp(-max(0.0, period.first_alert - times[-1] - 20.0) / 20.0)
     return Fact(reason.form, peer or service, service, group.signal, what, times[0], size, reason.is_vague, bool(peer))
 
@@ -122,8 +127,8 @@ def _silences(seen: Observations, period: Period, split: float) -> Iterator[Fact
         times[record.service].append(record.at.timestamp())
     for service, own in times.items():
         gaps = list(pairwise((*sorted(own), period.now)))
-        usual = [later - at for at, later in gaps if later < split]
-        longest = max(_SILENT_GAPS * max(usual, default=0.0), 45.0)
+        usual = sorted(later - at for at, later in gaps if later < split and later - at >= 1.0)
+        longest = max(_SILENT_GAPS * max(usual[: len(usual) * 19 // 20], default=0.0), 45.0)
         for at, later in gaps if len(usual) >= _REGULAR else ():
             if at >= split and later - at >= longest and later >= period.first_alert - 30:
                 what = f"{service} logged regularly until {from_epoch(at):%H:%M} UTC and then fell silent"

@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
@@ -47,6 +47,7 @@ class _Series:
     labels: dict[str, str]
     measure: Measure
     course: Course
+    is_standard: bool
 
     @property
     def words(self) -> str:
@@ -58,28 +59,47 @@ class _Series:
 
 
 def facts_in_series(
-    service: ServiceName, own: Sequence[MetricSeries], period: Period, components: Components
+    service: ServiceName,
+    own: Sequence[MetricSeries],
+    standard: Set[MetricSeries],
+    period: Period,
+    components: Components,
 ) -> Iterator[Fact]:
-    """Yield the facts that the series of one component show, about itself or about its dependencies."""
+    """Yield the facts that the series of one component show, about itself or about its dependencies.
+
+    `standard` holds the series that are read for every service. Their names and units follow no exporter.
+    """
     begins = min((float(each.timestamps[0]) for each in own if each.timestamps.size), default=0.0)
     wanted = (each for each in own if not each.metric.startswith("node_") or _OF_MACHINE.match(each.metric))
-    read = [_read(each, course) for each in wanted if (course := Course.of(each, period, begins))]
+    read = [
+        _read(each, course, is_standard=each in standard)
+        for each in wanted
+        if (course := Course.of(each, period, begins))
+    ]
     for each, form, change in _at_limits(read):
-        yield _fact(each, form, change, service)
+        is_process = form == "memory_limit" and not components.is_store(service)
+        yield _fact(each, "out_of_memory" if is_process else form, change, service)
     for each in read:
         if _IGNORED.search(each.name) or not (found := _observed(each, read)):
             continue
         (form, change), peer = found, components.called_in(service, each.name, each.labels)
         if peer and form in ("slow", "failing", "busy", "setting", "unavailable"):
             yield _fact(each, "unavailable" if form == "setting" else form, change, peer)
+        elif form == "misses" and not (peer and components.kind_of(peer) == "cache"):
+            continue  # a program has many small caches, which miss whenever its work changes
         elif form_of(form).about == "dns" and components.kind_of(service) != "dns":
             continue  # resolvers try several names for each lookup, so only the server's count says much
         else:
-            is_own = form_of(form).about == "self" or form == "failing" or components.is_store(service) or "probe" in each.name
+            is_own = (
+                form_of(form).about == "self"
+                or form == "failing"
+                or components.is_store(service)
+                or "probe" in each.name
+            )
             yield replace(_fact(each, form, change, peer or service), is_placed=is_own or peer is not None)
 
 
-def _read(series: MetricSeries, course: Course) -> _Series:
+def _read(series: MetricSeries, course: Course, *, is_standard: bool) -> _Series:
     name, _, rest = series.metric.partition("{")
     labels = dict(_LABEL.findall(rest))
     is_rate = series.unit.endswith("per_second") or (series.reach > 0 and series.unit == "ratio" and bool(series.help))
@@ -89,13 +109,13 @@ def _read(series: MetricSeries, course: Course) -> _Series:
         measure = measure_of("requests_total", labels, "counter")
     else:
         measure = measure_of(name, labels, "counter" if is_rate else "gauge", series.help)
-    return _Series(series, name, labels, measure, course)
+    return _Series(series, name, labels, measure, course, is_standard)
 
 
 def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | None:
     """Return the form of what happened to a series, and how its level changed."""
     course, measure, unit = each.course, each.measure, each.series.unit
-    standard = meaning_of(each.name, unit).kind if not each.series.help and not each.labels else ""
+    standard = meaning_of(each.name, unit).kind if each.is_standard else ""
 
     def seen(form: str, change: Change | None) -> tuple[str, Change] | None:
         return (form, change) if change else None
@@ -110,7 +130,12 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
     if each.name.startswith("node_timex"):
         return seen("clock", course.where(np.abs(course.values) >= 1.0 + 2 * abs(course.usual())))
     reason = reason_in(each.words)
-    if reason and form_of(reason.form).tells >= 0.55 and not reason.is_vague and not measure.tags & {"ceiling", "period"}:
+    if (
+        reason
+        and (form_of(reason.form).tells >= 0.55 or reason.form == "held")
+        and not reason.is_vague
+        and not measure.tags & {"ceiling", "period"}
+    ):
         is_time = measure.kind in ("duration", "waiting") and not each.is_rate and unit != "count"
         least = 1000.0 if reason.form == "scans" else 0.05 if each.is_rate else 5.0 if is_time else 1.0
         change = course.rise(5.0, least)
@@ -123,10 +148,12 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
     if standard == "latency" or (measure.kind == "duration" and each.name.endswith("_mean")):
         scale = milliseconds(1.0, unit) or (1.0 if standard and not unit else 0.0)
         return seen("slow", course.rise(3.0, _NOTICED_MS / scale) if scale and course.usual() > 0 else None)
+    if each.is_rate and "miss" in measure.tags:
+        return seen("misses", course.rise(10.0, 0.2))
     if each.is_rate:
         is_total = each.name == "request_rate" or (measure.kind == "requests" and not measure.qualifiers)
         is_work = each.name == "request_rate" or (measure.kind == "progress" and "job" in measure.tags)
-        more = is_total and not measure.is_outbound and "miss" not in measure.tags and course.usual() and course.rise(2.5, 1.0)
+        more = is_total and not measure.is_outbound and course.usual() and course.rise(2.5, 1.0)
         return seen("demand", more or None) or seen("idle", course.stop() if is_work else None)
     return _in_gauge(each)
 
@@ -137,7 +164,9 @@ def _in_gauge(each: _Series) -> tuple[str, Change] | None:
         form, change = "pool_full", course.rise(4.0, 2.0) if each.series.unit == "count" else None
     elif kind == "backlog" and each.series.unit != "bytes":
         form, change = "backlog", course.rise(4.0, 10.0)
-    elif (kind == "limit" and "ceiling" in tags) or (kind == "state" and ("setting" in tags or (tags & {"flag", "boolean"} and course.values.max() <= 1))):
+    elif (kind == "limit" and "ceiling" in tags) or (
+        kind == "state" and ("setting" in tags or (tags & {"flag", "boolean"} and course.values.max() <= 1))
+    ):
         is_spare = re.search(r"\b(?:states|id|idle|last|load|in progress)\b", each.words)
         form, change = "setting", None if is_spare else course.flip()
     else:
@@ -154,9 +183,15 @@ def _at_limits(read: Sequence[_Series]) -> Iterator[tuple[_Series, str, Change]]
         by_name[each.name].append(each)
         meaning = meaning_of(each.name, each.series.unit)
         resource = each.measure.resource or meaning.resource
-        is_share = meaning.share and "counter" not in each.measure.tags and (resource != "memory" or not each.series.help)
+        is_share = meaning.share and "counter" not in each.measure.tags and (resource != "memory" or each.is_standard)
         if meaning.kind == "saturation" and is_share:
-            shares.append((each, resource if meaning.resource != "cpu" else "cpu", meaning.capacity(each.series.unit, 1) or 1))
+            shares.append(
+                (
+                    each,
+                    resource if meaning.resource != "cpu" else "cpu",
+                    meaning.capacity(each.series.unit, each.course.usual(1.0)) or 1,
+                )
+            )
         elif resource == "disk" and "idle" in each.measure.tags and each.course.usual() > 0:
             if change := each.course.where(each.course.values <= (1 - _FULL) * each.course.usual(), fewest=1):
                 yield each, "out_of_space", change
@@ -170,8 +205,7 @@ def _at_limits(read: Sequence[_Series]) -> Iterator[tuple[_Series, str, Change]]
     for each, resource, limit in shares:
         course, form = each.course, _AT_LIMIT.get(resource, "pool_full")
         is_full = (course.values >= _FULL * limit) & (course.values > 1.03 * course.usual(0.9))
-        was_over = course.usual() > limit  # as after a limit was lowered
-        if form and (change := course.where(is_full | was_over & (each.series.unit == "bytes"))):
+        if form and course.usual() <= limit and (change := course.where(is_full)):
             yield each, form, replace(change, size=change.size * (0.7 if resource == "memory" else 0.9))
 
 
@@ -182,7 +216,7 @@ def _times_out(read: Sequence[_Series], name: str) -> bool:
 
 def _fact(each: _Series, form: str, change: Change, about: ServiceName) -> Fact:
     series = each.series
-    if series.help or each.labels or each.name == "up":
+    if not each.is_standard:
         # An exporter's own name is kept, so that it can be looked up.
         on = f" on {series.instance}" if each.name == "up" and series.instance else ""
         subject = redacted(series.metric[:160] + on) + f" of {series.service}"

@@ -11,7 +11,6 @@ import numpy as np
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.texts.wording import metric_of
-from ..anomalies.deviations import clean
 from ..anomalies.metric_kinds import meaning_of
 from ..clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Passing
 from ..weights import says
@@ -19,15 +18,13 @@ from ..words import amount, sentence
 from .alerts import ReadAlert
 from .reading import Reading
 from .registry import lead_rule, shared_lead_rule
-from .resources import FAULT_OF_RESOURCE, fault_of, jumped
+from .resources import FAULT_OF_RESOURCE, fault_of, jumped, nearly_used_up
 from .stopped_services import starts_again
 
 _OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
     ("overload", "memory_leak", "connection_pool_exhaustion", "service_down")
 )
 """The kinds of fault whose alerts are as likely to report a side effect as to report the root cause."""
-_USED_UP = 0.88
-"""The utilisation at which a resource counts as exhausted."""
 _RESTARTS = 2.0
 """The natural log-odds that a service that has just stopped for a release will recover by itself."""
 _GREW = 3.0
@@ -50,7 +47,10 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
             yield Passing(service, Clue("changes", f"{service} is restarting for a release.", _RESTARTS))
             continue
         strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else DECISIVE
-        subjects = each.fault == "queue_backlog" and reading.consumers(service)
+        waiting = tuple(
+            f.about for f in reading.facts if (f.form, f.source) == ("backlog", service) and f.about != service
+        )
+        subjects = each.fault == "queue_backlog" and (reading.consumers(service) or waiting)
         for subject in subjects or (service,):
             clue = Clue("alerts", each.sentence, strength / len(subjects or (service,)) ** 0.5, onset)
             yield Lead(subject, each.fault, onset, (clue,), strength)
@@ -92,14 +92,11 @@ def always_full(reading: Reading) -> Iterator[Lead]:
     """
     moved = {d.series for d in reading.harmful}
     for series in (each for service in reading.alerting for each in reading.series.get(service, ())):
-        meaning, (times, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
-        if series in moved or meaning.kind != "saturation" or meaning.resource in ("memory", "none") or values.size < 3:
-            continue
-        capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
-        if capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level:
-            what = f"{metric_of(series.metric, series.service)} has been near {amount(level, series.unit)}"
-            clue = Clue("metrics", f"{what} for the whole period.", STRONG)
-            yield Lead(series.service, FAULT_OF_RESOURCE[meaning.resource], float(times[0]), (clue,), 0.5)
+        if series not in moved and (resource := nearly_used_up(series)) and resource != "memory":
+            level = amount(float(np.nanmedian(series.values)), series.unit)
+            what = f"{metric_of(series.metric, series.service)} has been near {level} for the whole period."
+            since = float(series.timestamps[0])
+            yield Lead(series.service, FAULT_OF_RESOURCE[resource], since, (Clue("metrics", what, STRONG),), 0.5)
 
 
 @shared_lead_rule

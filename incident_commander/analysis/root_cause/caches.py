@@ -6,6 +6,7 @@ A failing cache is easy to miss, because the stores behind it show clearer sympt
 from collections.abc import Iterator
 
 from ...domain.base import ServiceName
+from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
 from ..clues import DECISIVE, STRONG, Clue, Lead
 from ..words import sentence
@@ -17,7 +18,7 @@ from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 @shared_lead_rule
 def cache_misses(reading: Reading) -> Iterator[Lead]:
     """Suggest a cache whose hit ratio fell and has stayed low. After an ordinary restart, the ratio would recover."""
-    for fell in (d for d in reading.harmful if d.meaning.kind == "cache"):
+    for fell in (d for d in reading.harmful if d.meaning.kind == "cache" and _misses_multiplied(d)):
         clues = [Clue("metrics", sentence(fell), DECISIVE * fell.score, fell.onset)]
         stores = asked_instead(fell.series.service, reading.graph)
         since = [
@@ -30,6 +31,11 @@ def cache_misses(reading: Reading) -> Iterator[Lead]:
         yield Lead(
             fell.series.service, "slow_queries" if reads_more else "cache_failure", fell.onset, tuple(clues), 0.0
         )
+
+
+def _misses_multiplied(fell: Deviation) -> bool:
+    whole = fell.capacity or 0.0
+    return not whole or whole - fell.excursion.extreme >= 2.5 * (whole - fell.excursion.baseline)
 
 
 def asked_instead(cache: ServiceName, graph: CallGraph) -> frozenset[ServiceName]:

@@ -124,10 +124,7 @@ def gather(
     harm = _harm(context, impact)
     rows = [suspect.row for suspect in suspects]
     # Lasting and passing problems look alike, so a cause that may end by itself is also a way of having no cause.
-    passing = [
-        (row, context.leads.passing_at(each.service, context.reading.graph))
-        for row, each in zip(rows, suspects, strict=True)
-    ]
+    passing = [(row, context.passing_at(each.service)) for row, each in zip(rows, suspects, strict=True)]
     rows += [Row(None, row.fault, row.strengths, row.fixed + passes.clue.strength) for row, passes in passing if passes]
     rows.append(Row(None, "unknown", {"no_cause": 1.0, "no_harm": 1.0 - max(harm, context.leads.concern)}))
     return Gathered(context, suspects, tuple(rows), harm)

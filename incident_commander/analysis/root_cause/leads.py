@@ -8,7 +8,7 @@ from ...domain.telemetry import Observations
 from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
-from .reading import Reading
+from .reading import Reading, reading_of
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
 
 
@@ -56,17 +56,18 @@ class Leads:
 
 def leads_in(observations: Observations) -> Leads:
     """Return the suspected causes found by the rules that all voting agents share."""
-    return read_leads(Reading(observations), shared_only=True)
+    return read_leads(reading_of(observations), shared_only=True)
 
 
 def read_leads(reading: Reading, *, shared_only: bool = False) -> Leads:
-    """Run the rules that suggest causes, in alphabetical order."""
+    """Run the rules that suggest causes, in alphabetical order. A kind of fault needs its observations."""
     load_rules()
     found = [
         (name, each)
         for name in sorted(FOR_ALL_AGENTS if shared_only else LEAD_RULES)
         for each in LEAD_RULES[name](reading)
     ]
-    leads = (replace(each, rule=name) for name, each in found if isinstance(each, Lead) and each.support > 0)
+    suggested = (replace(each, rule=name) for name, each in found if isinstance(each, Lead) and each.support > 0)
+    leads = (lead for lead in suggested if lead.defect or reading.allows(lead.service, lead.fault))
     passing = tuple(each for _, each in found if isinstance(each, Passing))
     return Leads(with_failed_rollouts(leads, reading.observations.changes), passing)

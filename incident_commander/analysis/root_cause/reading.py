@@ -1,6 +1,6 @@
 """Provides the views of an incident's observations that the evidence rules use. Each view is computed on first use."""
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -23,7 +23,16 @@ from ..logs.patterns import Pattern, rising_patterns
 from ..symptoms import Symptom, kind_of_metric, symptoms_in
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
-from .resources import GROWN, SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength, traffic_factor
+from .resources import (
+    GROWN,
+    SIMULTANEOUS_SECONDS,
+    fault_of,
+    is_symptom,
+    jumped,
+    nearly_used_up,
+    own_strength,
+    traffic_factor,
+)
 
 ALERT_WAITS_SECONDS = 180.0
 """The usual time from the start of a problem to its alert."""
@@ -225,8 +234,14 @@ class Reading:
         """What the series, log lines and alerts show about each component, strongest first."""
         seen = self.observations
         fired = [each.alert.fired_at.timestamp() for each in self.alerts] or [seen.onset_hint.timestamp()]
-        onset = max(min(self.felt_at or min(fired) - SIMULTANEOUS_SECONDS, min(fired)), min(fired) - LONGEST_WAIT_SECONDS)
-        return facts_in(seen, Period(onset, min(fired), max(fired), seen.window.end.timestamp()), self.components)
+        first, begins = (
+            min(fired),
+            min((float(m.timestamps[0]) for m in seen.metrics if m.timestamps.size), default=0.0),
+        )
+        # If no symptom dates the problem, an anomaly may, but half of the telemetry must remain as a baseline.
+        onset = self.felt_at or max(min(self.onset, first - SIMULTANEOUS_SECONDS), (begins + first) / 2)
+        onset = min(max(onset, first - LONGEST_WAIT_SECONDS), first)
+        return facts_in(seen, Period(onset, first, max(fired), seen.window.end.timestamp()), self.components)
 
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:
@@ -239,11 +254,18 @@ class Reading:
         names = {fact.form for fact in self.facts if service in (fact.about, fact.source) and not fact.is_vague}
         own = [d for d in self.harmful if d.series.service == service]
         names |= {d.meaning.resource for d in own} | {"misses" for d in own if d.meaning.kind == "cache"}
+        names |= {resource for each in self.series.get(service, ()) if (resource := nearly_used_up(each))}
+        names |= {"held" for fact in self.facts if fact.form == "held" and service in self.graph.dependents(fact.about)}
+        names |= {"watched" for each in self.alerts if each.fault == fault and each.is_beyond and not each.is_steady}
         changes = [each for each in seen.changes if each.service in (service, None)]
         names |= {"change" for _ in changes} | {"deployment" for each in changes if each.kind != "scaling"}
         if any(traffic_factor(name, self.found) > GROWN for name in (service, *callers)):
             names.add("traffic")
-        failing = {*self.symptomatic, *self.alerted, *(fact.source for fact in self.facts if fact.form != "unmonitored")}
+        failing = {
+            *self.symptomatic,
+            *self.alerted,
+            *(fact.source for fact in self.facts if fact.form != "unmonitored"),
+        }
         is_missed = not failing.isdisjoint(callers) or (self.components.is_partial and bool(failing - {service}))
         if "unmonitored" not in names and (is_missed or self.series.keys().isdisjoint(callers)):
             names.add("missed")
@@ -274,6 +296,17 @@ class Reading:
             name for name in near if kind_of(name) == "unknown" and not self.graph.callers.get(name, {queue}) - {queue}
         ]
         return tuple([name for name in near if kind_of(name) == "worker"] or idle) if kind_of(queue) == "queue" else ()
+
+
+_latest: deque[tuple[Observations, Reading]] = deque(maxlen=2)
+
+
+def reading_of(observations: Observations) -> Reading:
+    """Return a reading without alert times. An agent asks for it many times, so the latest ones are kept."""
+    known = next((reading for seen, reading in tuple(_latest) if seen is observations), None)
+    if known is None:
+        _latest.append((observations, known := Reading(observations)))
+    return known
 
 
 def began(observations: Observations, found: tuple[Deviation, ...]) -> float:

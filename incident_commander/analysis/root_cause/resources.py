@@ -6,9 +6,9 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
-from ...domain.telemetry import ServiceKind
+from ...domain.telemetry import MetricSeries, ServiceKind
 from ..anomalies.deviations import Deviation, clean
-from ..anomalies.metric_kinds import Resource, words_in
+from ..anomalies.metric_kinds import Resource, meaning_of, words_in
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets within this many seconds are treated as simultaneous, to allow for scraping, smoothing and propagation."""
@@ -24,6 +24,7 @@ FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
     "pool": "connection_pool_exhaustion",
     "disk": "disk_full",
 }
+_USED_UP = 0.88
 _ABOUT_TO = 0.7
 _JUMP_SECONDS = 45.0
 
@@ -90,6 +91,16 @@ def own_strength(deviation: Deviation) -> float:
     if fullness is None:
         return 0.6 * deviation.score
     return deviation.score * _nearly_full(fullness)
+
+
+def nearly_used_up(series: MetricSeries) -> Resource | None:
+    """Return the resource that a series shows to be nearly exhausted throughout, or None."""
+    meaning, (_, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
+    if meaning.kind != "saturation" or meaning.resource == "none" or values.size < 3:
+        return None
+    capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
+    is_full = capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level
+    return meaning.resource if is_full else None
 
 
 def _nearly_full(used: float) -> float:

@@ -75,7 +75,9 @@ def slow_volume(reading: Reading) -> Iterator[Lead | Passing]:
         if planned := announcement(reading.observations.changes, "volume_work", service, d.onset):
             what = f"Planned work on {service} ({quoted(planned.summary)}) slows its volume until the work ends."
             yield Passing(service, Clue("changes", what, ANNOUNCED))
-        elif service not in full and all((each.about, each.form) != (service, "out_of_space") for each in reading.facts):
+        elif service not in full and all(
+            (each.about, each.form) != (service, "out_of_space") for each in reading.facts
+        ):
             clues = [
                 Clue("metrics", sentence(d), DECISIVE * d.score, d.onset),
                 *_logged(reading, service, "slow_disk", SUPPORTING),

@@ -52,6 +52,11 @@ class State:
     unobserved: tuple[ServiceName, ...]
     is_end: bool
 
+    @property
+    def clearest(self) -> float:
+        """The strength of its clearest fact, whatever explains that."""
+        return max(each.strength for each in self.facts)
+
 
 class Walk:
     """The paths that lead from the alerts, and the state of each component that has facts."""
@@ -78,10 +83,6 @@ class Walk:
         below = (each for each in reached_from(name, self._needs) if each in self.states)
         return max(((min(1.0, self.states[each].strength / CLEAR), each) for each in below), default=(0.0, None))
 
-    def clearest(self, name: ServiceName) -> float:
-        """Return the strength of the clearest fact about a component."""
-        return self._about[name][0].strength
-
     def _state(self, name: ServiceName, facts: list[Fact]) -> State:
         known = set(reached_from(name, self._needs))
         deeper = [
@@ -104,7 +105,8 @@ class Walk:
         dark = sorted(each for each in components.callees(name) - self._observed if components.kind_of(each) != "dns")
         weight = 1.0 if is_linked else unlinked
         # An effect is the cause only if something led to it here, or if everything that it could wait for is seen.
-        is_led_to = any(each.form in _ORIGINS for each in (*facts, *(each for each, _ in deeper if each.form == "held")))
+        origins = (*facts, *(each for each, _ in deeper if each.form == "held"))
+        is_led_to = any(each.form in _ORIGINS and each.strength >= _SECOND for each in origins)
         is_all_seen = not dark and (not components.is_partial or components.is_store(name) or first.form == "hung")
         is_own = not first.is_effect or (not first.is_vague and (is_led_to or is_all_seen))
         is_clear = min(strength * weight, first.strength / 0.9) >= CLEAR and first.is_placed and explained <= _PARTLY
@@ -145,5 +147,5 @@ def _explains(deeper: Fact, fact: Fact) -> float:
         is_reported = fact.form in ("down", "exception", "out_of_memory") and deeper.source == fact.about
         return min(1.0, deeper.strength) * (0.8 if is_reported else 0.0 if deeper.is_effect else _PARTLY)
     if deeper.form in _SILENT_ABOUT_CALLERS and fact.strength > _DELAYS:
-        return _PARTLY * deeper.strength
+        return deeper.size * (0.6 if deeper.form in ("changed", "setting") else 0.1)
     return min(1.0, deeper.strength / _DELAYS) * 0.9

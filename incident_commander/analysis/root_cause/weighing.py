@@ -8,7 +8,7 @@ from ..anomalies.metric_kinds import meaning_of
 from ..anomalies.outliers import outliers
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import Review
-from ..clues import SLIGHT, Clue, Lead
+from ..clues import SLIGHT, Clue, Lead, Passing
 from .affected_services import is_machine
 from .candidates import Candidate, explained_by, further_candidates, load_sources, seen_candidates
 from .excess_errors import Harm
@@ -83,7 +83,9 @@ class CauseContext:
         """
         reading = self.reading
         suspected = {service: at.timestamp() for service, at in reading.alerting.items()}
-        suspected |= {s: c.at or reading.onset for s, c in self.weak_signs.items() if not is_machine(s, reading.observations)}
+        suspected |= {
+            s: c.at or reading.onset for s, c in self.weak_signs.items() if not is_machine(s, reading.observations)
+        }
         suspected |= {s: state.facts[0].since for s, state in self.walk.states.items() if state.strength >= SLIGHT}
         below = {name for service in reading.alerting for name in reading.graph.dependencies(service)}
         for change in reading.observations.changes:
@@ -127,6 +129,11 @@ class CauseContext:
         found = observed_origin(seen.metrics, reading.graph, nearest, onset, seen.window.end.timestamp(), harm)
         caches = {service.name for service in seen.topology.services if service.kind == "cache"}
         return {name: clue for name, clue in found.clues.items() if name not in caches} if found else {}
+
+    def passing_at(self, service: ServiceName) -> Passing | None:
+        """Return why a service's problem may end by itself. A fault that is no effect of load does not."""
+        is_fault = self.is_end(service) and not self.walk.states[service].facts[0].is_effect
+        return None if is_fault else self.leads.passing_at(service, self.reading.graph)
 
     def defect_of(self, candidate: Candidate) -> Lead | None:
         """Return the candidate's strongest lead that refers to a Kubernetes defect, or None."""

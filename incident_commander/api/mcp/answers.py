@@ -24,6 +24,7 @@ class Findings(Value):
 class Explanation(Value):
     """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive.
 
+    `observed` is the observation that the diagnosis rests on.
     `failing` identifies the service at fault when the cause is not known. `also_changed` has the metrics of the
     suspected services that changed when the problem began. `defect` says what exactly is wrong in a Kubernetes
     cluster, with a command for a person to review and run. `side_notes` are defects that do not explain the incident.
@@ -36,6 +37,7 @@ class Explanation(Value):
     status_reason: str
     verdict: str
     cause: str
+    observed: str = ""
     defect: Defect | None
     failing: str
     suspect: str
@@ -64,6 +66,7 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
         cause=f"{diagnosis.cause.service}: {text.words(diagnosis.cause.fault)}" if diagnosis.cause else "",
+        observed=diagnosis.headline,
         defect=diagnosis.defect,
         failing=place_text(diagnosis.place, ended=record.incident.ended_at is not None) if diagnosis.place else "",
         suspect="".join(each.service for each in leading),

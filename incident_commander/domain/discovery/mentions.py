@@ -14,7 +14,9 @@ _ADDRESS = re.compile(
 )
 _PORT = re.compile(r"""["'\[(]([\w.-]+)["'\])][^"']{0,24}?(?:port[ =]|:)(\d{2,5})\b""")
 """Matches an address whose port stands apart, as in `server at "db1" (10.0.0.5), port 5432` or `mx[10.0.0.6]:25`."""
-_OF_REQUEST = re.compile(r"""\b(?:client|referr?er|host|request)[:=]? (?:"[^"]*"|[\d.:]+)|(?<![\w/:])(?:/[\w.@%-]+){2,}""")
+_OF_REQUEST = re.compile(
+    r"""\b(?:client|referr?er|host|request)[:=]? (?:"[^"]*"|[\d.:]+)|(?<![\w/:])(?:/[\w.@%-]+){2,}"""
+)
 """Matches file paths, and the parts of a line that describe the incoming request rather than a dependency."""
 _AFFIXES = re.compile(r"\b(?:py|aio|async|tx|io|lib)(?=[a-z]{2,})|(?<=[a-z]{4})(?:server|client|api)\b")
 """Matches what libraries add to the name of a program, as in `pymysql` and `etcdserver`."""

@@ -32,7 +32,9 @@ def lead_statement(diagnosis: Diagnosis) -> str:
     """Return the main observation of a diagnosis without a cause as a sentence, or an empty string."""
     if diagnosis.cause is not None or not diagnosis.headline:
         return ""
-    return f"{'Best lead' if diagnosis.has_path else 'Best lead, with no known link to the alert'}: {diagnosis.headline}."
+    return (
+        f"{'Best lead' if diagnosis.has_path else 'Best lead, with no known link to the alert'}: {diagnosis.headline}."
+    )
 
 
 def changed_subject(changed: ChangedMetric) -> str:

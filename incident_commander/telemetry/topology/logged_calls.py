@@ -28,6 +28,8 @@ def with_logged_calls(topology: Topology, logs: Iterable[LogRecord]) -> Topology
         if each.level in ("WARN", "ERROR", "FATAL") and each.service in draft.services
     }
     for (caller, _), message in islice(reversed(messages.items()), MOST_MESSAGES):
-        for callee, reason in dependencies_in(draft, caller, message, add=True) if _ABOUT_A_CALL.search(message) else ():
+        for callee, reason in (
+            dependencies_in(draft, caller, message, add=True) if _ABOUT_A_CALL.search(message) else ()
+        ):
             draft.add_call(caller, callee, reason)
     return draft.topology()

@@ -8,7 +8,7 @@ from ...domain.ballot import AgentName
 from ...domain.event import AgentRun, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.diagnosis_texts import cause_statement
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import one_line
 
@@ -54,7 +54,7 @@ def _diagnosis(record: IncidentRecord) -> Finding | None:
     if (diagnosis := record.diagnosis) is None:
         return None
     if cause := diagnosis.cause:
-        said = one_line(cause.defect.what) if cause.defect else f"Root cause: {cause_words(cause)}."
+        said = one_line(cause.defect.what) if cause.defect else f"Root cause: {one_line(cause_statement(diagnosis))}."
         return Finding(said, cause.probability)
     if place := diagnosis.place:
         return Finding(f"{place.service} is failing; the reason is not known.", place.probability)

@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator
 
+from ....domain.base import ServiceName
 from ....domain.findings import FaultKind
 from ....domain.telemetry import LAST_WORDS
-from ...clues import SLIGHT, Clue, Lead
+from ...clues import SLIGHT, SUPPORTING, Clue, Lead
+from ...cluster.finding import PROBABLE
 from ...facts import Fact, form_of
 from ...words import quoted
 from ..candidates import Candidate
@@ -12,6 +14,8 @@ from ..reading import LONGEST_WAIT_SECONDS, Reading
 from ..registry import rule, shared_lead_rule
 from ..weighing import CauseContext
 
+_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle")
+_BESIDE_DEFECT, _DETAIL = 0.3, 0.025
 _OF_EFFECT = 0.6
 """The weight of a fact that may be an effect, as evidence for a kind of fault."""
 
@@ -25,6 +29,7 @@ def stated_fault(reading: Reading) -> Iterator[Lead]:
             fault = next((kind for kind in kinds if reading.allows(fact.about, kind)), "unknown")
             if fault != "unknown" or not fact.is_effect:
                 strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
+                strength *= _BESIDE_DEFECT if _has_defect(reading) else 1.0
                 yield Lead(fact.about, fault, fact.since, (_clue(fact, strength),), 0.8 * strength)
 
 
@@ -37,8 +42,8 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         # The fact is quoted here unless the lead for this kind of fault quotes it.
         is_quoted = any(lead.rule == "stated_fault" for lead in context.leads.to(candidate.service, candidate.fault))
         what = f"No dependency explains that {said}." if is_quoted else _clue(first, 1.0).what
-        yield Clue(first.signal, what, state.strength, first.since)
-        yield from (_clue(each, SLIGHT / 4) for each in state.facts[1:3] if each.strength > SLIGHT)
+        yield Clue(first.signal, what, state.strength * _news(candidate.service, context), first.since)
+        yield from (_clue(each, _DETAIL) for each in state.facts[1:3] if each.strength > SLIGHT)
 
 
 @rule
@@ -46,8 +51,12 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
     share, by = context.walk.waits_for(candidate.service)
     if by and not context.defect_of(candidate) and not context.release_of(candidate):
         # The rule about abnormal metrics in dependencies has counted part of this.
-        share = max(0.0, share - context.explained[candidate][0]) * min(1.0, context.walk.clearest(by) / 0.7)
-        yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {by}.", share)
+        share = max(0.0, share - context.explained[candidate][0]) * min(1.0, context.walk.states[by].clearest / 0.7)
+        yield Clue(
+            "topology",
+            f"The problem in {candidate.service} may be an effect of the one in {by}.",
+            share * _news(by, context),
+        )
 
 
 @rule
@@ -57,6 +66,25 @@ def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     for record, who in [(each, value) for each in own for name, value in each.attributes if name == LAST_WORDS][:1]:
         if (seen.onset_hint - record.at).total_seconds() <= LONGEST_WAIT_SECONDS:
             yield Clue("logs", f"The last output of {who} was {quoted(record.message, 320)}.", at=record.at.timestamp())
+
+
+def _news(service: ServiceName, context: CauseContext) -> float:
+    """Return how much a service's facts add to what more exact methods show, in [0, 1].
+
+    A cluster's state can prove a defect. The search for the origin of latency and errors needs a complete graph, and
+    the same measurements at each hop.
+    """
+    if _has_defect(context.reading):
+        return _BESIDE_DEFECT
+    if context.reading.components.is_partial or any(
+        f.form not in _SYMPTOMS for f in context.walk.states[service].facts
+    ):
+        return 1.0
+    return 0.0 if service in context.origin else SUPPORTING
+
+
+def _has_defect(reading: Reading) -> bool:
+    return any(cause.explains_alert is not False and cause.finding.certainty >= PROBABLE for cause in reading.defects)
 
 
 def _clue(fact: Fact, strength: float) -> Clue:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from ....domain.findings import FaultKind
 from ....domain.texts.fault_texts import cause_phrase
-from ...clues import Clue
+from ...clues import Clue, Lead
 from ...words import multiple, sentence
 from ..candidates import Candidate, is_retried
 from ..registry import rule
@@ -102,11 +102,17 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     leads = [lead for lead in context.leads.leads if lead.service == candidate.service]
     # What the cluster itself shows is not vague, and is overruled only by another defect.
     shown = [lead for lead in leads if lead.defect and (lead.strength > 0.5 or lead is own)]
-    others = shown or [lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.75)]
-    best = max(others, key=lambda lead: lead.support, default=None)
+    others = shown or [
+        lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.75)
+    ]
+    best = max(others, key=_standing, default=None)
     if best is None or best.strength <= 0.5:
         return
-    if own is None or own.support < best.support or (own is not best and not own.defect and (own.fault in _VAGUE or best.defect)):
+    if (
+        own is None
+        or _standing(own) < _standing(best)
+        or (own is not best and not own.defect and (own.fault in _VAGUE or best.defect))
+    ):
         yield Clue(
             "metrics",
             f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}.",
@@ -116,5 +122,10 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 
 @rule
 def ends_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if passing := context.leads.passing_at(candidate.service, context.reading.graph):
+    if passing := context.passing_at(candidate.service):
         yield Clue(passing.clue.signal, passing.clue.what, -math.log(1.0 - passing.probability))
+
+
+def _standing(lead: Lead) -> tuple[bool, float]:
+    """Order leads by their support. A clear observation comes before any alert."""
+    return lead.support > 0.5 and any(clue.signal != "alerts" for clue in lead.clues), lead.support
