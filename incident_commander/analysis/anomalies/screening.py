@@ -44,13 +44,10 @@ _SHARE_OF_RANGE = 0.02
 
 Without a minimum, a series that is constant in its reference period would have a spread of zero.
 """
-_RECURRING_POINTS, _RECURRING_SECONDS = 8, 2400.0
-"""The minimum number of points and total seconds for which the reference must reach a value for it to be recurring."""
-_RECURRING_DEVIATIONS = 3.0
-"""The cap on a recurring value's distance from the baseline, in robust deviations.
-
-It is below `THRESHOLD`, so that the spikes of a periodic job count as normal.
-"""
+_PARTS = 8
+"""The number of equal parts of a reference. Its usual range covers the values reached in two non-adjacent parts."""
+_AT_EDGE, _PER_RANGE = 2.0, 8.0
+"""The distance limit inside the usual range, and its growth per range width outside it. Chosen with `bench nab`."""
 _LONG_SECONDS, _LONG_POINTS = 6 * 3600.0, 100
 """The minimum duration and number of points that a reference period needs for detecting slow changes."""
 _SUSTAINED_POINTS = 13
@@ -131,22 +128,21 @@ def compare(
         lengths: The number of points at the start of each series that form its reference, intp[k].
         extremes: The lowest and highest level of each series (float64[k, 1]), or up to each point (float64[k, n]).
     """
-    baseline, spread = np.empty(len(values)), np.empty(len(values))
+    normal = np.empty((4, len(values)))
+    baseline, spread = normal[:2]
     seconds = timestamps[np.arange(len(values)), lengths - 1] - timestamps[:, 0]
-    steps = np.maximum(seconds / (lengths - 1), _RECURRING_SECONDS / lengths)
-    recurring = np.maximum(_RECURRING_POINTS, np.round(_RECURRING_SECONDS / steps)).astype(np.intp)
     for length in np.unique(lengths).tolist():
         rows = lengths == length
-        baseline[rows], spread[rows] = _baseline_and_spread(values[rows, :length], recurring[rows])
+        normal[:, rows] = _normal(values[rows, :length], smooth[rows, :length])
     stride = 1 if width == 1 else 2  # about one sample a minute
     if width < SMOOTHING and (_SMALLEST_REFERENCE + 2) * stride < values.shape[1] <= _SHORT * stride:
         began, jitter = _began_at_once(values[:, ::stride])
-        baseline[began], spread[began] = values[began, 0], jitter[began]
+        normal[:, began], spread[began] = values[began, 0], jitter[began]
     lowest, highest = extremes
     varies = highest - lowest > 1e-12 * np.maximum(1e-12, np.maximum(np.abs(lowest), np.abs(highest)))
     least = np.maximum(_SHARE_OF_RANGE * (highest - lowest), floors)
     divisor = np.where(varies, least, np.inf)
-    distance = (smooth - baseline[:, None]) / np.maximum(spread[:, None], divisor)
+    distance = _distance(smooth, normal[..., None], divisor)
     long = (seconds >= _LONG_SECONDS) & (lengths >= _LONG_POINTS)
     if long.any():
         long &= (seconds >= _DAYS_BEFORE.min()) | _may_be_sustained((smooth - baseline[:, None]) / divisor)
@@ -156,14 +152,33 @@ def compare(
         if seconds[row] >= _DAYS_BEFORE.min():
             signals.append(_off_time_of_day(timestamps[row], smooth[row]))
         for signal in signals:
-            reference = signal[: lengths[row]][~np.isnan(signal[: lengths[row]])]
+            reference = signal[None, np.flatnonzero(~np.isnan(signal[: lengths[row]]))]
             if reference.size >= _LONG_POINTS:
-                usual, deviation = _baseline_and_spread(reference[None], np.array([_RECURRING_POINTS]))
-                slow = (signal - usual) / np.maximum(deviation, divisor[row])
+                slow = _distance(signal, _normal(reference, reference), divisor[row])
                 distance[row] = np.where(np.abs(slow) > np.abs(distance[row]), slow, distance[row])
     distance = np.clip(distance, -FARTHEST, FARTHEST)
     beyond = np.maximum((distance >= THRESHOLD).sum(axis=1), (distance <= -THRESHOLD).sum(axis=1))
     return Courses(smooth, baseline, np.maximum(spread, least[:, -1]), distance, beyond >= 2)
+
+
+def _normal(values: FloatArray, smooth: FloatArray) -> FloatArray:
+    """Return the median, the robust deviation and both ends of the usual range of k references, as float64[4, k]."""
+    baseline, n = _medians(values), values.shape[1]
+    distance = np.sort(np.abs(values - baseline[:, None]), axis=1)
+    # The second term increases the scaled MAD of a series with heavy tails.
+    spread = np.maximum(1.4826 * distance[:, n // 2], distance[:, int(0.95 * (n - 1))] / 1.96)
+    peaks = np.maximum.reduceat(np.stack((-smooth, smooth)), np.arange(_PARTS) * n // _PARTS, axis=2)
+    # Adjacent parts are not paired, because a single earlier incident can lie on the border between them.
+    twice = np.minimum(np.maximum.accumulate(peaks, axis=2)[..., :-2], peaks[..., 2:]).max(axis=2)
+    return np.stack((baseline, spread, -twice[0], twice[1]))
+
+
+def _distance(signal: FloatArray, normal: FloatArray, least: FloatArray) -> FloatArray:
+    """Return the signed distances in robust deviations, limited by how far each value lies outside the usual range."""
+    baseline, spread, low, high = normal
+    outside = np.abs(signal - np.clip(signal, low, high))
+    limit = _AT_EDGE + outside / np.maximum((high - low) / _PER_RANGE, least)
+    return np.asarray(np.clip((signal - baseline) / np.maximum(spread, least), -limit, limit), dtype=np.float64)
 
 
 def _may_be_sustained(distance: FloatArray) -> BoolArray:
@@ -270,22 +285,6 @@ def _began_at_once(values: FloatArray) -> tuple[BoolArray, FloatArray]:
     away = (values - values[:, :1]) * np.sign(later)[:, None]
     steady = (np.diff(away[:, :4], axis=1) >= 0).all(axis=1) & (away[:, 1] < 0.9 * np.abs(later))
     return steady & (away[:, _SMALLEST_REFERENCE - 2 : -2].min(axis=1) > 2 * THRESHOLD * jitter), jitter
-
-
-def _baseline_and_spread(reference: FloatArray, recurring: LengthArray) -> tuple[FloatArray, FloatArray]:
-    """Return the median and the robust deviation of each row.
-
-    The robust deviation is the scaled MAD, increased for heavy tails and recurring spikes. `recurring` gives, for each
-    row, how many points must reach a value for it to count as recurring, intp[k].
-    """
-    baseline = _medians(reference)
-    distance = np.abs(reference - baseline[:, None])
-    n = distance.shape[1]
-    middle, outer = n // 2, int(0.95 * (n - 1))
-    distance.sort(axis=1)
-    spread = np.maximum(1.4826 * distance[:, middle], distance[:, outer] / 1.96)
-    recurs = distance[np.arange(len(distance)), np.maximum(0, n - recurring)]
-    return baseline, np.maximum(spread, recurs / _RECURRING_DEVIATIONS)
 
 
 def median(values: FloatArray) -> float:

@@ -127,6 +127,24 @@ def test_the_spike_of_an_hourly_job_is_normal_but_one_earlier_blip_hides_nothing
     assert (found is None or found.score < SEEN) == normal
 
 
+@pytest.mark.parametrize(
+    ("earlier", "height", "abnormal"),
+    [((20, 200), 300.0, False), ((20, 200), 400.0, True), ((20,), 300.0, True), ((45,), 300.0, True)],
+    ids=["recurring", "higher than the recurring ones", "seen once", "seen once, on the border of two parts"],
+)
+@pytest.mark.parametrize("sign", [1.0, -1.0])
+def test_within_one_hour_a_spike_is_normal_only_if_it_recurred(
+    earlier: tuple[int, ...], height: float, abnormal: bool, sign: float
+) -> None:
+    values = np.random.default_rng(1).normal(100.0, 2.0, 900)
+    for start in earlier:
+        values[start - 3 : start + 3] = 300.0
+    values[-6:] = height
+    times = 1.7e9 + 4.0 * np.arange(values.size, dtype=np.float64)
+    course = courses(times[None], sign * values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
+    assert (sign * course.distance[0, -1] >= THRESHOLD) == abnormal
+
+
 def test_with_days_of_history_a_missing_daily_rise_is_a_deviation() -> None:
     hours = np.arange(10 * 24 * 6 + 72) / 6
     values = np.where(hours % 24 >= 9, 400.0, 100.0) * level(1, hours.size, 1)

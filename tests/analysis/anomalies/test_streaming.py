@@ -219,6 +219,14 @@ def test_the_rest_of_an_event_scores_less_than_its_beginning() -> None:
     assert np.sum(scores[1500:1520] > 0.5) <= 4
 
 
+@pytest.mark.parametrize(("later", "alarms"), [(73.0, [1500]), (80.0, [1500, 1510])])
+def test_an_anomaly_scores_again_only_when_it_becomes_clearly_worse(later: float, alarms: list[int]) -> None:
+    values = SHAPES["noise"](np.random.default_rng(8), 1_520)
+    values[1500:1510], values[1510:] = 70.0, later
+    scores = score_series(np.arange(1_520.0), values)
+    assert (1500 + np.flatnonzero(scores[1500:])).tolist() == alarms
+
+
 def test_a_gap_scores_nothing_and_teaches_nothing() -> None:
     timestamps, values = STEP_SECONDS * np.arange(1_000), SHAPES["noise"](np.random.default_rng(9), 1_000)
     values[900] += 12.0

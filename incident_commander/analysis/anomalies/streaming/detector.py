@@ -25,7 +25,7 @@ _EVENT_SHARE, _LONGEST_EVENT_ROWS = 0.1, 500
 
 The first value is a share of the samples seen so far, and the second is the maximum number of samples.
 """
-_CLEARLY_WORSE = 1.1
+_CLEARLY_WORSE = 1.25
 """A sample raises another alarm if its distance from the baseline is this many times the largest recent distance."""
 
 
@@ -56,7 +56,7 @@ class StreamingDetector:
     def update(self, timestamp: float, value: float) -> float:
         """Return a sample's score in [0, 1], where 0 is normal and a score above 0.5 justifies an alarm.
 
-        Scores are comparable across series. To avoid repeated alarms during one anomaly, a score is halved unless the
+        Scores are comparable across series. To avoid repeated alarms during one anomaly, the score is 0 unless the
         sample starts the anomaly or is clearly worse than the recent samples.
 
         Args:
@@ -95,7 +95,6 @@ class StreamingDetector:
         while self._event and self._event[-1][1] <= distance:
             self._event.pop()
         self._event.append((row, distance))
-        score = distance / (distance + THRESHOLD)
         # A slow rise is never clearly worse than the row before, but must still raise its one alarm.
         is_news = highest <= THRESHOLD < distance or distance > _CLEARLY_WORSE * highest
-        return score if is_news else 0.5 * score
+        return distance / (distance + THRESHOLD) if is_news else 0.0
