@@ -95,8 +95,7 @@ SYSTEM = System(
         ),
         Program(
             "pretix-web",
-            "exec gunicorn pretix.wsgi --name pretix --workers 3 --preload --log-level info --bind web1:8345"
-            " >> /var/log/pretix/web.log 2>&1",
+            "exec gunicorn pretix.wsgi --config /etc/pretix/gunicorn.py >> /var/log/pretix/web.log 2>&1",
             user="www-data",
             ready="web1:8345",
             before="bash /srv/fill-database.sh",
@@ -165,7 +164,7 @@ SYSTEM = System(
     },
     faults=FAULTS,
     scenarios={
-        "two-at-once": Scenario({"smtp-password-rotated": 0, "database-link-slow": 0.4}),
+        "two-at-once": Scenario({"smtp-password-rotated": 0, "database-connections-leaked": 0.4}),
         "soon-after": Scenario({"redis-memory-full": 0, "worker-killed": 6.5}, baseline_minutes=6),
         "busy-machine": Scenario({"column-renamed": 0}, busy=True),
         "healthy-hour": Scenario(baseline_minutes=60),

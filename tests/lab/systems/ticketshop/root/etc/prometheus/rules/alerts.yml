@@ -59,7 +59,7 @@ groups:
     rules:
       - alert: RabbitmqMemoryHigh
         expr: rabbitmq_process_resident_memory_bytes / rabbitmq_resident_memory_limit_bytes > 0.9
-        for: 2m
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: "RabbitMQ on {{ $labels.instance }} uses more than 90% of its memory limit"
