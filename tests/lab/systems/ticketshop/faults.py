@@ -96,7 +96,7 @@ FAULTS = {
         cures=("rollback",),
     ),
     "database-connections-leaked": Fault(
-        what="A reporting job never closes its connections, until PostgreSQL has none left for the shop.",
+        what="A reporting job never closes its connections, until PostgreSQL refuses new ones.",
         components=("postgres",),
         words=(("connection slots", "too many clients", "too many connections", "max_connections", "connection limit",
                 "out of connections", "idle connections", "connection leak", "leak", "connections are used",
