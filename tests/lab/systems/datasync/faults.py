@@ -109,7 +109,7 @@ FAULTS = {
         cures=("restart", "failover"),
     ),
     "standby-replay-paused": Fault(
-        what="Replay on the standby is paused for an export and never resumed, so users read stale data.",
+        what="Replay on the standby is paused for an export and never resumed, so the standby falls behind.",
         components=("postgres",),
         words=(("pause", "replay", "not apply", "stopped applying", "lsn_diff"),),
         on=f"{_STANDBY} 'SELECT pg_wal_replay_pause()'",
