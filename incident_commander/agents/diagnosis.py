@@ -299,8 +299,8 @@ def _location(ranking: Ranking, blind: float, gaps: tuple[Gap, ...]) -> Location
 def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
     """Return whether the diagnosis is certain enough to run a plan.
 
-    The diagnosis must either identify a cause that the plan can cure, or identify the failing service and show that the plan will
-    probably fix that service.
+    The diagnosis must either identify a cause that the plan can cure, or identify the failing service and show that the
+    plan will probably fix that service.
     """
     if diagnosis is None or plan.action is None:
         return False
@@ -412,13 +412,15 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
 
 def _step(lead: Hypothesis | None, state: State | None, misleading: str) -> str:
     """Return what to do about a misleading alert or an observation without a kind, or an empty string."""
+    if "threshold" in misleading:
+        return "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
     if misleading:
-        return "Check the alert's threshold." if "threshold" in misleading else "Check the exporter and its login."
+        return "Check that the exporter can reach the service and log in to it."
     if lead is None or state is None or lead.fault != "unknown":
         return ""
     if state.facts[0].is_effect and state.unobserved:
         names = listed(state.unobserved[:3])
-        return f"Check {names}. {lead.service} depends on {names}, but there are no metrics or logs to show how that is doing."
+        return f"Check {names}, which {lead.service} depends on. No metrics or logs are connected there."
     return form_of(state.facts[0].form).step.replace("SERVICE", lead.service)
 
 

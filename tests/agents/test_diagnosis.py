@@ -189,6 +189,7 @@ def test_resources_are_ruled_out_only_if_they_were_measured(is_measured: bool) -
     metrics = [series("edge", "latency_p99_ms", "ms", step(200, 2000, 330, 400, 1))]
     if is_measured:
         metrics.append(series("edge", "cpu_utilization", "percent", step(30, 30, 330, 400, 2)))
+    metrics += [series(name, "latency_p99_ms", "ms", step(20, 20, 330, 400, 3)) for name in ("orders", "search")]
     found = diagnosis.examine(case_of(observe(metrics))).diagnosis
     (against,) = (each.what for each in found.hypotheses[0].against if each.rule == "no_exhausted_resource")
     assert (against == "No measured resource of edge is near its limit.") == is_measured

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.weights import fault_named
+from incident_commander.analysis.facts.errors import fault_in
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.telemetry import Observations, Service, Topology, Window
@@ -57,7 +57,7 @@ LINES: dict[FaultKind, tuple[str, ...]] = {
         "pq: deadlock detected",
     ),
     "slow_queries": ("canceling statement due to statement timeout",),
-    "cache_failure": ("OOM command not allowed when used memory > 'maxmemory'.",),
+    "out_of_memory": ("OOM command not allowed when used memory > 'maxmemory'.",),
     "queue_backlog": ("consumer poll timeout has expired.",),
     "disk_full": ("OSError: [Errno 28] No space left on device",),
     "authentication_failure": ("ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN.",),
@@ -69,7 +69,7 @@ LINES: dict[FaultKind, tuple[str, ...]] = {
 
 @pytest.mark.parametrize(("fault", "line"), [(fault, line) for fault, lines in LINES.items() for line in lines])
 def test_a_message_identifies_its_kind(fault: FaultKind, line: str) -> None:
-    assert fault_named("stated", line) == fault
+    assert fault_in(line) == fault
 
 
 def test_log_stores_are_asked_for_these_messages_even_without_a_level() -> None:
@@ -82,7 +82,7 @@ def test_a_repeated_message_is_diagnosed_at_the_service_whose_fault_it_is(fault:
     logs = tuple(read_line(f"ERROR {LINES[fault][0]}", at, CART) for at in times)
     seen = Observations(Window(start=EPOCH, end=NOW), NOW, topology=TOPOLOGY, logs=logs)
     first = diagnose(seen, {WEB: NOW}).diagnosis.hypotheses[0]
-    at_fault = {"lock_contention": DATABASE, "slow_queries": DATABASE, "cache_failure": CACHE}.get(fault, CART)
+    at_fault = {"lock_contention": DATABASE, "slow_queries": DATABASE, "out_of_memory": CACHE}.get(fault, CART)
     assert (first.service, first.fault) == (at_fault, fault)
 
 
@@ -98,7 +98,7 @@ def test_a_repeated_message_is_diagnosed_at_the_service_whose_fault_it_is(fault:
     ],
 )
 def test_a_line_that_only_has_similar_words_identifies_nothing(line: str) -> None:
-    assert fault_named("stated", line) is None
+    assert fault_in(line) is None
 
 
 @pytest.mark.parametrize(

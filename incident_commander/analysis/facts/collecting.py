@@ -142,7 +142,11 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
         # A gauge can be wrong, and a resource can be full without harm.
         around = (fact.about, *components.graph.dependents(fact.about))
         felt = (each for each in facts if each.about in around and (each.form, each.signal) != (fact.form, "metrics"))
-        return fact if any(each.strength >= 0.2 for each in felt) else replace(fact, size=0.3 * fact.size)
+        return (
+            fact
+            if any(each.strength >= 0.2 and each.form != "error" for each in felt)
+            else replace(fact, size=0.3 * fact.size)
+        )
     if fact.form == "idle":
         # Work that stops because none arrives is no fault.
         if fact.signal == "logs" and fact.about in alive and "backlog" not in forms:

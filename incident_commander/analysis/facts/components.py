@@ -32,6 +32,7 @@ class Components:
         for name in self._draft.services:
             self._draft.set_program(name, program_in_name(name), "")
         self._draft.calls |= dict.fromkeys((one, other) for one, called in graph.callees.items() for other in called)
+        self.is_discovered = topology.is_partial
         self.is_partial = topology.is_partial or not topology.calls
         kinds = {name: self.kind_of(name) for name in self._draft.services}
         uncalled = {name for name, kind in kinds.items() if name not in graph.callers and kind != "edge"}
@@ -69,7 +70,7 @@ class Components:
             self.kind_of(name) != "edge" or self.callees(name)
         ):
             return frozenset()
-        stores = (other for other in self._draft.services if self._draft.is_partial and self.is_store(other))
+        stores = (other for other in self._draft.services if self.is_discovered and self.is_store(other))
         return self._orphans.union(stores if self.kind_of(name) != "edge" else ()) - {name} - self.callees(name)
 
     def machines_of(self, name: ServiceName) -> frozenset[ServiceName]:

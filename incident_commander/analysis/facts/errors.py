@@ -15,7 +15,7 @@ _FRAME = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.M
 _ONLY_MENTIONED = re.compile(r"(?<![\w.])[A-Z]\w*(?:Error|Exception)(?= [a-z])|-XX:\S+|\b\w+ ?= ?\d\w*")
 """Matches the settings and the names of exceptions that a routine line merely mentions."""
 _HEADER = re.compile(
-    r"^(?:Caused by: |.{0,120}?\b(?:ERROR|WARN(?:ING)?|FATAL|INFO|LOG|[Ee]rror|[Ww]arning)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
+    r"^(?:Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
 )
 
 

@@ -46,8 +46,12 @@ class _Group:
 
 def facts_in_logs(seen: Observations, period: Period, components: Components) -> Iterator[Fact]:
     """Yield a fact for each reason that a service gives much more often than before, and for each silent log."""
-    begins = min((record.at.timestamp() for record in seen.logs), default=seen.window.start.timestamp())
+    firsts = [float(each.timestamps[0]) for each in seen.metrics if each.timestamps.size]
+    # A log store may return only errors, so the first line does not say when the telemetry begins.
+    begins = min(firsts, default=seen.window.start.timestamp())
     split = period.baseline_end(begins)
+    if not firsts and all(record.level not in ("DEBUG", "INFO") for record in seen.logs):
+        split = begins  # a snapshot of errors has no baseline
     new: defaultdict[tuple[ServiceName, str, ServiceName | None], list[tuple[_Group, Reason]]] = defaultdict(list)
     for group in _groups(seen):
         recent = [line for line in group.lines if line[0] >= split]
@@ -56,12 +60,14 @@ def facts_in_logs(seen: Observations, period: Period, components: Components) ->
         earlier = len(group.lines) - len(recent)
         expected = earlier * max(min(period.now, recent[-1][0]) - recent[0][0], 60.0) / max(split - begins, 1.0)
         # A program logs its start once, so a restart is new even if the first start is in the baseline.
+        if reason.form == "changed" and group.is_routine and recent[0][0] > period.first_alert:
+            continue
         if not earlier or len(recent) >= _MORE_OFTEN * max(expected, 1.0) or (reason.form == "changed" and earlier < 3):
             group.lines = [line for line in recent if not earlier or line[0] >= period.onset - 120] or recent
             peer = components.blamed_in(group.service, reason, recent[len(recent) // 2][1])
             new[group.service, reason.form, peer].append((group, reason))
     for (service, _, peer), similar in new.items():
-        yield _fact(service, peer, similar, period)
+        yield _fact(service, peer, similar, period, components)
     yield from _silences(seen, period, split)
     for record in seen.logs:
         if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:
@@ -100,7 +106,11 @@ def _reason(group: _Group, text: str) -> Reason | None:
 
 
 def _fact(
-    service: ServiceName, peer: ServiceName | None, similar: Sequence[tuple[_Group, Reason]], period: Period
+    service: ServiceName,
+    peer: ServiceName | None,
+    similar: Sequence[tuple[_Group, Reason]],
+    period: Period,
+    components: Components,
 ) -> Fact:
     group, reason = max(similar, key=lambda each: (not each[1].is_vague, len(each[0].lines), each[1].excerpt))
     times = sorted(at for each, _ in similar for at, _ in each.lines)
@@ -114,8 +124,19 @@ def _fact(
         f"at {since}" if len(times) == 1 or reason.form == "changed" else f"{counted(len(times), 'time')} since {since}"
     )
     what = f"{service} {'logged' if group.signal == 'logs' else 'reported'} {quoted(reason.excerpt)} {often}"
+    host = "" if peer else components.external_host(reason.line)
     if reason.form in (*CONNECTING, "name_not_found"):  # a start causes some of these, which end before any alert
         size *= math.exp(-max(0.0, period.first_alert - times[-1] - 20.0) / 20.0)
+    if host and reason.form in (*CONNECTING, "failing", "error", "name_not_found", "rate_limited"):
+        return Fact(
+            "rate_limited" if reason.form == "rate_limited" else "provider",
+            service,
+            service,
+            group.signal,
+            what,
+            times[0],
+            size,
+        )
     return Fact(reason.form, peer or service, service, group.signal, what, times[0], size, reason.is_vague, bool(peer))
 
 

@@ -76,7 +76,8 @@ def facts_in_series(
         for each in wanted
         if (course := Course.of(each, period, begins))
     ]
-    for each, form, change in _at_limits(read):
+    # Other rules judge the standard resource metrics of a service, and can tell a leak from a faulty gauge.
+    for each, form, change in _at_limits([each for each in read if not each.is_standard or components.is_discovered]):
         is_process = form == "memory_limit" and not components.is_store(service)
         yield _fact(each, "out_of_memory" if is_process else form, change, service)
     for each in read:
@@ -193,8 +194,8 @@ def _at_limits(read: Sequence[_Series]) -> Iterator[tuple[_Series, str, Change]]
                 )
             )
         elif resource == "disk" and "idle" in each.measure.tags and each.course.usual() > 0:
-            if change := each.course.where(each.course.values <= (1 - _FULL) * each.course.usual(), fewest=1):
-                yield each, "out_of_space", change
+            change = each.course.where(each.course.values <= (1 - _FULL) * each.course.usual(), fewest=1)
+            yield from [(each, "out_of_space", change)] if change else ()
     for pair in pairs_among({name: several[0].measure for name, several in by_name.items()}):
         for used in by_name[pair.first] if pair.relation == "used and limit" else ():
             limits = [each for each in by_name[pair.second] if each.labels.items() <= used.labels.items()]

@@ -14,7 +14,7 @@ from ...domain.plugins import PluginChoice
 from ...domain.telemetry import Observations
 from ..changes.review import Review, review_changes
 from ..changes.suspicion import Trouble, text_said
-from ..clues import Clue
+from ..clues import Clue, Lead
 from ..symptoms import Symptom
 from ..weights import Weights, prior_weights
 from .candidates import Candidate
@@ -32,6 +32,7 @@ _CLAIMED, _BORNE_OUT = 0.5, 0.8
 The higher value, `_BORNE_OUT`, applies if a dependency of the alerting service has a clear fault.
 """
 _WAITING = ("unknown", "connection_pool_exhaustion", "queue_backlog", "slow_queries", "cache_failure", "service_down")
+_OUTSIDE = ("dependency_failure", "certificate_expiry", "node_failure", "clock_skew", "bad_data", "quota_exhaustion")
 _LOOKED_INTO = 8
 """The number of top suspects whose changes are reviewed."""
 _LEAST = 0.02
@@ -181,7 +182,7 @@ def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]
     service, review = candidate.service, context.blamed(candidate.service)
     if release := context.release_of(candidate):
         return candidate.fault, release.is_doubtful
-    fault = candidate.fault if context.reading.allows(service, candidate.fault) else "unknown"
+    fault = candidate.fault
     if review and fault in ("unknown", "slow_instance", "service_down"):
         return "bad_config" if review.change.kind == "config" and settings_only(review.change) else "bad_deploy", False
     if fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
@@ -201,10 +202,11 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
         return True
     leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
     signals = {clue.signal for lead in leads for clue in lead.clues}
-    if candidate.fault not in _WAITING and signals - {"alerts"}:
+    is_discovered = reading.observations.topology.is_partial
+    if signals - {"alerts"} and not (is_discovered and candidate.fault in _WAITING):
         return True
     is_used = own is not None and candidate.strength > 0 and own.meaning.resource not in WAITING
-    if reading.observations.topology.is_partial:
+    if is_discovered:
         return is_used and (bool(signals) or (own is not None and own.capacity is not None))
     return is_used or reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
 
@@ -217,10 +219,7 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
     reading, seen, priors = context.reading, context.reading.observations, prior_weights()
     likeliest = sorted(_suspects(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
     said, usual = text_said(seen, reading.onset - SIMULTANEOUS_SECONDS)
-    otherwise = max(
-        (lead.strength for lead in context.leads.leads if lead.rule not in FOR_ALL_AGENTS and lead.fault != "unknown"),
-        default=0.0,
-    )
+    otherwise = max((lead.strength for lead in context.leads.leads if _is_outside(lead)), default=0.0)
     stops = (lead for lead in context.leads.leads if lead.fault == "service_down" and not lead.defect)
     symptoms = (
         *reading.symptoms,
@@ -233,6 +232,11 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
         trouble = Trouble(symptoms, service, reading.graph, said, usual, otherwise, since, now, reading.releases)
         reviews += review_changes(seen, trouble, reading.names)
     return tuple(reviews)
+
+
+def _is_outside(lead: Lead) -> bool:
+    """Return whether a lead explains the problem without any change to the services."""
+    return lead.fault != "unknown" and (lead.rule not in FOR_ALL_AGENTS or (lead.fault in _OUTSIDE and not lead.defect))
 
 
 def _harm(context: CauseContext, impact: Impact | None) -> float:

@@ -68,6 +68,10 @@ def read_leads(reading: Reading, *, shared_only: bool = False) -> Leads:
         for each in LEAD_RULES[name](reading)
     ]
     suggested = (replace(each, rule=name) for name, each in found if isinstance(each, Lead) and each.support > 0)
-    leads = (lead for lead in suggested if lead.defect or reading.allows(lead.service, lead.fault))
+    leads = (
+        lead
+        for lead in suggested
+        if lead.defect or lead.rule == "stopped_service" or reading.allows(lead.service, lead.fault)
+    )
     passing = tuple(each for _, each in found if isinstance(each, Passing))
     return Leads(with_failed_rollouts(leads, reading.observations.changes), passing)

@@ -233,7 +233,7 @@ class Reading:
     def facts(self) -> tuple[Fact, ...]:
         """What the series, log lines and alerts show about each component, strongest first."""
         seen = self.observations
-        fired = [each.alert.fired_at.timestamp() for each in self.alerts] or [seen.onset_hint.timestamp()]
+        fired = [each.alert.fired_at.timestamp() for each in self.alerts] or [seen.window.end.timestamp()]
         first, begins = (
             min(fired),
             min((float(m.timestamps[0]) for m in seen.metrics if m.timestamps.size), default=0.0),
@@ -256,7 +256,7 @@ class Reading:
         names |= {d.meaning.resource for d in own} | {"misses" for d in own if d.meaning.kind == "cache"}
         names |= {resource for each in self.series.get(service, ()) if (resource := nearly_used_up(each))}
         names |= {"held" for fact in self.facts if fact.form == "held" and service in self.graph.dependents(fact.about)}
-        names |= {"watched" for each in self.alerts if each.fault == fault and each.is_beyond and not each.is_steady}
+        names |= {"watched" for each in self.alerts if each.fault == fault and each.is_beyond is not False}
         changes = [each for each in seen.changes if each.service in (service, None)]
         names |= {"change" for _ in changes} | {"deployment" for each in changes if each.kind != "scaling"}
         if any(traffic_factor(name, self.found) > GROWN for name in (service, *callers)):

@@ -45,7 +45,7 @@ class Draft:
     """Adds inferred services, calls, machines and aliases to a topology. Nothing that it already says is replaced."""
 
     def __init__(self, topology: Topology) -> None:
-        self._first, self.is_partial = topology, topology.is_partial
+        self._first = topology
         self.services = {each.name: each for each in topology.services}
         self.calls = dict.fromkeys(topology.calls)
         self.machines = {each.name: each for each in topology.machines}

@@ -91,4 +91,4 @@ def test_clear_metrics_and_calls_confirm_a_cause_without_logs_and_traces():
 
 def test_a_word_in_an_error_line_alone_is_never_a_likely_cause():
     diagnosis = found(logs=lines("web", "ERROR", "worker thread gave up"))
-    assert (first(diagnosis), diagnosis.verdict) == (("web", "overload"), "inconclusive")
+    assert (first(diagnosis), diagnosis.verdict) == (("web", "unknown"), "inconclusive")

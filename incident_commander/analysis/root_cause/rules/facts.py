@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from ....domain.base import ServiceName
 from ....domain.findings import FaultKind
 from ....domain.telemetry import LAST_WORDS
-from ...clues import SLIGHT, SUPPORTING, Clue, Lead
+from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ...cluster.finding import PROBABLE
 from ...facts import Fact, form_of
 from ...words import quoted
@@ -24,13 +24,19 @@ _OF_EFFECT = 0.6
 def stated_fault(reading: Reading) -> Iterator[Lead]:
     """Suggest, for each component, the kind of fault that its clearest fact states."""
     for fact in {each.about: each for each in reversed(reading.facts) if each.form != "demand"}.values():
-        if fact.strength >= 0.4 and not fact.is_vague:
+        if fact.strength >= 0.25 and form_of(fact.form).tells >= 0.4 and not fact.is_vague:
             kinds: tuple[FaultKind, ...] = form_of(fact.form).kinds
             fault = next((kind for kind in kinds if reading.allows(fact.about, kind)), "unknown")
             if fault != "unknown" or not fact.is_effect:
                 strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
                 strength *= _BESIDE_DEFECT if _has_defect(reading) else 1.0
-                yield Lead(fact.about, fault, fact.since, (_clue(fact, strength),), 0.8 * strength)
+                yield Lead(
+                    fact.about,
+                    fault,
+                    fact.since,
+                    (_clue(fact, strength), *_status_pages(fact, reading)),
+                    0.8 * strength,
+                )
 
 
 @rule
@@ -85,6 +91,15 @@ def _news(service: ServiceName, context: CauseContext) -> float:
 
 def _has_defect(reading: Reading) -> bool:
     return any(cause.explains_alert is not False and cause.finding.certainty >= PROBABLE for cause in reading.defects)
+
+
+def _status_pages(fact: Fact, reading: Reading) -> Iterator[Clue]:
+    """Cite the status page of a provider that a fact names."""
+    for each in reading.observations.providers if fact.form in ("provider", "rate_limited") else ():
+        names = (each.provider, *(endpoint.split("/")[0] for endpoint in each.endpoints))
+        if any(name.lower() in fact.what.lower() for name in names):
+            what = f"The status page of {each.provider} has reported a problem since {each.started_at:%H:%M} UTC"
+            yield Clue("changes", f"{what}: {quoted(each.summary, 160)}.", STRONG, each.started_at.timestamp())
 
 
 def _clue(fact: Fact, strength: float) -> Clue:
