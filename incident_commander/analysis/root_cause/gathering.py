@@ -198,9 +198,13 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     reading, service, own = context.reading, candidate.service, candidate.own
     if reading.alerts and all(each.is_steady for each in reading.alerts):
         return False
-    if context.is_end(service) or context.requests.suspects():
+    if context.is_end(service):
         return True
     leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
+    if candidate.led and not leads and not candidate.strength:
+        return False  # a fact states this fault, but is too weak or may be an effect
+    if context.requests.suspects():
+        return True
     signals = {clue.signal for lead in leads for clue in lead.clues}
     is_discovered = reading.observations.topology.is_partial
     if signals - {"alerts"} and not (is_discovered and candidate.fault in _WAITING):

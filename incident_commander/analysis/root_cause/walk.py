@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from ...domain.base import ServiceName
 from ..call_graph import reached_from
 from ..facts import Fact
+from .caches import asked_instead
 from .reading import Reading
 
 CLEAR = 0.6
@@ -134,6 +135,9 @@ def _needs(reading: Reading) -> Mapping[ServiceName, frozenset[ServiceName]]:
         needs[fact.source] = needs.get(fact.source, frozenset()) | {fact.about}
     for queue in (name for name in reading.alerted if components.kind_of(name) == "queue"):
         needs[queue] = needs.get(queue, frozenset()) | components.consumers(queue)
+    for cache in {each.about for each in reading.facts if each.form == "misses"}:
+        for store in filter(components.is_store, asked_instead(cache, reading.graph)):
+            needs[store] = needs.get(store, frozenset()) | {cache}  # it gets the requests that miss the cache
     return needs
 
 

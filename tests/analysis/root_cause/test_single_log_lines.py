@@ -55,7 +55,7 @@ def test_one_informational_line_that_states_a_fault_is_weak_evidence(service: st
 def test_an_error_that_states_a_fault_counts_for_more_than_an_informational_line() -> None:
     error, remark = (causes(line("bank", 339, OUT_OF_MEMORY, each)) for each in ("ERROR", "INFO"))
     assert next(iter(error)) == ("bank", "memory_leak")
-    assert error["bank", "memory_leak"] > remark["bank", "memory_leak"]
+    assert error["bank", "memory_leak"] > remark.get(("bank", "memory_leak"), 0.0)
 
 
 def test_one_informational_notice_of_a_failover_identifies_the_cause() -> None:

@@ -14,7 +14,7 @@ from ..reading import LONGEST_WAIT_SECONDS, Reading
 from ..registry import rule, shared_lead_rule
 from ..weighing import CauseContext
 
-_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle")
+_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle", "held")
 _BESIDE_DEFECT, _DETAIL = 0.3, 0.025
 _OF_EFFECT = 0.6
 """The weight of a fact that may be an effect, as evidence for a kind of fault."""
@@ -82,11 +82,11 @@ def _news(service: ServiceName, context: CauseContext) -> float:
     """
     if _has_defect(context.reading):
         return _BESIDE_DEFECT
-    if context.reading.components.is_partial or any(
-        f.form not in _SYMPTOMS for f in context.walk.states[service].facts
-    ):
+    facts = context.walk.states[service].facts
+    if context.reading.components.is_discovered or any(each.form not in _SYMPTOMS for each in facts):
         return 1.0
-    return 0.0 if service in context.origin else SUPPORTING
+    is_seen_by_callers = any(each.source != service or each.signal == "logs" for each in facts)
+    return SUPPORTING if is_seen_by_callers and service not in context.origin else 0.0
 
 
 def _has_defect(reading: Reading) -> bool:
