@@ -172,7 +172,7 @@ def conclude(
     doubt = min(1.0, (1.0 - ranking.unaided) / _OPEN_QUESTION)
     blind = _GAP_DISCOUNT ** (doubt * len({gap.signal for gap in gaps} - _COST_SIGNALS))
     sure = (lead.probability if lead else 0.0) * blind
-    state, misleading = lead and state_behind(lead, gathered.context), false_alarm(gathered.context)
+    state, misleading = state_behind(lead, gathered.context) if lead else None, false_alarm(gathered.context)
     # An observation can say why a component fails although no kind of fault fits it.
     is_stated = state is not None and state.is_end and not state.facts[0].is_effect
     verdict = _sureness(lead, sure, gaps) if lead and is_stated else verdict_of(lead, sure, gaps)

@@ -41,7 +41,7 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
     changes += [(each.service, each.at.timestamp()) for each in seen.changes if each.service and each.kind != "commit"]
     facts = [_placed(fact, facts, changes, components) for fact in facts]
     alive = {name for name in {fact.about for fact in facts} if _is_alive(name, series[name], facts, seen, period)}
-    return tuple(sorted((each for fact in facts if (each := _settled(fact, facts, alive, components))), key=_order))
+    return tuple(sorted(filter(None, (_settled(fact, facts, alive, components) for fact in facts)), key=_order))
 
 
 def _order(fact: Fact) -> tuple[float, bool, int, str]:
@@ -140,8 +140,8 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
         )
     if fact.form in _USED_UP and fact.signal == "metrics":
         # A gauge can be wrong, and a resource can be full without harm.
-        around = (fact.about, *components.graph.dependents(fact.about))
-        felt = (each for each in facts if each.about in around and (each.form, each.signal) != (fact.form, "metrics"))
+        users = (fact.about, *components.graph.dependents(fact.about))
+        felt = (each for each in facts if each.about in users and (each.form, each.signal) != (fact.form, "metrics"))
         return (
             fact
             if any(each.strength >= 0.2 and each.form != "error" for each in felt)

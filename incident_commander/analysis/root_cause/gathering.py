@@ -201,7 +201,7 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     if context.is_end(service):
         return True
     leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
-    if candidate.led and not leads and not candidate.strength:
+    if candidate.fault != "unknown" and candidate.led and not leads and not candidate.strength:
         return False  # a fact states this fault, but is too weak or may be an effect
     if context.requests.suspects():
         return True

@@ -74,7 +74,7 @@ class Walk:
         starts |= {name for name in self._about if not machines.isdisjoint(components.machines_of(name))}
         self._linked = starts.union(*(reached_from(name, self._needs) for name in starts)) if starts else {*self._about}
         self._possible = set().union(*(reached_from(name, self._may_need) for name in starts))
-        self._observed = {*reading.series, *(each.service for each in (*seen.discovered, *seen.logs))}
+        self._observed = {*reading.series, *(m.service for m in seen.discovered), *(r.service for r in seen.logs)}
         self.states = {name: self._state(name, facts) for name, facts in tuple(self._about.items())}
 
     def waits_for(self, name: ServiceName) -> tuple[float, ServiceName | None]:

@@ -25,8 +25,8 @@ def stated_fault(reading: Reading) -> Iterator[Lead]:
     """Suggest, for each component, the kind of fault that its clearest fact states."""
     for fact in {each.about: each for each in reversed(reading.facts) if each.form != "demand"}.values():
         if fact.strength >= 0.25 and form_of(fact.form).tells >= 0.4 and not fact.is_vague:
-            kinds: tuple[FaultKind, ...] = form_of(fact.form).kinds
-            fault = next((kind for kind in kinds if reading.allows(fact.about, kind)), "unknown")
+            allowed = [kind for kind in form_of(fact.form).kinds if reading.allows(fact.about, kind)]
+            fault: FaultKind = allowed[0] if allowed else "unknown"
             if fault != "unknown" or not fact.is_effect:
                 strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
                 strength *= _BESIDE_DEFECT if _has_defect(reading) else 1.0
@@ -48,8 +48,9 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         # The fact is quoted here unless the lead for this kind of fault quotes it.
         is_quoted = any(lead.rule == "stated_fault" for lead in context.leads.to(candidate.service, candidate.fault))
         what = f"No dependency explains that {said}." if is_quoted else _clue(first, 1.0).what
-        yield Clue(first.signal, what, state.strength * _news(candidate.service, context), first.since)
-        yield from (_clue(each, _DETAIL) for each in state.facts[1:3] if each.strength > SLIGHT)
+        news = _news(candidate.service, context)
+        yield Clue(first.signal, what, state.strength * news, first.since)
+        yield from (_clue(each, _DETAIL * news) for each in state.facts[1:3] if each.strength > SLIGHT)
 
 
 @rule
