@@ -1,0 +1,84 @@
+"""The walk from an alert ends at the component that fails by itself, and the headline says what was observed."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import numpy as np
+
+from incident_commander.agents.diagnosis import _still_stands, diagnose
+from incident_commander.domain.findings import Diagnosis
+from incident_commander.domain.telemetry import LogRecord, MetricSeries, Observations, Service, Topology, Window
+
+from ..series import EPOCH
+
+ALERTED, NOW = EPOCH + timedelta(minutes=20), EPOCH + timedelta(minutes=22)
+TIMES = np.arange(EPOCH.timestamp(), NOW.timestamp(), 15.0)
+KINDS = {"proxy": "edge", "web": "api", "mysql": "database"}
+DISCOVERED = Topology(
+    services=tuple(Service(name=name, kind=kind) for name, kind in KINDS.items()),
+    calls=(("proxy", "web"), ("web", "mysql")),
+    is_partial=True,
+)
+
+
+def moved(service, metric, unit, before, after):
+    values = np.where(ALERTED.timestamp() - 60 > TIMES, float(before), float(after))
+    return MetricSeries(service, metric, unit, TIMES, values)
+
+
+def logged(service, message):
+    return tuple(LogRecord(ALERTED + timedelta(seconds=at), service, "ERROR", message) for at in range(-60, 110, 5))
+
+
+FAILING = Observations(
+    Window(start=EPOCH, end=NOW),
+    ALERTED,
+    metrics=(moved("proxy", "error_ratio", "ratio", 0, 0.5),),
+    topology=DISCOVERED,
+)
+POOL_FULL = logged("web", "QueuePool limit of size 5 overflow 5 reached")
+
+
+def found(seen, alerting="proxy"):
+    return diagnose(seen, {alerting: ALERTED}).diagnosis
+
+
+def test_an_error_of_a_caller_is_evidence_about_a_dependency_without_telemetry():
+    diagnosis = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
+    assert diagnosis.cause.service == "mysql"
+    assert diagnosis.headline.startswith("mysql is read-only and refuses writes: web logged")
+
+
+def test_a_full_pool_in_front_of_a_blocked_database_is_an_effect():
+    waits = moved("mysql", 'mysql_processlist_threads{state="waiting for table metadata lock"}', "count", 0, 9)
+    cause = found(replace(FAILING, logs=POOL_FULL, discovered=(waits,))).cause
+    assert (cause.service, cause.fault) == ("mysql", "lock_contention")
+
+
+def test_a_full_pool_in_front_of_an_unobserved_database_is_only_a_lead():
+    diagnosis = found(replace(FAILING, logs=POOL_FULL))
+    assert (diagnosis.cause, diagnosis.place, diagnosis.hypotheses[0].service) == (None, None, "web")
+
+
+def test_errors_at_the_last_measured_hop_are_at_or_behind_it():
+    diagnosis = found(FAILING)
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "at or behind proxy" in diagnosis.headline
+    assert "web" in diagnosis.next_question
+
+
+def test_an_exporter_that_cannot_log_in_is_no_outage():
+    seen = replace(
+        FAILING,
+        metrics=(moved("proxy", "error_ratio", "ratio", 0, 0), moved("mysql", "instances", "count", 1, 0)),
+        logs=logged("mysql", "Access denied for user 'exporter'@'localhost' (using password: YES)"),
+    )
+    diagnosis = found(seen, "mysql")
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "the exporter of mysql cannot log in" in diagnosis.headline
+
+
+def test_a_cause_stands_until_new_evidence_points_elsewhere():
+    read_only = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
+    assert _still_stands(read_only, Diagnosis(verdict="inconclusive"))
+    assert not _still_stands(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
