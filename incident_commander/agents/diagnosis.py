@@ -128,8 +128,7 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
         return False
     known = {(each.service, evidence.rule) for each in earlier.hypotheses for evidence in each.evidence}
-    found = now.cause or next((each for each in now.hypotheses[:1] if now.place), None)
-    new = (each for each in (found.evidence if found else ()) if (each.service, each.rule) not in known)
+    new = (each for lead in now.hypotheses[:1] for each in lead.evidence if (each.service, each.rule) not in known)
     return not any(each.weight >= _TELLING for each in new)
 
 

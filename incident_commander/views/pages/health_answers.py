@@ -143,7 +143,8 @@ def _state_of(service: str, data: IncidentData) -> str:
 
 def _cause(found: Diagnosis, data: IncidentData) -> str:
     cause, verb = found.hypotheses[0], "was" if data.record.incident.ended_at else "is"
-    what = cause.defect.what if cause.defect else found.headline or text.words(cause.fault)
+    observed = found.headline if cause.fault == "unknown" else ""
+    what = cause.defect.what if cause.defect else observed or text.words(cause.fault)
     sure = "" if found.verdict == "confirmed" else " probably"
     return f"The root cause {verb}{sure} in {cause.service}: {text.full_stop(what)}"
 

@@ -79,7 +79,7 @@ def _firing(data: IncidentData) -> str:
 
 def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
-    if found and (found.place or (found.cause and found.headline) or found.defect):
+    if found and (found.place or found.defect or (found.cause and found.headline.startswith(found.cause.service))):
         return cause_line(data.record, under_heading=True)
     if data.is_blind and not (found and found.cause):
         return "Unknown"

@@ -13,7 +13,7 @@ TIMES = np.arange(0.0, 601, 15)
 
 def last_rates(**counters):
     raw = [RangeSeries(labels={"__name__": name}, timestamps=TIMES, values=values) for name, values in counters.items()]
-    scraped = Scraped(ServiceName("cart"), "Prometheus", {}, {}, frozenset(), 0.0)
+    scraped = Scraped(ServiceName("cart"), "Prometheus", {}, {}, 0.0)
     return {series.metric: series.values[-1] for series in comparable(raw, GRID, scraped)}
 
 

@@ -84,7 +84,9 @@ def _news(service: ServiceName, context: CauseContext) -> float:
     if _has_defect(context.reading):
         return _BESIDE_DEFECT
     facts = context.walk.states[service].facts
-    if context.reading.components.is_discovered or any(each.form not in _SYMPTOMS for each in facts):
+    # A timeout that names no dependency says no more than a symptom does.
+    telling = (each for each in facts if each.form not in _SYMPTOMS and (each.is_placed or not each.is_effect))
+    if context.reading.components.is_discovered or any(telling):
         return 1.0
     is_seen_by_callers = any(each.source != service or each.signal == "logs" for each in facts)
     return SUPPORTING if is_seen_by_callers and service not in context.origin else 0.0
