@@ -116,6 +116,7 @@ def _fact(
     times = sorted(at for each, _ in similar for at, _ in each.lines)
     form = form_of(reason.form)
     least = 1.0 if form.is_event else 0.3 if group.is_routine or form.tells < 0.6 else 0.5
+    least = max(least, 0.9) if form.tells >= 1.0 and not group.is_routine else least  # a full disk is never routine
     size = min(1.0, least + (1.0 - least) * (len(times) - 1) / (_SURE - 1))
     # What a platform announces stays true for a while, although it is not repeated.
     size *= period.timeliness(times[0], times[-1] + (_HOLDS_SECONDS if form.is_event and form.kinds else 0.0))
