@@ -127,8 +127,13 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     """
     if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
         return False
-    known = {(each.service, evidence.rule) for each in earlier.hypotheses for evidence in each.evidence}
-    new = (each for lead in now.hypotheses[:1] for each in lead.evidence if (each.service, each.rule) not in known)
+    known = {(h.service, h.fault, e.rule) for h in earlier.hypotheses for e in h.evidence if e.weight >= _TELLING}
+    new = (
+        each
+        for lead in now.hypotheses[:1]
+        for each in lead.evidence
+        if (lead.service, lead.fault, each.rule) not in known
+    )
     return not any(each.weight >= _TELLING for each in new)
 
 

@@ -241,7 +241,8 @@ class Reading:
         # If no symptom dates the problem, an anomaly may, but half of the telemetry must remain as a baseline.
         onset = self.felt_at or max(min(self.onset, first - SIMULTANEOUS_SECONDS), (begins + first) / 2)
         onset = min(max(onset, first - LONGEST_WAIT_SECONDS), first)
-        return facts_in(seen, Period(onset, first, max(fired), seen.window.end.timestamp()), self.components)
+        last = max(fired) if self.alerts else seen.onset_hint.timestamp()
+        return facts_in(seen, Period(onset, first, last, seen.window.end.timestamp()), self.components)
 
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:
