@@ -176,7 +176,8 @@ def conclude(
     doubt = min(1.0, (1.0 - ranking.unaided) / _OPEN_QUESTION)
     blind = _GAP_DISCOUNT ** (doubt * len({gap.signal for gap in gaps} - _COST_SIGNALS))
     sure = (lead.probability if lead else 0.0) * blind
-    state, misleading = state_behind(lead, gathered.context) if lead else None, false_alarm(gathered.context)
+    state = state_behind(lead, gathered.context) if lead else None
+    misleading, correction = false_alarm(gathered.context)
     # An observation can say why a component fails although no kind of fault fits it.
     is_stated = state is not None and state.is_end and not state.facts[0].is_effect
     verdict = _sureness(lead, sure, gaps) if lead and is_stated else verdict_of(lead, sure, gaps)
@@ -187,7 +188,7 @@ def conclude(
         verdict = "inconclusive"
     revert = revert_step(lead, observations) if lead and verdict != "inconclusive" else ""
     finding = next((alert.finding for alert in observations.alerts if alert.finding), "")
-    step = _step(lead, state, misleading) or _next_question(ranking, verdict, gaps, reading)
+    step = correction or _step(lead, state) or _next_question(ranking, verdict, gaps, reading)
     is_worth_saying = lead is not None and (verdict != "inconclusive" or _there(ranking) >= _OPEN_QUESTION)
     diagnosis = Diagnosis(
         verdict=verdict,
@@ -414,12 +415,8 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
     )
 
 
-def _step(lead: Hypothesis | None, state: State | None, misleading: str) -> str:
-    """Return what to do about a misleading alert or an observation without a kind, or an empty string."""
-    if "threshold" in misleading:
-        return "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
-    if misleading:
-        return "Check that the exporter can reach the service and log in to it."
+def _step(lead: Hypothesis | None, state: State | None) -> str:
+    """Return what to do about an observation without a kind, or an empty string."""
     if lead is None or state is None or lead.fault != "unknown":
         return ""
     if state.facts[0].is_effect and state.unobserved:

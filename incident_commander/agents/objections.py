@@ -86,4 +86,4 @@ def _is_clear(fact: Fact) -> bool:
 
 
 def _said(objection: str, fact: Fact) -> str:
-    return f"{objection}: {form_of(fact.form).says.replace('SERVICE', fact.about)}."
+    return f"{objection}: {fact.claim}."

@@ -129,15 +129,10 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
     forms = {each.form for each in facts if each.about == fact.about}
     told = {each.form for each in facts if each.about == fact.about != each.source}
     if fact.form in ("down", "hung") and fact.about in alive:
-        # Only its exporter has lost it, or it has lost one of several instances.
-        is_instance = fact.what.startswith("up on ")
-        return (
-            replace(fact, form="unmonitored")
-            if not told
-            else fact
-            if is_instance
-            else replace(fact, form="unavailable")
-        )
+        if not told:
+            return replace(fact, form="unmonitored")
+        is_one_instance = fact.what.startswith("up on ")
+        return fact if is_one_instance else replace(fact, form="unavailable")
     if fact.form in _USED_UP and fact.signal == "metrics":
         # A gauge can be wrong, and a resource can be full without harm.
         users = (fact.about, *components.graph.dependents(fact.about))

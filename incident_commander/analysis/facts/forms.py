@@ -64,6 +64,11 @@ class Fact:
     is_placed: bool = True
 
     @property
+    def claim(self) -> str:
+        """What it means in plain words, as a clause that names the component."""
+        return form_of(self.form).says.replace("SERVICE", self.about)
+
+    @property
     def strength(self) -> float:
         """How much of an incident it could explain, from 0 to about 1."""
         return form_of(self.form).tells * self.size * (_VAGUE if self.is_vague else 1.0)

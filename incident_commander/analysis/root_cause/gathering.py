@@ -182,12 +182,11 @@ def _kind(candidate: Candidate, context: CauseContext) -> tuple[FaultKind, bool]
     service, review = candidate.service, context.blamed(candidate.service)
     if release := context.release_of(candidate):
         return candidate.fault, release.is_doubtful
-    fault = candidate.fault
-    if review and fault in ("unknown", "slow_instance", "service_down"):
+    if review and candidate.fault in ("unknown", "slow_instance", "service_down"):
         return "bad_config" if review.change.kind == "config" and settings_only(review.change) else "bad_deploy", False
-    if fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
+    if candidate.fault == "unknown" and service in context.requests.on_the_way and context.requests.stalled >= 0.5:
         return "network_fault", False
-    return fault, not review and not _is_grounded(candidate, context)
+    return candidate.fault, not review and not _is_grounded(candidate, context)
 
 
 def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:

@@ -3,7 +3,7 @@
 from ...domain.findings import Hypothesis
 from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.wording import listed
-from ..facts import Fact, form_of
+from ..facts import form_of
 from ..words import quoted
 from .walk import State
 from .weighing import CauseContext
@@ -12,6 +12,10 @@ _OF_CAPACITY = ("pool_full", "connections_full", "out_of_files", "rate_limited",
 """The forms that a surge of traffic can bring about."""
 _ORIGINS = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
 _WORTH_SAYING = 0.2
+_CHECK_THRESHOLD = (
+    "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
+)
+_CHECK_EXPORTER = "Check that the exporter can reach the service and log in to it."
 
 
 def headline(lead: Hypothesis, context: CauseContext) -> str:
@@ -37,19 +41,19 @@ def state_behind(lead: Hypothesis, context: CauseContext) -> State | None:
     return state if lead.fault in ("unknown", *form_of(state.facts[0].form).kinds) or _is_surge(lead, state) else None
 
 
-def false_alarm(context: CauseContext) -> str:
-    """Return why the alerts do not show a problem for users, or an empty string if they may."""
+def false_alarm(context: CauseContext) -> tuple[str, str]:
+    """Return why the alerts do not show a problem for users, and what to check. Both are empty if they may."""
     alerts, states = context.reading.alerts, context.walk.states
     if not alerts or any(state.is_end and state.is_linked for state in states.values()):
-        return ""
+        return "", ""
     if all(each.is_steady for each in alerts):
         rule = f"the threshold of the alert rule {quoted(alerts[0].alert.name, 80)} may be wrong"
-        return f"{rule}, because the value that it watches has not changed"
+        return f"{rule}, because the value that it watches has not changed", _CHECK_THRESHOLD
     lost = [fact for fact in context.reading.facts if fact.form == "unmonitored"]
     if not lost or context.reading.alerted - {fact.about for fact in lost}:
-        return ""
+        return "", ""
     shown = (*(fact for fact in context.reading.facts if fact.form == "monitoring_denied"), *lost)
-    return f"users do not seem to be affected, but {_said(shown[0])}: {shown[0].what}"
+    return f"users do not seem to be affected, but {shown[0].claim}: {shown[0].what}", _CHECK_EXPORTER
 
 
 def _stated(state: State, *, is_open: bool) -> str:
@@ -59,17 +63,13 @@ def _stated(state: State, *, is_open: bool) -> str:
     telling = [each for each in telling if (each.signal, each.form) != (first.signal, first.form)]
     # A second sign confirms a fault, and what led to it says more than its effects do.
     telling.sort(key=lambda each: (each.form != "demand", each.form != first.form, each.form not in origins))
-    said = _said(first) + "".join(_ORIGINS.get(each.form, "") for each in telling[:1])
+    said = first.claim + "".join(_ORIGINS.get(each.form, "") for each in telling[:1])
     behind = f", so the problem is at or behind {first.about}" if is_open else ""
     return f"{said}{behind}: {', and '.join(dict.fromkeys(each.what for each in (first, *telling[:1])))}"
 
 
 def _is_surge(lead: Hypothesis, state: State) -> bool:
     return lead.fault == "overload" and any(each.form == "demand" for each in state.facts)
-
-
-def _said(fact: Fact) -> str:
-    return form_of(fact.form).says.replace("SERVICE", fact.about)
 
 
 def _clause(sentence: str, service: str) -> str:
