@@ -128,12 +128,11 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
         return False
     known = {(h.service, h.fault, e.rule) for h in earlier.hypotheses for e in h.evidence if e.weight >= _TELLING}
-    new = (
-        each
-        for lead in now.hypotheses[:1]
-        for each in lead.evidence
-        if (lead.service, lead.fault, each.rule) not in known
+    is_still_suspected = any(
+        (h.service, h.fault) == (earlier.cause.service, earlier.cause.fault) for h in now.hypotheses
     )
+    rivals = now.hypotheses[:1] if is_still_suspected else now.hypotheses
+    new = (each for h in rivals for each in h.evidence if (h.service, h.fault, each.rule) not in known)
     return not any(each.weight >= _TELLING for each in new)
 
 

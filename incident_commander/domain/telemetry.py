@@ -507,6 +507,7 @@ class Observations:
         discovered: All other series of the alerting services and the main suspects. Counters are converted to rates,
             and each name includes the labels that distinguish the series, as in `queue_depth{queue="mail"}`.
         clusters: A current snapshot of each Kubernetes cluster, without secrets.
+        quiet_days: Some of the same series at the same time yesterday and last week, if the alerts did not fire then.
     """
 
     window: Window
@@ -525,6 +526,7 @@ class Observations:
     instances: tuple[MetricSeries, ...] = ()
     discovered: tuple[MetricSeries, ...] = ()
     clusters: tuple[ClusterState, ...] = ()
+    quiet_days: tuple[MetricSeries, ...] = ()
 
     def provenance_of(self, signal: Signal, service: ServiceName | None = None) -> Provenance:
         """Return the source of one kind of telemetry for a service.

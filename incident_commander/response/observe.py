@@ -19,6 +19,7 @@ from ..telemetry.topology.logged_calls import with_logged_calls
 from ..telemetry.unconfigured import NoTelemetry
 from .alert_signals import alert_signals, firing_at
 from .details import with_details
+from .quiet_days import with_quiet_days
 
 LOOKBACK = timedelta(minutes=60)
 """How far before the start of an incident telemetry is read.
@@ -144,7 +145,8 @@ async def observe(
             *(("cluster", ServiceName(""), state.source) for state in clusters if state.source),
         ),
     )
-    return await with_details(observations, environment.details), impact
+    observations = await with_details(observations, environment.details)
+    return await with_quiet_days(observations, environment, firing_at(alerts, now)), impact
 
 
 class _Read(Protocol):

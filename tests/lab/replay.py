@@ -15,6 +15,7 @@ from datetime import UTC, datetime
 from functools import cache, partial
 from typing import TypeVar
 
+from incident_commander.agents.case import Case
 from incident_commander.agents.diagnosis import justifies
 from incident_commander.composition.environments import build_environments
 from incident_commander.composition.foundation import Foundation, build_foundation
@@ -72,6 +73,7 @@ class Answer:
         stopped: The actions that the diagnosis justified, if the vote passed none on.
         queries: The number of requests to Prometheus, including those of the check that led to the investigation.
         cpu_seconds: The CPU time of all stages, including that of the stand-in for Prometheus.
+        case: What the agents would have seen, in a replay that keeps it.
     """
 
     at: float
@@ -83,6 +85,7 @@ class Answer:
     stopped: tuple[Action, ...] = ()
     queries: int = 0
     cpu_seconds: float = 0.0
+    case: Case | None = None
 
 
 @dataclass
@@ -105,7 +108,7 @@ class Replayed:
 
 
 async def replay(
-    system: System, recording: Recording, until: float | None = None, *, diagnose: bool = True
+    system: System, recording: Recording, until: float | None = None, *, diagnose: bool = True, keep_cases: bool = False
 ) -> Replayed:
     """Replay a recording up to a moment in Unix seconds, or to its end.
 
@@ -114,6 +117,7 @@ async def replay(
 
     Args:
         diagnose: If false, alerts are only grouped and the graph is only discovered. No agent runs.
+        keep_cases: Whether the answers of a replay that does not diagnose hold the input of the agents.
 
     Raises:
         ReplayFailed, Unsupported: The product, or the stand-in for Prometheus, failed.
@@ -123,6 +127,7 @@ async def replay(
     requests = deque(sorted(recording.requests, key=lambda request: request["at"]))
     start = min(recording.start + SERVER_STARTS_SECONDS, end, *(each["at"] for each in requests))
     async with staged(system, recording, start) as scene, _server(scene, diagnose) as server:
+        server.keeps_cases = keep_cases
         while True:
             due = server.follow_up.due_at
             following = [*looks, *(each["at"] for each in requests), *([due.timestamp()] if due else [])]
@@ -152,7 +157,7 @@ class _Server:
         self.follow_up = FollowUp(base.database, self._queue, changed=changed)
         self._lifecycle = _Directly(base.database, self.environments, stages, _no_practice)
         self._scene, self._database, self._intake, self._errors = scene, base.database, response.intake, errors
-        self._diagnose = diagnose
+        self._diagnose, self._stages, self.keeps_cases = diagnose, stages, False
         self._waiting: deque[tuple[IncidentId, int]] = deque()
         self._answers: list[Answer] = []
         self._counted = 0, time.process_time()
@@ -217,7 +222,8 @@ class _Server:
             told = {"diagnosis": found, "explanation": cause_line(record), "action": action, "stopped": stopped}
             self._answers.append(replace(answer, **told))
         elif not self._diagnose and record.incident.ended_at is None:
-            self._answers.append(answer)
+            read = partial(self._stages.case_at, record, self.environments.connections.environment, self._scene.now())
+            self._answers.append(replace(answer, case=await read() if self.keeps_cases else None))
 
     def _cost(self) -> dict[str, float]:
         """Return the requests and the CPU time since the last call."""

@@ -21,7 +21,7 @@ _OF_CLIENT = (*CONNECTING, "bad_login", "forbidden", "name_not_found", "handshak
 _SIDE_EFFECTS = ("idle", "error", "demand", "abandoned")
 _USED_UP = ("out_of_space", "out_of_memory", "memory_limit")
 _OF_JOBS = re.compile(r"job|task|messages|celery|consumer")
-_AT_ONCE_SECONDS = 45.0
+_AT_ONCE_SECONDS, _ROUTINE = 45.0, 0.25
 
 
 def facts_in(seen: Observations, period: Period, components: Components) -> tuple[Fact, ...]:
@@ -32,7 +32,7 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
     found = [*facts_in_logs(seen, period, components), *_in_alerts(seen, components)]
     standard = frozenset(seen.metrics)
     for service, own in series.items():
-        found += facts_in_series(service, own, standard, period, components)
+        found += (_unless_routine(f, seen, period) for f in facts_in_series(service, own, standard, period, components))
     best: dict[tuple[str, ServiceName, ServiceName, str], Fact] = {}
     for fact in sorted((each for each in found if each.size >= _LEAST), key=_order):
         best.setdefault((fact.form, fact.about, fact.source, fact.signal), fact)
@@ -46,6 +46,13 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
 
 def _order(fact: Fact) -> tuple[float, bool, int, str]:
     return -round(fact.strength, 2), fact.source != fact.about, len(fact.what), fact.what
+
+
+def _unless_routine(fact: Fact, seen: Observations, period: Period) -> Fact:
+    """Discount a rise that also took place at this time on a day without alerts."""
+    if fact.series and (day := period.recurs(fact.series, seen.quiet_days)):
+        return replace(fact, what=f"{fact.what}, as it did {day} without harm", size=_ROUTINE * fact.size)
+    return fact
 
 
 def _in_alerts(seen: Observations, components: Components) -> Iterator[Fact]:
@@ -67,7 +74,8 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
     same = [each for each in facts if each.form == fact.form]
     if fact.about in components.machines and fact.signal == "metrics":
         hosted = sorted({each.about for each in facts if fact.about in components.machines_of(each.about)})
-        owners = [name for name in hosted if any(each.about == name for each in same) or f"/{name}" in fact.what]
+        path = fact.series.metric if fact.series else ""
+        owners = [name for name in hosted if any(each.about == name for each in same) or f"/{name}" in path]
         return replace(fact, about=owners[0]) if len(owners) == 1 else fact
     if fact.form == "backlog" and (components.kind_of(fact.about) == "queue" or _OF_JOBS.search(fact.what)):
         consumers = components.consumers(fact.about) if components.kind_of(fact.about) != "edge" else frozenset()
@@ -131,7 +139,7 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
     if fact.form in ("down", "hung") and fact.about in alive:
         if not told:
             return replace(fact, form="unmonitored")
-        is_one_instance = fact.what.startswith("up on ")
+        is_one_instance = fact.series is not None and fact.series.metric == "up" and bool(fact.series.instance)
         return fact if is_one_instance else replace(fact, form="unavailable")
     if fact.form in _USED_UP and fact.signal == "metrics":
         # A gauge can be wrong, and a resource can be full without harm.

@@ -125,7 +125,8 @@ class Components:
         text = " ".join((name.partition("_")[2], *values))
         named += [self._draft.server_for(key, source) for key in programs_in(text)]
         named += [self._draft.offering(protocol, source) for protocol, _ in protocols_in(text)]
-        words = set(re.split(r"[^\w-]+|_", f"{name} {' '.join(labels.values())}".lower()))
+        # A route such as /rooms/42 names a part of the service's own API, not a dependency.
+        words = set(re.split(r"[^\w-]+|_", " ".join((name, *(v for v in labels.values() if "/" not in v))).lower()))
         named += [_only([each for each in self.callees(source) if each.lower() in words])]
         return next((each for each in named if each in self.callees(source)), None)
 

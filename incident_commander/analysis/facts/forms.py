@@ -12,7 +12,7 @@ from pydantic import Field
 from ...domain.base import ServiceName, Value
 from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
-from ...domain.telemetry import Signal
+from ...domain.telemetry import MetricSeries, Signal
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
 """The forms that say that a dependency did not answer, but not why."""
@@ -51,6 +51,7 @@ class Fact:
         size: How large and how timely it is, in [0, 1].
         is_vague: Whether the form is only suggested.
         is_placed: Whether the telemetry says which component it is about. If not, it may be about a dependency.
+        series: The series that shows it, if any.
     """
 
     form: str
@@ -62,6 +63,7 @@ class Fact:
     size: float = 1.0
     is_vague: bool = False
     is_placed: bool = True
+    series: MetricSeries | None = None
 
     @property
     def claim(self) -> str:

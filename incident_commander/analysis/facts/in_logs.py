@@ -31,6 +31,9 @@ _BY_MONITORING = re.compile(
     r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ ]"""
     r"|stub_status|server-status|/metrics\b"
 )
+_TO_MONITORING = re.compile(
+    r"\b(?:otel|otlp|opentelemetry|jaeger|zipkin|statsd|sentry\.io|pushgateway)\b", re.IGNORECASE
+)
 _NUMBERS = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b")
 
 
@@ -54,7 +57,7 @@ def facts_in_logs(seen: Observations, period: Period, components: Components) ->
         split = begins  # a snapshot of errors has no baseline
     new: defaultdict[tuple[ServiceName, str, ServiceName | None], list[tuple[_Group, Reason]]] = defaultdict(list)
     for group in _groups(seen):
-        recent = [line for line in group.lines if line[0] >= split]
+        recent = [line for line in group.lines if line[0] >= split] or _announced(group, period)
         if not recent or not (reason := _reason(group, recent[len(recent) // 2][1])):
             continue
         earlier = len(group.lines) - len(recent)
@@ -73,6 +76,12 @@ def facts_in_logs(seen: Observations, period: Period, components: Components) ->
         if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:
             what = text_of(record).removesuffix(".")
             yield Fact("locked", record.service, record.service, "logs", what, record.at.timestamp())
+
+
+def _announced(group: _Group, period: Period) -> list[tuple[float, str]]:
+    """Return the lines of a fault that was first announced shortly before the baseline ends."""
+    reason = _reason(group, group.lines[0][1]) if group.lines[0][0] >= period.onset - _HOLDS_SECONDS else None
+    return group.lines if reason and reason.form == "node_lost" else []
 
 
 def _groups(seen: Observations) -> list[_Group]:
@@ -98,6 +107,8 @@ def _groups(seen: Observations) -> list[_Group]:
 
 def _reason(group: _Group, text: str) -> Reason | None:
     reason = reason_in(text, is_routine=group.is_routine)
+    if reason and form_of(reason.form).about in ("peer", "dns") and _TO_MONITORING.search(reason.line):
+        return None  # no request waits for the export of telemetry
     if reason is None:
         return None if group.is_routine else Reason("error", False, text, excerpt_of(text))
     if reason.form in ("bad_login", "forbidden") and _BY_MONITORING.search(reason.line):

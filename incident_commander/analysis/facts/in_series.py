@@ -228,7 +228,7 @@ def _fact(each: _Series, form: str, change: Change, about: ServiceName) -> Fact:
     what = f"{subject} {moved} to {amount(change.after, series.unit)} at {from_epoch(change.since):%H:%M} UTC"
     if form == "changed":
         what = f"{series.service} restarted at {from_epoch(change.since):%H:%M} UTC"
-    return Fact(form, about, series.service, "metrics", what, change.since, change.size)
+    return Fact(form, about, series.service, "metrics", what, change.since, change.size, series=series)
 
 
 @lru_cache(maxsize=16384)

@@ -195,7 +195,7 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     An alert is only a lead. Latency, errors and full pools may come from a dependency that is unknown or unmeasured.
     """
     reading, service, own = context.reading, candidate.service, candidate.own
-    if reading.alerts and all(each.is_steady for each in reading.alerts):
+    if (reading.alerts and all(each.is_steady for each in reading.alerts)) or context.recurs(candidate):
         return False
     if context.is_end(service):
         return True
@@ -211,7 +211,8 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     is_used = own is not None and candidate.strength > 0 and own.meaning.resource not in WAITING
     if is_discovered:
         return is_used and (bool(signals) or (own is not None and own.capacity is not None))
-    return is_used or reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
+    is_all_measured = reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
+    return is_used or (is_all_measured and (own is not None or service in (*context.origin, *reading.symptomatic)))
 
 
 def _reviews(context: CauseContext) -> tuple[Review, ...]:

@@ -232,6 +232,11 @@ class Reading:
     @cached_property
     def facts(self) -> tuple[Fact, ...]:
         """What the series, log lines and alerts show about each component, strongest first."""
+        return facts_in(self.observations, self.period, self.components)
+
+    @cached_property
+    def period(self) -> Period:
+        """The times against which the facts are judged."""
         seen = self.observations
         fired = [each.alert.fired_at.timestamp() for each in self.alerts] or [seen.window.end.timestamp()]
         first, begins = (
@@ -242,7 +247,7 @@ class Reading:
         onset = self.felt_at or max(min(self.onset, first - SIMULTANEOUS_SECONDS), (begins + first) / 2)
         onset = min(max(onset, first - LONGEST_WAIT_SECONDS), first)
         last = max(fired) if self.alerts else seen.onset_hint.timestamp()
-        return facts_in(seen, Period(onset, first, last, seen.window.end.timestamp()), self.components)
+        return Period(onset, first, last, seen.window.end.timestamp())
 
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:

@@ -1,10 +1,13 @@
 """Chooses the services to collect detailed telemetry for, based on the basic metrics of all services."""
 
+from dataclasses import replace
+
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
 from ..anomalies.deviations import deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import call_graph
+from .reading import Reading
 
 MOST_SUSPECTS = 24
 
@@ -36,3 +39,11 @@ def leading_suspects(observations: Observations) -> tuple[ServiceName, ...]:
     others = [each.name for each in topology.services if topology.is_partial]
     chosen = dict.fromkeys((*alerting, *abnormal[:1], *released, *abnormal, *consumers, *called, *around, *others))
     return tuple(chosen)[:MOST_SUSPECTS]
+
+
+def busier_services(observations: Observations) -> list[ServiceName]:
+    """Return the services whose load or use of a resource has risen, which routine work could explain."""
+    reading = Reading(replace(observations, logs=(), traces=(), clusters=()))
+    loaded = (fact.source for fact in reading.facts if fact.form in ("demand", "scans", "slow_query", "locked", "busy"))
+    used = (d.series.service for d in reading.bad if d.meaning.kind == "saturation")
+    return list(dict.fromkeys((*used, *loaded)))

@@ -135,6 +135,11 @@ class CauseContext:
         is_fault = self.is_end(service) and not self.walk.states[service].facts[0].is_effect
         return None if is_fault else self.leads.passing_at(service, self.reading.graph)
 
+    def recurs(self, candidate: Candidate) -> str:
+        """Return the earlier day on which a candidate's resource was used as much without harm, or an empty string."""
+        own, reading = candidate.own, self.reading
+        return reading.period.recurs(own.series, reading.observations.quiet_days) if own and candidate.strength else ""
+
     def defect_of(self, candidate: Candidate) -> Lead | None:
         """Return the candidate's strongest lead that refers to a Kubernetes defect, or None."""
         return next((lead for lead in self.leads.to(candidate.service, candidate.fault) if lead.defect), None)

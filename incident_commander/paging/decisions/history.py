@@ -215,7 +215,8 @@ class History:
         self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
         self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
         if cause := diagnosis.cause:
-            self.cause_key = f"{cause.fault}/{cause.service}"
+            # A reason without a kind is news to somebody who was only told which service fails.
+            self.cause_key = f"{'stated' if cause.fault == 'unknown' else cause.fault}/{cause.service}"
         else:
             self.cause_key = f"unknown/{place.service}" if place and self.place else ""
 

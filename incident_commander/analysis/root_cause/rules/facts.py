@@ -14,7 +14,7 @@ from ..reading import LONGEST_WAIT_SECONDS, Reading
 from ..registry import rule, shared_lead_rule
 from ..weighing import CauseContext
 
-_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle", "held")
+_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle", "held", "error")
 _BESIDE_DEFECT, _DETAIL = 0.3, 0.025
 _OF_EFFECT = 0.6
 """The weight of a fact that may be an effect, as evidence for a kind of fault."""
@@ -87,7 +87,9 @@ def _news(service: ServiceName, context: CauseContext) -> float:
     telling = (each for each in facts if each.form not in _SYMPTOMS and (each.is_placed or not each.is_effect))
     if context.reading.components.is_discovered or any(telling):
         return 1.0
-    is_seen_by_callers = any(each.source != service or each.signal == "logs" for each in facts)
+    is_seen_by_callers = any(
+        each.source != service or (each.signal == "logs" and each.form != "error") for each in facts
+    )
     return SUPPORTING if is_seen_by_callers and service not in context.origin else 0.0
 
 

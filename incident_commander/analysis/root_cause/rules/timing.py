@@ -21,6 +21,12 @@ def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
 
 
 @rule
+def usual_at_this_time(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    if day := context.recurs(candidate):
+        yield Clue("metrics", f"{candidate.service} was just as busy at this time {day}, and no alert fired then.")
+
+
+@rule
 def began_later(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     first, felt_at = _first(candidate, context), context.reading.felt_at
     # What began by the time the alerting service was affected may still be its cause, whatever stirred before.
