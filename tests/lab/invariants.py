@@ -4,7 +4,6 @@ import random
 import zlib
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import timedelta
 
 import numpy as np
 
@@ -112,17 +111,13 @@ def _renamed(seen: Observations) -> Observations:
 
 
 def _with_noise(seen: Observations, chance: random.Random) -> Observations:
-    """Add an unrelated service whose CPU use jumps at the onset, and a warning that every service logs all the time."""
+    """Add an unrelated service whose CPU use jumps at the onset, and a warning that services log all the time."""
     start, onset = min(each.timestamps[0] for each in seen.metrics if each.timestamps.size), seen.onset_hint.timestamp()
     times = np.arange(start, seen.window.end.timestamp(), 15.0)
     cpu = np.array([chance.uniform(3, 8) + (70 if at > onset - 90 else 0) for at in times])
-    ages = range(0, int(seen.window.end.timestamp() - start), 20)
+    some = (each for each in seen.logs if chance.random() < 0.1 and each.level == "INFO")
     warnings = (
-        LogRecord(
-            seen.window.end - timedelta(seconds=age), name, "WARN", "The update check timed out, and will be retried"
-        )
-        for name in sorted({each.service for each in seen.logs})[::2]
-        for age in ages
+        LogRecord(each.at, each.service, "WARN", "The update check timed out and will be retried") for each in some
     )
     services = (*seen.topology.services, Service(name="reports", kind="unknown"))
     return replace(

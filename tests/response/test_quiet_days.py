@@ -43,7 +43,7 @@ async def diagnosed(source):
 async def test_a_load_that_did_no_harm_on_an_earlier_day_is_not_the_cause(days, when):
     found = await diagnosed(environment({days: 97.0}))
     assert found.cause is None
-    load = next(each for each in found.hypotheses if each.fault == "overload")
+    load = next(each for each in found.hypotheses if each.service == "mysql" and each.fault != "unknown")
     assert f"mysql was just as busy at this time {when}, and no alert fired then." in [e.what for e in load.against]
 
 

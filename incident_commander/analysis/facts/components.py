@@ -38,11 +38,8 @@ class Components:
         uncalled = {name for name, kind in kinds.items() if name not in graph.callers and kind != "edge"}
         self._workers = {name for name in kinds if kinds[name] == "worker"}
         # Something that is not called and answers no requests may be a worker.
-        self._workers |= (
-            {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
-            if not self._workers
-            else set()
-        )
+        self._unasked = {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
+        self._workers = self._workers or self._unasked
         self._orphans = frozenset(uncalled - self._workers if topology.is_partial else ())
 
     def kind_of(self, name: ServiceName) -> str:
@@ -88,7 +85,7 @@ class Components:
     def consumers(self, queue: ServiceName) -> frozenset[ServiceName]:
         """Return the workers that may take their work from a component."""
         near = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
-        workers = frozenset(self._workers - {queue})
+        workers = frozenset(self._workers - {queue} or self._unasked - {queue})
         return (workers & near) or (workers if self.is_partial or not near else frozenset())
 
     def blamed_in(self, source: ServiceName, reason: Reason, message: str) -> ServiceName | None:

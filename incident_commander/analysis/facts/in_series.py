@@ -29,7 +29,7 @@ _IGNORED = re.compile(
 _ALIVE = re.compile(r"(?:[a-z0-9]+_)?up|instances|\w+_num_procs|resident_memory_bytes")
 _OF_MACHINE = re.compile(r"node_(?:filesystem|disk_util|filefd|nf_conntrack|timex_offset)")
 _REPLICATION = re.compile(r"replica|slave|behind_master|master_link|replay")
-_IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progress)\b")
+_IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progress)\b(?! users)")
 _AT_LIMIT = {"disk": "out_of_space", "memory": "memory_limit", "files": "out_of_files", "cpu": "", "queue": ""}
 """The form for each resource that is used up. Any other resource counts as a pool."""
 _FULL = 0.95
@@ -153,7 +153,7 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
         return seen("misses", course.rise(10.0, 0.2))
     if each.is_rate:
         is_total = each.name == "request_rate" or (measure.kind == "requests" and not measure.qualifiers)
-        is_work = each.name == "request_rate" or (measure.kind == "progress" and "job" in measure.tags)
+        is_work = (is_total and not each.labels) or (measure.kind == "progress" and "job" in measure.tags)
         more = is_total and not measure.is_outbound and course.usual() and course.rise(2.5, 1.0)
         return seen("demand", more or None) or seen("idle", course.stop() if is_work else None)
     return _in_gauge(each)

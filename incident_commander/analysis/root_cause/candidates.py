@@ -63,8 +63,9 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
     found: dict[tuple[ServiceName, FaultKind], Candidate] = {}
     outside = _outside(reading) - {lead.service for lead in leads.leads}
     for d in reading.bad:
-        service, strength = d.series.service, own_strength(d)
+        service = d.series.service
         fault = fault_shown(d, reading.observations.topology.kind_of(service), reading.found)
+        strength = own_strength(d) if d.meaning.resource != "pool" or reading.allows(service, fault) else 0.0
         if d.meaning.resource == "queue" and reading.consumers(service):
             continue
         if strength < _LEAST:

@@ -197,7 +197,7 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     reading, service, own = context.reading, candidate.service, candidate.own
     if (reading.alerts and all(each.is_steady for each in reading.alerts)) or context.recurs(candidate):
         return False
-    if context.is_end(service):
+    if context.is_end(service) and (candidate.led or not candidate.strength or own is None or own.capacity):
         return True
     leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
     if candidate.fault != "unknown" and candidate.led and not leads and not candidate.strength:

@@ -135,19 +135,21 @@ def _needs(reading: Reading) -> Mapping[ServiceName, frozenset[ServiceName]]:
         needs[fact.source] = needs.get(fact.source, frozenset()) | {fact.about}
     for queue in (name for name in reading.alerted if components.kind_of(name) == "queue"):
         needs[queue] = needs.get(queue, frozenset()) | components.consumers(queue)
-    for cache in {each.about for each in reading.facts if each.form == "misses"}:
-        for store in filter(components.is_store, asked_instead(cache, reading.graph)):
-            needs[store] = needs.get(store, frozenset()) | {cache}  # it gets the requests that miss the cache
+    for misses in (each for each in reading.facts if each.form == "misses"):
+        # A store gets the requests that miss a cache. But if it failed first, it left the cache unfilled.
+        earlier = {each.about for each in reading.facts if each.since < misses.since - _LATER_SECONDS / 2}
+        for store in filter(components.is_store, asked_instead(misses.about, reading.graph) - earlier):
+            needs[store] = needs.get(store, frozenset()) | {misses.about}
     return needs
 
 
 def _explains(deeper: Fact, fact: Fact) -> float:
     """Return the share of a fact that a fact about a dependency explains."""
-    if deeper.since > fact.since + _LATER_SECONDS and deeper.is_effect:
+    if deeper.since > fact.since + _LATER_SECONDS and (deeper.is_effect or deeper.strength < CLEAR):
         return 0.0
     if deeper.form == fact.form and fact.signal == "logs" and not fact.is_effect:
         return 0.9  # it passes on the error of its dependency
-    if not fact.is_effect:
+    if not fact.is_effect and fact.form != "idle":
         is_reported = fact.form in ("down", "exception", "out_of_memory") and deeper.source == fact.about
         return min(1.0, deeper.strength) * (0.8 if is_reported else 0.0 if deeper.is_effect else _PARTLY)
     if deeper.form in _SILENT_ABOUT_CALLERS and fact.strength > _DELAYS:
