@@ -11,7 +11,7 @@ from ..analysis.changes.effects import flags_read
 from ..analysis.changes.reverting import revert_step
 from ..analysis.facts import form_of
 from ..analysis.logs.database_findings import with_database_findings
-from ..analysis.root_cause.headline import false_alarm, headline, state_behind
+from ..analysis.root_cause.headline import false_alarm, headline, second_fault, state_behind
 from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
 from ..analysis.root_cause.reading import Reading
 from ..analysis.root_cause.remedies import remedy_for
@@ -195,7 +195,7 @@ def conclude(
         first_failing=ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
-        next_question=f"{finding} {step} {revert}".strip(),
+        next_question=" ".join(filter(None, (finding, step, revert, second_fault(lead, gathered.context)))),
         location=_location(ranking, blind, gaps),
         also_changed=_also_changed(gathered, ranking.first_failing),
         side_notes=_side_notes(gathered, ranking),

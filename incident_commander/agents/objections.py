@@ -58,7 +58,7 @@ def starts_elsewhere(fact: Fact, reading: Reading) -> Iterable[Objection]:
 
 def adds_load(fact: Fact, reading: Reading) -> Iterable[Objection]:
     """Object to sending more work to a dependency that is blocked. Prediction asks this."""
-    is_blocked = fact.form in ("locked", "hung", "scans") and fact.strength >= _CLEAR * 0.8
+    is_blocked = fact.form in ("locked", "hung", "stalled", "scans") and fact.strength >= _CLEAR * 0.8
     reason = _said("More requests would only wait too", fact)
     names = (fact.about, *reading.graph.dependents(fact.about)) if is_blocked else ()
     return [Objection(target=name, actions=_MORE_LOAD, reason=reason) for name in names]

@@ -77,10 +77,12 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
         path = fact.series.metric if fact.series else ""
         owners = [name for name in hosted if any(each.about == name for each in same) or f"/{name}" in path]
         return replace(fact, about=owners[0]) if len(owners) == 1 else fact
-    if fact.form == "backlog" and (components.kind_of(fact.about) == "queue" or _OF_JOBS.search(fact.what)):
+    is_queue = components.kind_of(fact.about) == "queue" or _OF_JOBS.search(fact.what)
+    if fact.form == "no_consumers" or (fact.form == "backlog" and is_queue):
         consumers = components.consumers(fact.about) if components.kind_of(fact.about) != "edge" else frozenset()
         consumers = consumers & {each.about for each in facts} or consumers
-        return replace(fact, about=min(consumers)) if len(consumers) == 1 else fact
+        unplaced = replace(fact, size=_ROUTINE * fact.size) if fact.form == "no_consumers" else fact
+        return replace(fact, about=min(consumers)) if len(consumers) == 1 else unplaced
     if not fact.is_placed:
         return _among_dependencies(fact, facts, was_changed(fact.source), components)
     # If one caller alone fails to use a dependency that shows nothing else, and was just changed, it is at fault.
@@ -150,12 +152,16 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
             if any(each.strength >= 0.2 and each.form != "error" for each in felt)
             else replace(fact, size=0.3 * fact.size)
         )
+    if fact.form == "slow_link" and any(each.form == fact.form and each.about != fact.about for each in facts):
+        return None  # the monitoring system itself is slow
     if fact.form == "idle":
         # Work that stops because none arrives is no fault.
         if fact.signal == "logs" and fact.about in alive and "backlog" not in forms:
             return None
-        if "backlog" in forms or ("timed_out" in told and "down" not in forms):
-            return replace(fact, form="hung", size=fact.size * (1.0 if "backlog" in forms else 0.8))
+        if "backlog" in forms:
+            return replace(fact, form="stalled")
+        if "timed_out" in told and "down" not in forms:
+            return replace(fact, form="hung", size=0.8 * fact.size)
         around = {each.form for each in facts if fact.about in components.callees(each.about)}
         return fact if told or ("cut_off" in around and "idle" not in around) else None
     if fact.form in ("refused", "timed_out") and fact.about != fact.source and fact.about in alive and fact.is_placed:

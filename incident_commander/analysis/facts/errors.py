@@ -14,6 +14,8 @@ _FRAME = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.M
 """Matches the lines that show code or a query rather than what went wrong."""
 _ONLY_MENTIONED = re.compile(r"(?<![\w.])[A-Z]\w*(?:Error|Exception)(?= [a-z])|-XX:\S+|\b\w+ ?= ?\d\w*")
 """Matches the settings and the names of exceptions that a routine line merely mentions."""
+_HEDGED = re.compile(r"\b(?:perhaps|possibl[ey]|probably|maybe|might|may (?:be|have))\b")
+"""Matches the words with which a program guesses at a reason."""
 _HEADER = re.compile(
     r"^(?:Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
 )
@@ -49,6 +51,7 @@ def reason_in(text: str, *, is_routine: bool = False) -> Reason | None:
         if found := pattern.search(lower):
             start = text.rfind("\n", 0, found.start()) + 1
             line = text[start:].partition("\n")[0]
+            is_vague = is_vague or bool(_HEDGED.search(lower, max(start, found.start() - 30), found.start()))
             return Reason(form, is_vague, line, excerpt_of(line, found.start() - start))
     return None
 

@@ -4,7 +4,7 @@ import math
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
 from ...domain.base import ServiceName
@@ -22,7 +22,7 @@ MONITORING = "monitoring_denied"
 """The form of a rejected login by an exporter, which affects no user."""
 
 _MORE_OFTEN = 4.0
-_HOLDS_SECONDS = 600.0
+_HOLDS_SECONDS, _OVER_SECONDS = 600.0, 60.0
 _SURE = 6
 """The number of lines at which an error counts in full."""
 _REGULAR, _SILENT_GAPS = 15, 4.0
@@ -69,8 +69,14 @@ def facts_in_logs(seen: Observations, period: Period, components: Components) ->
             group.lines = [line for line in recent if not earlier or line[0] >= period.onset - 120] or recent
             peer = components.blamed_in(group.service, reason, recent[len(recent) // 2][1])
             new[group.service, reason.form, peer].append((group, reason))
+    latest = {record.service: record.at.timestamp() for record in sorted(seen.logs, key=lambda record: record.at)}
     for (service, _, peer), similar in new.items():
-        yield _fact(service, peer, similar, period, components)
+        fact = _fact(service, peer, similar, period, components)
+        last = max(group.lines[-1][0] for group, _ in similar)
+        # A service that goes on logging, and no longer complains, has got over the error.
+        quiet = min(latest.get(service, last), period.first_alert) - last - _OVER_SECONDS
+        is_over = quiet > 0 and not form_of(fact.form).is_event and sum(len(each.lines) for each, _ in similar) >= _SURE
+        yield replace(fact, size=fact.size * math.exp(-quiet / _OVER_SECONDS)) if is_over else fact
     yield from _silences(seen, period, split)
     for record in seen.logs:
         if record.level == "WARN" and (DATABASE_FINDING, "locks") in record.attributes:

@@ -33,7 +33,7 @@ _IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progr
 _AT_LIMIT = {"disk": "out_of_space", "memory": "memory_limit", "files": "out_of_files", "cpu": "", "queue": ""}
 """The form for each resource that is used up. Any other resource counts as a pool."""
 _FULL = 0.95
-_NOTICED_MS = 80.0
+_NOTICED_MS, _SLOW_SCRAPE = 80.0, 1.5
 _HANGS_MS = 2500.0
 """A failed scrape or probe that took this long ran into its timeout. A quicker one was refused."""
 
@@ -80,6 +80,12 @@ def facts_in_series(
     for each, form, change in _at_limits([each for each in read if not each.is_standard or components.is_discovered]):
         is_process = form == "memory_limit" and not components.is_store(service)
         yield _fact(each, "out_of_memory" if is_process else form, change, service)
+    scrapes = [(each, each.course.rise(5.0, _SLOW_SCRAPE)) for each in read if each.name == "scrape_duration_seconds"]
+    slowed = [(each, change) for each, change in scrapes if change]
+    # A machine that runs only one service may go by the name of that service.
+    is_link = len(slowed) == len(scrapes) > 1 and any(each.metric.startswith("node_") for each in own)
+    if slowed and (is_link or service not in components.machines):
+        yield _fact(slowed[0][0], "slow_link" if is_link else "slow", slowed[0][1], service)
     for each in read:
         if _IGNORED.search(each.name) or not (found := _observed(each, read)):
             continue
@@ -126,6 +132,8 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
     if each.name == "probe_success_ratio":
         form = "timed_out" if _times_out(others, "probe_duration_ms") else "failing"
         return seen(form, course.where(course.values < 0.6 * course.usual(0.1), fewest=1))
+    if "consumer" in each.words and not each.is_rate and measure.kind != "backlog":
+        return seen("no_consumers", course.stop() if each.name.endswith("consumers") else None)
     if measure.kind == "restarts":
         return seen("changed", course.flip() or course.rise(1.0, 1.0))
     if each.name.startswith("node_timex"):

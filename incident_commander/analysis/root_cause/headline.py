@@ -5,7 +5,7 @@ from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.wording import listed
 from ..facts import form_of
 from ..words import quoted
-from .walk import State
+from .walk import CLEAR, State
 from .weighing import CauseContext
 
 _OF_CAPACITY = ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
@@ -33,6 +33,14 @@ def headline(lead: Hypothesis, context: CauseContext) -> str:
     return f"{said}: {_clause(seen[0].what, lead.service)}" if seen else ""
 
 
+def second_fault(lead: Hypothesis | None, context: CauseContext) -> str:
+    """Return a sentence about another component that clearly fails by itself, or an empty string."""
+    others = (state for name, state in context.walk.states.items() if lead and name != lead.service)
+    clear = [each.facts[0] for each in others if each.strength >= CLEAR and not each.facts[0].is_effect]
+    second = max(clear, key=lambda fact: fact.strength, default=None)
+    return f"There may be a second fault: {second.claim}." if second else ""
+
+
 def state_behind(lead: Hypothesis, context: CauseContext) -> State | None:
     """Return the state of the suspected component, if its clearest fact is what the hypothesis states."""
     state = context.walk.states.get(lead.service)
@@ -50,7 +58,8 @@ def false_alarm(context: CauseContext) -> tuple[str, str]:
         rule = f"the threshold of the alert rule {quoted(alerts[0].alert.name, 80)} may be wrong"
         return f"{rule}, because the value that it watches has not changed", _CHECK_THRESHOLD
     lost = [fact for fact in context.reading.facts if fact.form == "unmonitored"]
-    if not lost or context.reading.alerted - {fact.about for fact in lost}:
+    is_felt = any(each.form != "error" and each.strength >= 0.4 for each in context.reading.facts)
+    if not lost or is_felt or context.reading.alerted - {fact.about for fact in lost}:
         return "", ""
     shown = (*(fact for fact in context.reading.facts if fact.form == "monitoring_denied"), *lost)
     return f"users do not seem to be affected, but {shown[0].claim}: {shown[0].what}", _CHECK_EXPORTER

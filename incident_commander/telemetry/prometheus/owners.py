@@ -12,8 +12,9 @@ from .queries import Queries
 
 _PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
 """The labels that identify a pod. A pod's series belong to its workload, regardless of which exporter reports them."""
-_OF_MACHINE = tuple(
-    f"node_{part}" for part in ("filesystem", "filefd", "network", "netstat", "nf_conntrack", "systemd", "timex")
+_OF_MACHINE = (
+    *(f"node_{part}" for part in ("filesystem", "filefd", "network", "netstat", "nf_conntrack", "systemd", "timex")),
+    "scrape_duration",
 )
 """The metrics of a machine that are read in addition to the standard ones for its CPU, memory and disks."""
 _MOST_ALERT_LABELS = 3
