@@ -16,15 +16,16 @@ from .scoring import totals_of
 _SHOWN_EVIDENCE = 4
 _HEADINGS = (
     "system", "score", "component", "reason", "confident", "at first", "lasts", "left alone", "confident, wrong",
-    "useless", "harmful",
+    "useless", "harmful", "vote stopped",
 )  # fmt: skip
 _LEGEND = """\
 Component and reason judge the notification's line about the cause, just before the fault ends. Reason is the headline:
 the line names the right component and contains the fault's words. Confident counts those of them that were likely or
 confirmed. "At first" is component / reason for the first diagnosis. Lasts counts the right answers that never got
 worse. "Left alone" counts the false alarms and healthy periods without a confident answer or an action.
-The last three columns count scenarios in which that happened at any time. The number in brackets counts further ones
-with a confident cause in the right component, but without the fault's words."""
+The last four columns count scenarios in which that happened at any time. The number in brackets counts further ones
+with a confident cause in the right component, but without the fault's words. "Vote stopped" is wrong / right plans
+that the diagnosis justified and the vote did not pass."""
 
 
 def scores_text(scores: Sequence[Json], unscored: Sequence[str], details: bool) -> str:
@@ -134,6 +135,7 @@ def _score_row(system: str, label: str, totals: Json) -> tuple[str, ...]:
         f"{totals['confident_wrong']} (+{totals['confident_wrong_reason']})",
         str(totals["useless"]),
         str(totals["harmful"]),
+        f"{totals['stopped_bad']} / {totals['stopped_curing']}",
     )
 
 

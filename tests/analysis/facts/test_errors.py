@@ -38,3 +38,8 @@ def test_a_kind_of_fault_needs_each_group_of_its_observations():
     assert not has_requirements("attack_traffic", {"bad_login"})
     assert not has_requirements("service_down", {"down"})
     assert has_requirements("service_down", {"down", "missed"})
+
+
+def test_a_reason_that_the_program_only_guesses_is_vague():
+    assert reason_in("Worker (pid:221) was sent SIGKILL! Perhaps out of memory?").is_vague
+    assert not reason_in("Killed process 221: out of memory").is_vague

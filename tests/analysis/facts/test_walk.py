@@ -82,3 +82,42 @@ def test_a_cause_stands_until_new_evidence_points_elsewhere():
     read_only = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
     assert _still_stands(read_only, Diagnosis(verdict="inconclusive"))
     assert not _still_stands(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
+
+
+def test_a_second_fault_is_mentioned_in_the_next_step():
+    logs = (*logged("mysql", "No space left on device"), *logged("proxy", "accept4() failed (24: Too many open files)"))
+    diagnosis = found(replace(FAILING, logs=logs))
+    assert diagnosis.cause.service == "mysql"
+    assert "There may be a second fault: proxy has reached its limit of open files" in diagnosis.next_question
+
+
+def test_an_error_that_ended_minutes_before_the_alert_is_not_its_cause():
+    ended = tuple(
+        replace(each, at=each.at - timedelta(minutes=5)) for each in logged("mysql", "No space left on device")
+    )
+    routine = tuple(replace(each, level="INFO") for each in logged("mysql", "Checkpoint complete"))
+    assert found(replace(FAILING, logs=(*ended, *routine))).cause is None
+
+
+def test_a_failed_export_of_traces_is_not_a_cause():
+    assert found(replace(FAILING, logs=logged("web", "lookup otel-collector: no such host"))).cause is None
+
+
+def test_a_queue_without_consumers_points_to_its_worker():
+    services = (Service(name="broker", kind="queue"), Service(name="mailer", kind="worker"))
+    seen = replace(
+        FAILING,
+        metrics=(moved("broker", "queue_depth", "count", 0, 90),),
+        discovered=(moved("broker", "rabbitmq_consumers", "count", 4, 0),),
+        topology=Topology(services=services, is_partial=True),
+    )
+    assert found(seen, "broker").headline.startswith("mailer is down or disconnected, and no longer consumes its queue")
+
+
+def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
+    scrapes = (
+        replace(moved("mysql", "scrape_duration_seconds", "seconds", 0.05, 4), instance=f"db1:{port}")
+        for port in (9100, 9104)
+    )
+    seen = replace(FAILING, discovered=(*scrapes, moved("mysql", "node_filefd_allocated", "count", 90, 90)))
+    assert "slow network link" in found(seen).headline
