@@ -8,13 +8,17 @@ from .description import System
 def components_of(name: str, system: System, topology: Topology) -> frozenset[str]:
     """Return the components that a name can mean, in any letter case. It is empty for an exporter or an unknown name.
 
-    A component's own name counts first, then its other names, and then the aliases that the product gives it.
+    A component's own name counts first, then its other names, and then the aliases that the product gives it. A
+    service that the product names after its host means both that machine and the program that is scraped there.
     """
     parts = (*topology.services, *topology.machines)
     aliases = [alias for each in parts if each.name == name for alias in each.aliases]
-    for candidates in ({name.lower()}, {alias.lower() for alias in aliases}):
-        named = {each for each in system.components if each.lower() in candidates}
-        known = {each for each, others in system.components.items() if candidates & set(map(str.lower, others))}
-        if named or known:
-            return frozenset(named or known)
-    return frozenset()
+    by_name, by_alias = _called({name}, system), _called(set(aliases), system)
+    is_host = sum(each.name == name for each in parts) > 1
+    return by_name | by_alias if is_host else by_name or by_alias
+
+
+def _called(names: set[str], system: System) -> frozenset[str]:
+    lower = set(map(str.lower, names))
+    named = {each for each in system.components if each.lower() in lower}
+    return frozenset(named or {each for each, others in system.components.items() if lower & set(map(str.lower, others))})

@@ -26,7 +26,8 @@ class Components:
     ) -> None:
         """`serving` holds the services that are known to answer requests."""
         self.graph, self._draft = graph, Draft(topology)
-        self.machines = frozenset(ServiceName(each.name) for each in topology.machines)
+        # A database that is named after its host is still a database.
+        self.machines = frozenset(ServiceName(each.name) for each in topology.machines).difference(self._draft.services)
         for name in sorted({*names, *graph.callees, *graph.callers} - self.machines):
             self._draft.add_service(name, "")
         for name in self._draft.services:

@@ -159,13 +159,14 @@ class Draft:
         return self.entrance([name for name in self.running(keys) if name != caller], caller)
 
     def entrance(self, candidates: Iterable[ServiceName], caller: ServiceName) -> ServiceName | None:
-        """Return the only candidate, or the connection pooler that stands in front of it."""
+        """Return the only candidate, or the connection pooler that stands in front of the candidates."""
         found = list(candidates)
         offered = {protocol for name in found for protocol in program(self.services[name].program).offers}
         poolers = self.running(
             key for key in self._by_program if program(key).forwards and offered & {*program(key).uses}
         )
-        if len(poolers) == 1 and caller not in poolers and len({*found} - {*poolers}) <= 1:
+        behind = {self.services[name].program for name in found if name not in poolers}
+        if len(poolers) == 1 and caller not in poolers and len(behind) <= 1:
             return poolers[0]
         return found[0] if len(found) == 1 else None
 

@@ -95,7 +95,9 @@ def _behind(draft: Draft, backend: _Backend) -> ServiceName | None:
     found = (draft.service_at(text, backend.reason) for text in (*backend.addresses, name))
     if known := next((each for each in found if each and each != backend.proxy), None):
         return known
-    words = set(words_in(name)) - _FILLER
+    # A backend is often named after its service and its machine, as in `shop_web1` or `shop2`.
+    words = {word.rstrip("0123456789") if draft.named(word.rstrip("0123456789")) else word for word in words_in(name)}
+    words -= {*_FILLER, *draft.machines, *filter(str.isdigit, words)}
     longest = max(words, key=len, default="")
     others = {each: set(words_in(each)) for each in draft.services if longest in each.lower() and each != backend.proxy}
     similar = [each for each, own in others.items() if own == words] or [
@@ -130,6 +132,12 @@ def _add_unknown_backends(draft: Draft, backends: list[_Backend]) -> None:
     for each in backends:
         name = _PROVIDER.sub("", each.name)
         address = Address.of(name)
+        there = [other for other, its in draft.services.items() if draft.machine_of(address) in its.runs_on]
+        there = [other for other in there if draft.services[other].kind in ("api", "unknown") and other not in called]
+        if len(there) == 1:
+            each.reason += f" {there[0]} is the only application on that machine that nothing else calls."
+            _add_backend(draft, each, there[0], assumed=True)
+            continue
         own = address.name if address.port and not draft.machine_of(address) else ""
         _add_backend(draft, each, draft.add_service(own or name, each.reason))
 
