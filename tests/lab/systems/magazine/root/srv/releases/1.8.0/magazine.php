@@ -1,0 +1,2 @@
+<?php
+require '/srv/plugin/magazine.php';
