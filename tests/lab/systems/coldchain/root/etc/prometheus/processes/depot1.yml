@@ -1,0 +1,2 @@
+process_names:
+  - {name: mosquitto-depot, comm: [mosquitto], cmdline: [depot\.conf]}
