@@ -96,7 +96,8 @@ FAULTS = {
         words=(
             _phrases(
                 "blackhole, black hole, black-hole, discard, drop rule, match rule, routing rule, relay rule,"
-                " new route, reload, config change, configuration change, changed config, new config, carbon-c-relay.conf"
+                " new route, reload, config change, configuration change, changed config, new config,"
+                " carbon-c-relay.conf"
             ),
         ),
         on=_edit_and_reload("carbon-c-relay", _RELAY_RULES, r"^sensors\.bench", r"^sensors\.(bench|truck0*)"),
