@@ -415,10 +415,10 @@ def _silent(observations: Observations) -> tuple[Gap, ...]:
 
 
 def _step(lead: Hypothesis | None, state: State | None) -> str:
-    """Return what to do about an observation without a kind, or an empty string."""
-    if lead is None or state is None or lead.fault != "unknown":
+    """Return what to do about an observation, or an empty string if its kind of fault says that."""
+    if lead is None or state is None:
         return ""
-    if state.facts[0].is_effect and state.unobserved:
+    if lead.fault == "unknown" and state.facts[0].is_effect and state.unobserved:
         names = listed(state.unobserved[:3])
         return f"Check {names}, which {lead.service} depends on. No metrics or logs are connected there."
     return form_of(state.facts[0].form).step.replace("SERVICE", lead.service)

@@ -21,4 +21,6 @@ def components_of(name: str, system: System, topology: Topology) -> frozenset[st
 def _called(names: set[str], system: System) -> frozenset[str]:
     lower = set(map(str.lower, names))
     named = {each for each in system.components if each.lower() in lower}
-    return frozenset(named or {each for each, others in system.components.items() if lower & set(map(str.lower, others))})
+    return frozenset(
+        named or {each for each, others in system.components.items() if lower & set(map(str.lower, others))}
+    )

@@ -40,6 +40,7 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
     changes = [(each.about, each.since) for each in facts if each.form == "changed"]
     changes += [(each.service, each.at.timestamp()) for each in seen.changes if each.service and each.kind != "commit"]
     facts = [_placed(fact, facts, changes, components) for fact in facts]
+    facts = [_with_twin(fact, facts, components) for fact in facts]
     alive = {name for name in {fact.about for fact in facts} if _is_alive(name, series[name], facts, seen, period)}
     return tuple(sorted(filter(None, (_settled(fact, facts, alive, components) for fact in facts)), key=_order))
 
@@ -91,6 +92,16 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
     if fact.form in _OF_CLIENT and len(callers) == 1 and not own and was_changed(caller := callers.pop()):
         return replace(fact, form="misconfigured" if fact.form in CONNECTING else fact.form, about=caller)
     return fact
+
+
+def _with_twin(fact: Fact, facts: Sequence[Fact], components: Components) -> Fact:
+    """Attribute what several servers of one program show alike to the server that shows it most clearly."""
+    alike = [each for each in facts if each.form == fact.form and components.are_twins(each.about, fact.about)]
+    return (
+        replace(fact, about=min(alike, key=lambda each: (each.source != each.about, _order(each))).about)
+        if alike
+        else fact
+    )
 
 
 def _among_dependencies(fact: Fact, facts: Sequence[Fact], was_changed: bool, components: Components) -> Fact:
@@ -152,6 +163,11 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
             if any(each.strength >= 0.2 and each.form != "error" for each in felt)
             else replace(fact, size=0.3 * fact.size)
         )
+    stops = (each.since for each in facts if (each.about, each.form) == (fact.about, "down"))
+    if fact.source == fact.about and fact.signal == "logs" and not fact.is_effect and fact.form != "idle":
+        # A process that dies gives its reason only once.
+        is_last_word = any(abs(fact.since - at) <= _AT_ONCE_SECONDS for at in stops)
+        return replace(fact, size=max(fact.size, 0.9)) if is_last_word else fact
     if fact.form == "slow_link" and any(each.form == fact.form and each.about != fact.about for each in facts):
         return None  # the monitoring system itself is slow
     if fact.form == "idle":

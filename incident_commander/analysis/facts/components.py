@@ -101,7 +101,8 @@ class Components:
         named = [
             name for name, _ in dependencies_in(self._draft, source, text, add=False) if self.kind_of(name) != "dns"
         ]
-        if self.kind_of(source) in ("database", "cache", "queue") and not self.callees(source):
+        is_last = not self.callees(source) or (reason.form == "connections_full" and not named)
+        if self.kind_of(source) in ("database", "cache", "queue") and is_last:
             return source
         if about == "peer":
             return next(iter(named), None) or self._alike(source, reason.line)
@@ -112,7 +113,7 @@ class Components:
         store = next(iter(stores), None) or _only([name for name in near if self.kind_of(name) == about])
         # A connection pooler passes on the errors of the server behind it.
         is_pooler = store is not None and program(self._draft.services[store].program).forwards
-        return (_only(list(self.callees(store))) or store) if store and is_pooler else store
+        return min(self.callees(store), default=store) if store and is_pooler else store
 
     def called_in(self, source: ServiceName, name: str, labels: Mapping[str, str]) -> ServiceName | None:
         """Return the dependency that a series about outgoing calls measures, or None."""
@@ -126,7 +127,18 @@ class Components:
         # A route such as /rooms/42 names a part of the service's own API, not a dependency.
         words = set(re.split(r"[^\w-]+|_", " ".join((name, *(v for v in labels.values() if "/" not in v))).lower()))
         named += [_only([each for each in self.callees(source) if each.lower() in words])]
+        named += [self.cache_of(source)] if "cache" in name.split("_") else []
         return next((each for each in named if each in self.callees(source)), None)
+
+    def cache_of(self, name: ServiceName) -> ServiceName | None:
+        """Return the only cache that a service calls, or None."""
+        return _only([each for each in self.callees(name) if self.kind_of(each) == "cache"])
+
+    def are_twins(self, one: ServiceName, other: ServiceName) -> bool:
+        """Return whether two discovered stores run the same program, as a primary and its replica do."""
+        if not (self.is_discovered and self.is_store(one) and self.is_store(other)):
+            return False
+        return self._draft.services[one].program == self._draft.services[other].program != ""
 
     def external_host(self, text: str) -> str:
         """Return the host of another company that a text names, or an empty string."""
@@ -134,9 +146,12 @@ class Components:
         return found[1] if found and not self._draft.service_at(found[1]) else ""
 
     def _alike(self, source: ServiceName, line: str) -> ServiceName | None:
-        """Return the dependency whose name contains the first label of a host name in a line, as `opendkim` does."""
+        """Return the dependency that a line names by a part of its name, or by its port on an unknown IP address."""
         labels = re.findall(r"(?<![\w./-])([a-z][\w-]{3,})\.[a-z][\w.-]*:\d", line.lower())
-        return _only([name for name in self.callees(source) if any(label in name.lower() for label in labels)])
+        ports = tuple(re.findall(r"\d\.\d+(:\d{2,5})\b", line))
+        known = [self._draft.services[name] for name in self.callees(source) if name in self._draft.services]
+        by_port = [each.name for each in known if any(alias.endswith(ports) for alias in each.aliases)]
+        return _only([each.name for each in known if any(label in each.name.lower() for label in labels)] or by_port)
 
 
 def _only(names: list[ServiceName]) -> ServiceName | None:

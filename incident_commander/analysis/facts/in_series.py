@@ -84,7 +84,7 @@ def facts_in_series(
     slowed = [(each, change) for each, change in scrapes if change]
     # A machine that runs only one service may go by the name of that service.
     is_link = len(slowed) == len(scrapes) > 1 and any(each.metric.startswith("node_") for each in own)
-    if slowed and (is_link or service not in components.machines):
+    if slowed and (is_link or not (service in components.machines or "://" in slowed[0][0].series.instance)):
         yield _fact(slowed[0][0], "slow_link" if is_link else "slow", slowed[0][1], service)
     for each in read:
         if _IGNORED.search(each.name) or not (found := _observed(each, read)):
@@ -92,6 +92,8 @@ def facts_in_series(
         (form, change), peer = found, components.called_in(service, each.name, each.labels)
         if peer and form in ("slow", "failing", "busy", "setting", "unavailable"):
             yield _fact(each, "unavailable" if form == "setting" else form, change, peer)
+        elif form == "idle" and peer:
+            continue  # a service stops calling a dependency for many reasons
         elif form == "misses" and not (peer and components.kind_of(peer) == "cache"):
             continue  # a program has many small caches, which miss whenever its work changes
         elif form_of(form).about == "dns" and components.kind_of(service) != "dns":
@@ -147,6 +149,7 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
     ):
         is_time = measure.kind in ("duration", "waiting") and not each.is_rate and unit != "count"
         least = 1000.0 if reason.form == "scans" else 0.05 if each.is_rate else 5.0 if is_time else 1.0
+        least *= 3.0 if reason.form == "held" else 1.0  # a busy application always has a session between two statements
         change = course.rise(5.0, least)
         return seen(reason.form, change and replace(change, size=0.85 * change.size))
     if _REPLICATION.search(each.name) and not each.is_rate and measure.kind in ("backlog", "state"):

@@ -13,6 +13,7 @@ from ...domain.findings import FaultKind
 from ...domain.texts.wording import metric_of
 from ..anomalies.metric_kinds import meaning_of
 from ..clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Passing
+from ..facts import form_of
 from ..weights import says
 from ..words import amount, sentence
 from .alerts import ReadAlert
@@ -39,7 +40,7 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
     """
     seen = reading.observations
     for each in {(a.alert.service, a.fault): a for a in reversed(reading.alerts)}.values():
-        service = each.alert.service
+        service = each.alert.service or _on_machine(each, reading)
         if service is None or each.fault == "unknown" or not _is_borne_out(each, service, reading):
             continue
         onset = each.onset or each.alert.fired_at.timestamp()
@@ -54,6 +55,12 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
         for subject in subjects or (service,):
             clue = Clue("alerts", each.sentence, strength / len(subjects or (service,)) ** 0.5, onset)
             yield Lead(subject, each.fault, onset, (clue,), strength)
+
+
+def _on_machine(alert: ReadAlert, reading: Reading) -> ServiceName | None:
+    """Return the component in which a machine's series show the fault that the machine's alert reports."""
+    machine = reading.components.machine_at(alert.alert.labels)
+    return next((f.about for f in reading.facts if f.source == machine and alert.fault in form_of(f.form).kinds), None)
 
 
 def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: Reading) -> bool:

@@ -28,9 +28,8 @@ def cache_misses(reading: Reading) -> Iterator[Lead]:
             clues.append(Clue("metrics", f"Cache misses go to {d.series.service}. {sentence(d)}", STRONG * d.score))
         # A database misses its own cache when queries begin to read far more pages.
         reads_more = reading.observations.topology.kind_of(fell.series.service) == "database"
-        yield Lead(
-            fell.series.service, "slow_queries" if reads_more else "cache_failure", fell.onset, tuple(clues), 0.0
-        )
+        cache = reading.components.cache_of(fell.series.service) or fell.series.service
+        yield Lead(cache, "slow_queries" if reads_more else "cache_failure", fell.onset, tuple(clues), 0.0)
 
 
 def _misses_multiplied(fell: Deviation) -> bool:

@@ -68,10 +68,15 @@ def false_alarm(context: CauseContext) -> tuple[str, str]:
 def _stated(state: State, *, is_open: bool) -> str:
     first, *others = state.facts
     origins = [form for form in _ORIGINS if form != "demand" or first.form in _OF_CAPACITY]
-    telling = [each for each in others if each.strength >= (0.25 if each.form in origins else 0.4)]
+    telling = [
+        each for each in others if each.strength >= (_WORTH_SAYING if each.form in (*origins, first.form) else 0.4)
+    ]
     telling = [each for each in telling if (each.signal, each.form) != (first.signal, first.form)]
     # A second sign confirms a fault, and what led to it says more than its effects do.
     telling.sort(key=lambda each: (each.form != "demand", each.form != first.form, each.form not in origins))
+    if first.form in ("down", "refused", "crashed"):
+        reasons = [each for each in telling if each.source == first.about and each.signal == "logs"]
+        telling = [each for each in reasons if not each.is_effect and each.form not in (*origins, "idle")] or telling
     said = first.claim + "".join(_ORIGINS.get(each.form, "") for each in telling[:1])
     behind = f", so the problem is at or behind {first.about}" if is_open else ""
     return f"{said}{behind}: {', and '.join(dict.fromkeys(each.what for each in (first, *telling[:1])))}"

@@ -260,7 +260,8 @@ class Reading:
         names = {fact.form for fact in self.facts if service in (fact.about, fact.source) and not fact.is_vague}
         own = [d for d in self.harmful if d.series.service == service]
         names |= {d.meaning.resource for d in own if d.meaning.resource != "pool" or (d.fullness or 0) >= _SATURATED}
-        names |= {"misses" for d in own if d.meaning.kind == "cache"}
+        users = (service, *(name for name in callers if self.components.cache_of(name) == service))
+        names |= {"misses" for d in self.harmful if d.meaning.kind == "cache" and d.series.service in users}
         names |= {resource for each in self.series.get(service, ()) if (resource := nearly_used_up(each))}
         names |= {"held" for fact in self.facts if fact.form == "held" and service in self.graph.dependents(fact.about)}
         names |= {"watched" for each in self.alerts if each.fault == fault and each.is_beyond is not False}

@@ -149,6 +149,8 @@ def _explains(deeper: Fact, fact: Fact) -> float:
         return 0.0
     if deeper.form == fact.form and fact.signal == "logs" and not fact.is_effect:
         return 0.9  # it passes on the error of its dependency
+    if fact.form == "out_of_space":
+        return 0.0
     if not fact.is_effect and fact.form != "idle":
         is_reported = fact.form in ("down", "exception", "out_of_memory") and deeper.source == fact.about
         return min(1.0, deeper.strength) * (0.8 if is_reported else 0.0 if deeper.is_effect else _PARTLY)

@@ -49,6 +49,10 @@ class CauseContext:
         """Return whether the walk ends at a service, because it clearly fails by itself."""
         return service in self.walk.states and self.walk.states[service].is_end
 
+    def is_own_fault(self, service: ServiceName) -> bool:
+        """Return whether the walk ends at a fault of a service that load cannot bring about."""
+        return self.is_end(service) and not self.walk.states[service].facts[0].is_effect
+
     @cached_property
     def seen(self) -> tuple[Candidate, ...]:
         """The candidate causes that metrics or leads suggest."""
@@ -132,8 +136,7 @@ class CauseContext:
 
     def passing_at(self, service: ServiceName) -> Passing | None:
         """Return why a service's problem may end by itself. A fault that is no effect of load does not."""
-        is_fault = self.is_end(service) and not self.walk.states[service].facts[0].is_effect
-        return None if is_fault else self.leads.passing_at(service, self.reading.graph)
+        return None if self.is_own_fault(service) else self.leads.passing_at(service, self.reading.graph)
 
     def recurs(self, candidate: Candidate) -> str:
         """Return the earlier day on which a candidate's resource was used as much without harm, or an empty string."""

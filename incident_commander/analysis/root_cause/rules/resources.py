@@ -106,7 +106,7 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
         lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.75)
     ]
     best = max(others, key=_standing, default=None)
-    if best is None or best.strength <= 0.5:
+    if best is None or best.strength <= 0.5 or (best.fault == candidate.fault and not best.defect):
         return
     if (
         own is None

@@ -58,13 +58,17 @@ def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator
             f"The requests that overload {service} come from {source}, which is also overloaded.",
             1.0 - candidate.led,
         )
-    for lead in context.leads.leads:
+    for lead in () if context.is_own_fault(service) else context.leads.leads:
         below = lead.fault in ("attack_traffic", "credential_compromise") and service in graph.dependencies(
             lead.service
         )
         if lead.fault == "attack_traffic" and (below or service in graph.dependents(lead.service)):
             what, share = f"comes from the attack on {lead.service}", 1.0 if below else 0.5
-        elif lead.fault == "cache_failure" and service in asked_instead(lead.service, graph):
+        elif (
+            lead.fault == "cache_failure"
+            and service in asked_instead(lead.service, graph)
+            and not context.is_end(service)
+        ):
             what, share = f"comes from cache misses in {lead.service}", 1.5
         elif below:
             what, share = f"may come from calls made with the stolen credentials of {lead.service}", 1.0
