@@ -84,6 +84,9 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
         consumers = consumers & {each.about for each in facts} or consumers
         unplaced = replace(fact, size=_ROUTINE * fact.size) if fact.form == "no_consumers" else fact
         return replace(fact, about=min(consumers)) if len(consumers) == 1 else unplaced
+    if fact.form == "unknown_host" and len({each.about for each in same}) > 1:
+        # Several hosts do not fail at once, so the way to them is at fault.
+        fact = replace(fact, form="timed_out", about=fact.source, is_placed=False)
     if not fact.is_placed:
         return _among_dependencies(fact, facts, was_changed(fact.source), components)
     # If one caller alone fails to use a dependency that shows nothing else, and was just changed, it is at fault.
@@ -130,7 +133,7 @@ def _is_alive(
     name: ServiceName, own: Sequence[MetricSeries], facts: Sequence[Fact], seen: Observations, period: Period
 ) -> bool:
     """Return whether a component still logs or answers its monitoring around the time of the first alert."""
-    if any((each.about, each.form) == (name, "monitoring_denied") for each in facts):
+    if any(each.about == name and each.form in ("monitoring_denied", "connections_full") for each in facts):
         return True
     stops = [each.since for each in facts if each.about == name and each.form in ("down", "hung")]
     start, end = max((*stops, period.onset)) + 20, period.first_alert + 60
@@ -156,7 +159,8 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
         return fact if is_one_instance else replace(fact, form="unavailable")
     if fact.form in _USED_UP and fact.signal == "metrics":
         # A gauge can be wrong, and a resource can be full without harm.
-        users = (fact.about, *components.graph.dependents(fact.about))
+        hosted = (name for name in components.graph.callers if fact.about in components.machines_of(name))
+        users = {user for name in (fact.about, *hosted) for user in (name, *components.graph.dependents(name))}
         felt = (each for each in facts if each.about in users and (each.form, each.signal) != (fact.form, "metrics"))
         return (
             fact
@@ -168,6 +172,10 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
         # A process that dies gives its reason only once.
         is_last_word = any(abs(fact.since - at) <= _AT_ONCE_SECONDS for at in stops)
         return replace(fact, size=max(fact.size, 0.9)) if is_last_word else fact
+    is_checked = fact.form == "unavailable" and fact.signal == "metrics" and components.kind_of(fact.source) == "edge"
+    if is_checked and fact.about in alive - {fact.source} and forms <= {"unavailable", "idle", "failing"}:
+        is_well = all(each.form in ("idle", "error", "changed") for each in facts if each.source == fact.about)
+        return replace(fact, form="health_check", about=fact.source) if is_well else fact
     if fact.form == "slow_link" and any(each.form == fact.form and each.about != fact.about for each in facts):
         return None  # the monitoring system itself is slow
     if fact.form == "idle":

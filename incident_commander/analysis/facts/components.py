@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Set
 
 from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
+from ...domain.discovery.draft import Address, Draft
 from ...domain.discovery.mentions import dependencies_in
 from ...domain.discovery.programs import program, program_in_name, programs_in, protocols_in
 from ...domain.telemetry import Topology
@@ -15,6 +15,7 @@ from .forms import form_of
 
 _STORES = ("database", "cache", "queue", "storage")
 _WORKER = re.compile(r"worker|consumer|celery|sidekiq")
+_ANY_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
 _EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
 
 
@@ -41,7 +42,10 @@ class Components:
         # Something that is not called and answers no requests may be a worker.
         self._unasked = {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
         self._workers = self._workers or self._unasked
-        self._orphans = frozenset(uncalled - self._workers if topology.is_partial else ())
+        known = kinds if topology.is_partial else {}
+        self._orphans = frozenset(name for name in known if name in uncalled - self._workers)
+        self._stores = frozenset(filter(self.is_store, known))
+        self._fronts = frozenset(name for name in known if kinds[name] == "edge" and name not in graph.callers)
 
     def kind_of(self, name: ServiceName) -> str:
         """Return the kind of a service, which may follow from its name. It is `dns` for a name server."""
@@ -64,12 +68,13 @@ class Components:
         In a discovered graph, somebody must call the services that have no known caller, and applications may use any
         store.
         """
-        if self.kind_of(name) not in ("api", "worker", "unknown") and (
-            self.kind_of(name) != "edge" or self.callees(name)
-        ):
+        kind, called = self.kind_of(name), self.callees(name)
+        if kind == "edge":
+            return (self._fronts if called else self._fronts | self._orphans) - {name} - called
+        if kind not in ("api", "worker", "unknown"):
             return frozenset()
-        stores = (other for other in self._draft.services if self.is_discovered and self.is_store(other))
-        return self._orphans.union(stores if self.kind_of(name) != "edge" else ()) - {name} - self.callees(name)
+        is_site = "." in name and not called
+        return (self._orphans | self._stores | (self._fronts if is_site else set())) - {name} - called
 
     def machines_of(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the machines that a service runs on. If the system has only one, everything runs on it."""
@@ -141,9 +146,10 @@ class Components:
         return self._draft.services[one].program == self._draft.services[other].program != ""
 
     def external_host(self, text: str) -> str:
-        """Return the host of another company that a text names, or an empty string."""
-        found = _EXTERNAL.search(text.lower())
-        return found[1] if found and not self._draft.service_at(found[1]) else ""
+        """Return a host that a text names and that is no known component, or an empty string."""
+        found = _EXTERNAL.search(text.lower()) or (self.is_discovered and _ANY_HOST.search(text.lower()))
+        is_known = found and (self._draft.service_at(found[1]) or self._draft.machine_of(Address.of(found[1])))
+        return found[1] if found and not is_known else ""
 
     def _alike(self, source: ServiceName, line: str) -> ServiceName | None:
         """Return the dependency that a line names by a part of its name, or by its port on an unknown IP address."""

@@ -146,15 +146,10 @@ def _fact(
     if reason.form in (*CONNECTING, "name_not_found"):  # a start causes some of these, which end before any alert
         size *= math.exp(-max(0.0, period.first_alert - times[-1] - 20.0) / 20.0)
     if host and reason.form in (*CONNECTING, "failing", "error", "name_not_found", "rate_limited"):
-        return Fact(
-            "rate_limited" if reason.form == "rate_limited" else "provider",
-            service,
-            service,
-            group.signal,
-            what,
-            times[0],
-            size,
-        )
+        if components.is_discovered and reason.form in CONNECTING:
+            return Fact("unknown_host", ServiceName(host), service, group.signal, what, times[0], size)
+        name = "rate_limited" if reason.form == "rate_limited" else "provider"
+        return Fact(name, service, service, group.signal, what, times[0], size)
     return Fact(reason.form, peer or service, service, group.signal, what, times[0], size, reason.is_vague, bool(peer))
 
 

@@ -23,9 +23,10 @@ from .period import Period
 
 _LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 _IGNORED = re.compile(
-    r"^(?:go|python|probe(?!_success_ratio)|scrape)_|_(?:gc|scrape|exporter|max|bgwriter|checkpoints?|virtual)_(?!conn|fds)"
+    r"^(?:go|python|probe(?!_success_ratio)|scrape)_|^nginx_connections_waiting"
+    r"|_(?:gc|scrape|exporter|max|bgwriter|checkpoints?|virtual)_(?!conn|fds)"
 )
-"""Matches the series about a runtime's housekeeping or about monitoring, and those that record a past maximum."""
+"""Matches the series about a runtime's housekeeping or about monitoring, past maximums, and idle connections."""
 _ALIVE = re.compile(r"(?:[a-z0-9]+_)?up|instances|\w+_num_procs|resident_memory_bytes")
 _OF_MACHINE = re.compile(r"node_(?:filesystem|disk_util|filefd|nf_conntrack|timex_offset)")
 _REPLICATION = re.compile(r"replica|slave|behind_master|master_link|replay")

@@ -19,6 +19,8 @@ from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 def cache_misses(reading: Reading) -> Iterator[Lead]:
     """Suggest a cache whose hit ratio fell and has stayed low. After an ordinary restart, the ratio would recover."""
     for fell in (d for d in reading.harmful if d.meaning.kind == "cache" and _misses_multiplied(d)):
+        if any((each.about, each.form) == (fell.series.service, "failing") for each in reading.facts):
+            continue  # errors are not cached
         clues = [Clue("metrics", sentence(fell), DECISIVE * fell.score, fell.onset)]
         stores = asked_instead(fell.series.service, reading.graph)
         since = [

@@ -11,7 +11,7 @@ from .weighing import CauseContext
 _OF_CAPACITY = ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
 """The forms that a surge of traffic can bring about."""
 _ORIGINS = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
-_WORTH_SAYING = 0.2
+_WORTH_SAYING, _LAG_SECONDS = 0.2, 45.0
 _CHECK_THRESHOLD = (
     "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
 )
@@ -72,6 +72,7 @@ def _stated(state: State, *, is_open: bool) -> str:
         each for each in others if each.strength >= (_WORTH_SAYING if each.form in (*origins, first.form) else 0.4)
     ]
     telling = [each for each in telling if (each.signal, each.form) != (first.signal, first.form)]
+    telling = [each for each in telling if each.form != "demand" or each.since <= first.since + _LAG_SECONDS]
     # A second sign confirms a fault, and what led to it says more than its effects do.
     telling.sort(key=lambda each: (each.form != "demand", each.form != first.form, each.form not in origins))
     if first.form in ("down", "refused", "crashed"):

@@ -45,8 +45,8 @@ def stopped_service(reading: Reading) -> Iterator[Lead]:
         onset = clues[0].at if clues else silent
         if onset is None or starts_again(service, onset, until, reading.observations.changes):
             continue
-        if any((fact.about, fact.form) == (service, "unmonitored") for fact in reading.facts):
-            continue
+        if any(fact.about == service and fact.form in ("unmonitored", "connections_full") for fact in reading.facts):
+            continue  # only its exporter is locked out
         callers = _callers(service, onset, by_service, graph)
         if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
             continue  # no caller is affected: it runs unobserved, or is not needed

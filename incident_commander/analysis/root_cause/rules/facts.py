@@ -66,6 +66,14 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
 
 
 @rule
+def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    ends = [each.facts[0] for each in context.walk.states.values() if each.is_end and each.is_linked]
+    is_open = context.reading.components.is_discovered and not context.is_end(candidate.service)
+    if ends and is_open and not (context.defect_of(candidate) or context.blamed(candidate.service)):
+        yield Clue("topology", f"A clearer fault explains the alert: {ends[0].claim}.")
+
+
+@rule
 def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     seen = context.reading.observations
     own = (record for record in reversed(seen.logs) if record.service == candidate.service)

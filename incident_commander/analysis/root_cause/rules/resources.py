@@ -103,7 +103,7 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     # What the cluster itself shows is not vague, and is overruled only by another defect.
     shown = [lead for lead in leads if lead.defect and (lead.strength > 0.5 or lead is own)]
     others = shown or [
-        lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.75)
+        lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.6)
     ]
     best = max(others, key=_standing, default=None)
     if best is None or best.strength <= 0.5 or (best.fault == candidate.fault and not best.defect):
