@@ -18,7 +18,7 @@ _LEAST = 0.15
 """The smallest size of a fact that is kept."""
 _OF_CLIENT = (*CONNECTING, "bad_login", "forbidden", "name_not_found", "handshake", "missing_in_database", "read_only")
 """The errors about a dependency that a wrong setting in the caller also produces."""
-_SIDE_EFFECTS = ("idle", "error", "demand", "abandoned")
+_SIDE_EFFECTS = ("idle", "error", "new_message", "demand", "abandoned")
 _USED_UP = ("out_of_space", "out_of_memory", "memory_limit")
 _OF_JOBS = re.compile(r"job|task|messages|celery|consumer")
 _AT_ONCE_SECONDS, _ROUTINE = 45.0, 0.25
@@ -84,9 +84,6 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
         consumers = consumers & {each.about for each in facts} or consumers
         unplaced = replace(fact, size=_ROUTINE * fact.size) if fact.form == "no_consumers" else fact
         return replace(fact, about=min(consumers)) if len(consumers) == 1 else unplaced
-    if fact.form == "unknown_host" and len({each.about for each in same}) > 1:
-        # Several hosts do not fail at once, so the way to them is at fault.
-        fact = replace(fact, form="timed_out", about=fact.source, is_placed=False)
     if not fact.is_placed:
         return _among_dependencies(fact, facts, was_changed(fact.source), components)
     # If one caller alone fails to use a dependency that shows nothing else, and was just changed, it is at fault.
@@ -190,7 +187,7 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
         return fact if told or ("cut_off" in around and "idle" not in around) else None
     if fact.form in ("refused", "timed_out") and fact.about != fact.source and fact.about in alive and fact.is_placed:
         own = {each.form for each in facts if each.source == fact.about}
-        if not own - {"abandoned", "error"}:
+        if not own - {"abandoned", "error", "new_message"}:
             return replace(fact, form="unreachable")
         if fact.form == "refused" and not forms & {"down", "crashed"}:
             return replace(fact, form="unavailable")

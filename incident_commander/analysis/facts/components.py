@@ -15,6 +15,7 @@ from .forms import form_of
 
 _STORES = ("database", "cache", "queue", "storage")
 _WORKER = re.compile(r"worker|consumer|celery|sidekiq")
+_OF_FILE = re.compile(r"(?i:errno 13|eacces|\(13[:)]|\b(?:open|mkdir|rename|stat)\w* ['\"]?/)")
 _ANY_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
 _EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
 
@@ -41,7 +42,6 @@ class Components:
         self._workers = {name for name in kinds if kinds[name] == "worker"}
         # Something that is not called and answers no requests may be a worker.
         self._unasked = {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
-        self._workers = self._workers or self._unasked
         known = kinds if topology.is_partial else {}
         self._orphans = frozenset(name for name in known if name in uncalled - self._workers)
         self._stores = frozenset(filter(self.is_store, known))
@@ -109,6 +109,9 @@ class Components:
         is_last = not self.callees(source) or (reason.form == "connections_full" and not named)
         if self.kind_of(source) in ("database", "cache", "queue") and is_last:
             return source
+        is_own_limit = reason.form == "rate_limited" and self.kind_of(source) == "edge" and not named
+        if is_own_limit or (reason.form == "forbidden" and _OF_FILE.search(reason.line)):
+            return source
         if about == "peer":
             return next(iter(named), None) or self._alike(source, reason.line)
         if about == "self":  # a client passes on that its store is out of space
@@ -144,6 +147,11 @@ class Components:
         if not (self.is_discovered and self.is_store(one) and self.is_store(other)):
             return False
         return self._draft.services[one].program == self._draft.services[other].program != ""
+
+    @property
+    def has_forward_proxy(self) -> bool:
+        """Whether requests to other hosts may pass through a proxy."""
+        return any("forward_proxy" in program(each.program).offers for each in self._draft.services.values())
 
     def external_host(self, text: str) -> str:
         """Return a host that a text names and that is no known component, or an empty string."""

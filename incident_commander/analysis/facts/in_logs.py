@@ -56,11 +56,13 @@ def facts_in_logs(seen: Observations, period: Period, components: Components) ->
     if not firsts and all(record.level not in ("DEBUG", "INFO") for record in seen.logs):
         split = begins  # a snapshot of errors has no baseline
     new: defaultdict[tuple[ServiceName, str, ServiceName | None], list[tuple[_Group, Reason]]] = defaultdict(list)
+    regular = {record.service for record in seen.logs if record.at.timestamp() < split}
     for group in _groups(seen):
         recent = [line for line in group.lines if line[0] >= split] or _announced(group, period)
-        if not recent or not (reason := _reason(group, recent[len(recent) // 2][1])):
-            continue
         earlier = len(group.lines) - len(recent)
+        is_novel = not earlier and len(recent) >= _REGULAR and group.service in regular and components.is_discovered
+        if not recent or not (reason := _reason(group, recent[len(recent) // 2][1], is_novel=is_novel)):
+            continue
         expected = earlier * max(min(period.now, recent[-1][0]) - recent[0][0], 60.0) / max(split - begins, 1.0)
         # A program logs its start once, so a restart is new even if the first start is in the baseline.
         if reason.form == "changed" and group.is_routine and recent[0][0] > period.first_alert:
@@ -111,10 +113,12 @@ def _groups(seen: Observations) -> list[_Group]:
     return list(groups.values())
 
 
-def _reason(group: _Group, text: str) -> Reason | None:
+def _reason(group: _Group, text: str, *, is_novel: bool = False) -> Reason | None:
     reason = reason_in(text, is_routine=group.is_routine)
     if reason and form_of(reason.form).about in ("peer", "dns") and _TO_MONITORING.search(reason.line):
         return None  # no request waits for the export of telemetry
+    if reason is None and group.is_routine and is_novel and " HTTP/" not in text:
+        return Reason("new_message", False, text, excerpt_of(text))
     if reason is None:
         return None if group.is_routine else Reason("error", False, text, excerpt_of(text))
     if reason.form in ("bad_login", "forbidden") and _BY_MONITORING.search(reason.line):
@@ -142,7 +146,14 @@ def _fact(
         f"at {since}" if len(times) == 1 or reason.form == "changed" else f"{counted(len(times), 'time')} since {since}"
     )
     what = f"{service} {'logged' if group.signal == 'logs' else 'reported'} {quoted(reason.excerpt)} {often}"
-    host = "" if peer else components.external_host(reason.line)
+    # Several hosts do not fail at once, so errors about several are about the way to them.
+    texts = (
+        ()
+        if peer or components.has_forward_proxy
+        else (reason.line, *(text[:600] for each, _ in similar[:5] for _, text in each.lines[-_SURE:]))
+    )
+    hosts = set(filter(None, map(components.external_host, texts)))
+    host = hosts.pop() if len(hosts) == 1 else ""
     if reason.form in (*CONNECTING, "name_not_found"):  # a start causes some of these, which end before any alert
         size *= math.exp(-max(0.0, period.first_alert - times[-1] - 20.0) / 20.0)
     if host and reason.form in (*CONNECTING, "failing", "error", "name_not_found", "rate_limited"):

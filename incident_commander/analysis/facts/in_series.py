@@ -81,11 +81,13 @@ def facts_in_series(
     for each, form, change in _at_limits([each for each in read if not each.is_standard or components.is_discovered]):
         is_process = form == "memory_limit" and not components.is_store(service)
         yield _fact(each, "out_of_memory" if is_process else form, change, service)
-    scrapes = [(each, each.course.rise(5.0, _SLOW_SCRAPE)) for each in read if each.name == "scrape_duration_seconds"]
+    probed = {each.instance for each in own if each.metric.startswith("probe_")}
+    timed = (each for each in read if each.name == "scrape_duration_seconds" and each.series.instance not in probed)
+    scrapes = [(each, each.course.rise(5.0, _SLOW_SCRAPE)) for each in timed]
     slowed = [(each, change) for each, change in scrapes if change]
     # A machine that runs only one service may go by the name of that service.
     is_link = len(slowed) == len(scrapes) > 1 and any(each.metric.startswith("node_") for each in own)
-    if slowed and (is_link or not (service in components.machines or "://" in slowed[0][0].series.instance)):
+    if slowed and (is_link or service not in components.machines):
         yield _fact(slowed[0][0], "slow_link" if is_link else "slow", slowed[0][1], service)
     for each in read:
         if _IGNORED.search(each.name) or not (found := _observed(each, read)):

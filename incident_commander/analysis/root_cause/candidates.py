@@ -61,7 +61,7 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
     A service with unexplained symptoms gets the fault `unknown`.
     """
     found: dict[tuple[ServiceName, FaultKind], Candidate] = {}
-    outside = _outside(reading) - {lead.service for lead in leads.leads}
+    outside = set() if reading.components.is_discovered else _outside(reading) - {lead.service for lead in leads.leads}
     for d in reading.bad:
         service = d.series.service
         fault = fault_shown(d, reading.observations.topology.kind_of(service), reading.found)

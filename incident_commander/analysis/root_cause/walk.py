@@ -18,7 +18,7 @@ CLEAR = 0.6
 """The strength at which a component's own facts can make it a likely cause."""
 _DELAYS = 0.35
 """A dependency with a fact of this strength fully explains the effects in its callers."""
-_SILENT_ABOUT_CALLERS = frozenset(("error", "abandoned", "changed", "setting", "exception", "held"))
+_SILENT_ABOUT_CALLERS = frozenset(("error", "new_message", "abandoned", "changed", "setting", "exception", "held"))
 """The forms that do not show that a component delays its callers. They explain only the vaguest symptoms."""
 _NO_FAULT = frozenset(("demand", "unmonitored", "monitoring_denied"))
 _ORIGINS = frozenset(("demand", "changed", "setting", "held"))

@@ -120,11 +120,11 @@ class CauseContext:
         """Clues about the service in which the added latency or errors originate.
 
         The search starts at the alerting service that is nearest to customers. Caches are excluded, because a failing
-        cache still responds quickly.
+        cache still responds quickly. There is no search in a discovered graph, where a missing call would end it.
         """
         reading, seen = self.reading, self.reading.observations
         affected = [service for service in reading.alerting if service in reading.graph.callees]
-        if not affected:
+        if not affected or reading.components.is_discovered:
             return {}
         nearest = max(affected, key=lambda s: (s in reading.symptomatic, len(reading.graph.dependencies(s)), s))
         onset = reading.felt_at or reading.since

@@ -18,11 +18,12 @@ _LEAD = (
 )
 _DATE = (
     rf"\d{{4}}[-/]\d\d[-/]\d\d|\d\d?[-/ ]{_MONTH}[-/ ]\d{{4}}|{_MONTH} +\d\d?|(?<=^[IWEF])(?:\d{{4}}){{1,2}}|^\d{{6}}"
+    r"|\d\d[-/.]\d\d[-/.]\d{4}"
 )
 _DIGITS = {4: "%m%d", 6: "%y%m%d", 8: "%Y%m%d"}  # the dates of klog, mysqld_safe and glog, by their length
 _STAMP = re.compile(
     rf"(?P<lead>{_LEAD})(?:(?P<weekday>[A-Z][a-z]{{2}} (?={_MONTH}))?(?P<date>{_DATE})"
-    r"(?:[T:]| {1,2})(?P<minute>\d\d?:\d\d):(?P<second>[0-6]\d(?:[.,]\d{1,9})?)(?(weekday) (?P<year>\d{4}))"
+    r"(?:[T:,_]| {1,2})(?P<minute>\d\d?:\d\d):(?P<second>[0-6]\d(?:[.,]\d{1,9})?)(?(weekday) (?P<year>\d{4}))"
     r"(?: ?(?P<zone>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?|[A-Z][a-z]+(?:/[A-Z][\w-]+){1,2}(?=\]))\b)?"
     r"|^(?P<hexadecimal>[5-7][\da-f]{7})\.[\da-f]{5,8} 0x[\da-f]+"  # OpenLDAP's time and thread
     r"|(?:^|(?<=^\[)|(?<=[=:]))(?P<epoch>[12]\d{9}(?:\.\d{1,9}|(?:\d{3}){0,3}))\b)",
@@ -41,7 +42,11 @@ def timestamp_in(line: str, near: float) -> tuple[float, re.Match[str]] | None:
 
 @lru_cache(maxsize=1024)
 def _minute(date: str, year: str | None, minute: str, zone: str | None, near: float) -> float | None:
-    date = re.sub("[-/]", " ", date)
+    date = re.sub("[-/.]", " ", date)
+    if parts := re.fullmatch(r"(\d\d) (\d\d) (\d{4})", date):
+        # The day may come first or second. The reading that is nearer to the window is meant.
+        both = (_minute(parts.expand(order), None, minute, zone, near) for order in (r"\3 \2 \1", r"\3 \1 \2"))
+        return min(filter(None, both), key=lambda at: abs(at - near), default=None)
     form = "%b %d" if date[0].isalpha() else "%Y %m %d" if date[:4].isdigit() else "%d %b %Y"
     form = _DIGITS[len(date)] if date.isdigit() else form
     latest = datetime.fromtimestamp(near + _AHEAD_SECONDS, UTC).year

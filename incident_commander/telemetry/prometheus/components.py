@@ -17,6 +17,8 @@ MOST_PROCESS_GROUPS = 15
 """If a process exporter reports more groups than this, it lists every process, and unknown ones are not services."""
 
 _EXPORTER = re.compile(r"(?i:.*(?:exporter|blackbox).*)|localhost")
+_OF_LOGS = re.compile(r"(.+)[-_](?:logs?|mtail|access[-_]?log)")
+"""Matches the name of a job that turns another service's log into metrics."""
 
 Target = tuple[str, str]
 
@@ -84,8 +86,10 @@ class Components:
         draft, by_name = self.draft, defaultdict[str, list[Sample]](list)
         for each in served:
             by_name[self.naming.service_of(each.labels)].append(each)
-        for name, targets in by_name.items():
+        for name, targets in sorted(by_name.items(), key=lambda each: bool(_OF_LOGS.fullmatch(each[0]))):
             job = targets[0].target[0]
+            if (found := _OF_LOGS.fullmatch(name)) and (same := draft.named(found[1])):
+                draft.add_alias(same, name, f"The job {job} counts the lines in its log.")
             own = [sample.name for each in targets for sample in self._roles.get(each.target, {}).values()]
             if not own and _EXPORTER.fullmatch(name):
                 draft.add_tool(name, f"The job {job} scrapes an exporter whose service could not be identified.")

@@ -14,7 +14,9 @@ from ..reading import LONGEST_WAIT_SECONDS, Reading
 from ..registry import rule, shared_lead_rule
 from ..weighing import CauseContext
 
-_SYMPTOMS = ("slow", "failing", "busy", "demand", "idle", "held", "error")
+_MEASURED = ("slow", "failing", "busy", "demand")
+_SYMPTOMS = (*_MEASURED, "idle", "held", "error")
+_LEAD, _OF_LEAD = 0.25, 1.6
 _BESIDE_DEFECT, _DETAIL = 0.3, 0.025
 _OF_EFFECT = 0.6
 """The weight of a fact that may be an effect, as evidence for a kind of fault."""
@@ -69,8 +71,14 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     ends = [each.facts[0] for each in context.walk.states.values() if each.is_end and each.is_linked]
     is_open = context.reading.components.is_discovered and not context.is_end(candidate.service)
-    if ends and is_open and not (context.defect_of(candidate) or context.blamed(candidate.service)):
+    if not is_open or context.defect_of(candidate) or context.blamed(candidate.service):
+        return
+    # Latency and errors only repeat the alert, so anything else that was observed is a better lead.
+    leads = [each for each in context.reading.facts if each.form not in _MEASURED and each.strength >= _LEAD]
+    if ends:
         yield Clue("topology", f"A clearer fault explains the alert: {ends[0].claim}.")
+    elif leads and not candidate.led and all(each.about != candidate.service for each in leads):
+        yield Clue("topology", f"There is a more specific lead: {leads[0].claim}.", _OF_LEAD)
 
 
 @rule
