@@ -181,13 +181,13 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
             return None
         if "backlog" in forms:
             return replace(fact, form="stalled")
-        if "timed_out" in told and "down" not in forms:
+        if "timed_out" in told and "down" not in forms and fact.about not in alive:
             return replace(fact, form="hung", size=0.8 * fact.size)
         around = {each.form for each in facts if fact.about in components.callees(each.about)}
         return fact if told or ("cut_off" in around and "idle" not in around) else None
     if fact.form in ("refused", "timed_out") and fact.about != fact.source and fact.about in alive and fact.is_placed:
         own = {each.form for each in facts if each.source == fact.about}
-        if not own - {"abandoned", "error", "new_message"}:
+        if not own - {"abandoned", "error", "new_message", "idle"}:
             return replace(fact, form="unreachable")
         if fact.form == "refused" and not forms & {"down", "crashed"}:
             return replace(fact, form="unavailable")

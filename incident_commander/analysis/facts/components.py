@@ -109,7 +109,7 @@ class Components:
         is_last = not self.callees(source) or (reason.form == "connections_full" and not named)
         if self.kind_of(source) in ("database", "cache", "queue") and is_last:
             return source
-        is_own_limit = reason.form == "rate_limited" and self.kind_of(source) == "edge" and not named
+        is_own_limit = reason.form == "rate_limited" and self.kind_of(source) == "edge" and "429" not in reason.line
         if is_own_limit or (reason.form == "forbidden" and _OF_FILE.search(reason.line)):
             return source
         if about == "peer":

@@ -131,6 +131,9 @@ def _needs(reading: Reading) -> Mapping[ServiceName, frozenset[ServiceName]]:
     """Return what each component waits for: its dependencies, its machines, and the consumers of its backlog."""
     components = reading.components
     needs = {name: components.callees(name) | components.machines_of(name) for name in reading.names}
+    for name in reading.names:  # the logs of `shop2` are those of an instance of `shop`
+        if (whole := ServiceName(name.rstrip("0123456789-_"))) in needs and whole != name:
+            needs[whole] |= {name}
     for fact in reading.facts:
         needs[fact.source] = needs.get(fact.source, frozenset()) | {fact.about}
     for queue in (name for name in reading.alerted if components.kind_of(name) == "queue"):
