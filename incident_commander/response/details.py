@@ -35,7 +35,7 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
         return observations
     onset, whole = observations.onset_hint, observations.window
     window = Window(start=max(whole.start, onset - AROUND_ONSET), end=min(whole.end, onset + AROUND_ONSET))
-    found = Details.of(await asyncio.gather(*(_read(source, suspects, window) for source in sources)))
+    found = await read_details(sources, suspects, window)
     gaps = (*observations.gaps, *found.gaps)
     seen = replace(observations, instances=found.instances, discovered=found.discovered, gaps=gaps)
     unreported = tuple(unreported_releases(seen))
@@ -64,6 +64,11 @@ def _suspects(seen: Observations) -> list[Suspect]:
             for host in list(dict.fromkeys(hosts))[:MOST_MACHINES]
         ),
     ]
+
+
+async def read_details(sources: Sequence[DetailsPort], suspects: Sequence[Suspect], window: Window) -> Details:
+    """Read all sources at once. A source that fails is reported as a gap."""
+    return Details.of(await asyncio.gather(*(_read(source, suspects, window) for source in sources)))
 
 
 async def _read(source: DetailsPort, suspects: Sequence[Suspect], window: Window) -> Details:

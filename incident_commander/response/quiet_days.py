@@ -5,11 +5,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 
+import numpy as np
+
+from ..analysis.root_cause.alerts import beyond_threshold
 from ..analysis.root_cause.suspects import busier_services
 from ..domain.alert import Alert
 from ..domain.ports import Environment, SourceUnavailable
-from ..domain.telemetry import AlertSignal, Details, MetricSeries, Observations, Suspect, Window
+from ..domain.telemetry import AlertSignal, Details, Observations, Suspect, Window
 from .alert_signals import alert_signals
+from .details import read_details
 
 DAYS_AGO = (1, 7)
 AROUND_ONSET = timedelta(minutes=10)
@@ -28,31 +32,27 @@ async def with_quiet_days(seen: Observations, environment: Environment, firing: 
     if not (busier := (await asyncio.to_thread(busier_services, seen))[:MOST_SERVICES]):
         return seen
 
-    async def read(days: int) -> list[MetricSeries]:
+    async def read(days: int) -> Details:
         then = seen.onset_hint - timedelta(days=days)
         window = Window(start=then - AROUND_ONSET, end=then + AROUND_ONSET)
-        metrics = await environment.metrics.metrics(window)
+        try:
+            metrics = await environment.metrics.metrics(window)
+        except SourceUnavailable as error:
+            return Details(gaps=error.gaps)
         if not metrics:
-            return []
+            return Details()
         signals = await alert_signals(environment.rules, alerts, window, metrics)
-        if signals.gaps or any(map(_was_firing, signals)):
-            return []
-        suspects = [Suspect(name) for name in busier]
-        details = Details.of(await asyncio.gather(*(each.details(suspects, window) for each in environment.details)))
-        return [each for each in (*metrics, *details.discovered) if each.service in busier]
+        if signals.gaps or not all(map(_was_quiet, signals)):
+            return Details(gaps=tuple(signals.gaps))
+        found = await read_details(environment.details, [Suspect(name) for name in busier], window)
+        return replace(found, discovered=(*(each for each in metrics if each.service in busier), *found.discovered))
 
-    try:
-        days = await asyncio.gather(*map(read, DAYS_AGO))
-    except SourceUnavailable as error:
-        return replace(seen, gaps=(*seen.gaps, *(gap.updated({"signal": "details"}) for gap in error.gaps)))
-    return replace(seen, quiet_days=tuple(series for day in days for series in day))
+    earlier = Details.of(await asyncio.gather(*map(read, DAYS_AGO)))
+    gaps = dict.fromkeys((*seen.gaps, *(gap.updated({"signal": "details"}) for gap in earlier.gaps)))
+    return replace(seen, quiet_days=earlier.discovered, gaps=tuple(gaps))
 
 
-def _was_firing(signal: AlertSignal) -> bool:
-    """Return whether an alert's value reached its threshold, or may have done so."""
-    if signal.threshold is None:
-        return True
-    values = signal.series.values if signal.series else ()
-    return any(
-        value <= signal.threshold if signal.direction == "below" else value >= signal.threshold for value in values
-    )
+def _was_quiet(signal: AlertSignal) -> bool:
+    """Return whether an alert's value stayed within its threshold. An error ratio has no series without errors."""
+    beyond = beyond_threshold(signal, signal.series.values if signal.series else np.empty(0))
+    return beyond is not None and not beyond.any()

@@ -21,7 +21,7 @@ PREFIX = "eu1-"
 
 
 def violations(system: System, replayed: Replayed) -> list[str]:
-    """Check the answers that stand at the end of each fault. The replay must have kept its cases."""
+    """Check the last answers of each fault. The replay must have run with `keep_cases`."""
     chance, found = random.Random(zlib.crc32(replayed.recording.name.encode())), []
     for fault in replayed.recording.faults:
         during = [each for each in replayed.answers if fault["on"] <= each.at <= fault["off"]]

@@ -21,7 +21,9 @@ _OF_CLIENT = (*CONNECTING, "bad_login", "forbidden", "name_not_found", "handshak
 _SIDE_EFFECTS = ("idle", "error", "new_message", "demand", "abandoned")
 _USED_UP = ("out_of_space", "out_of_memory", "memory_limit")
 _OF_JOBS = re.compile(r"job|task|messages|celery|consumer")
-_AT_ONCE_SECONDS, _ROUTINE = 45.0, 0.25
+_AT_ONCE_SECONDS = 45.0
+_DOUBTFUL = 0.25
+"""The weight of a fact that is routine, or whose component is unknown."""
 
 
 def facts_in(seen: Observations, period: Period, components: Components) -> tuple[Fact, ...]:
@@ -52,7 +54,7 @@ def _order(fact: Fact) -> tuple[float, bool, int, str]:
 def _unless_routine(fact: Fact, seen: Observations, period: Period) -> Fact:
     """Discount a rise that also took place at this time on a day without alerts."""
     if fact.series and (day := period.recurs(fact.series, seen.quiet_days)):
-        return replace(fact, what=f"{fact.what}, as it did {day} without harm", size=_ROUTINE * fact.size)
+        return replace(fact, what=f"{fact.what}, as it did {day} without harm", size=_DOUBTFUL * fact.size)
     return fact
 
 
@@ -82,7 +84,7 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
     if fact.form == "no_consumers" or (fact.form == "backlog" and is_queue):
         consumers = components.consumers(fact.about) if components.kind_of(fact.about) != "edge" else frozenset()
         consumers = consumers & {each.about for each in facts} or consumers
-        unplaced = replace(fact, size=_ROUTINE * fact.size) if fact.form == "no_consumers" else fact
+        unplaced = replace(fact, size=_DOUBTFUL * fact.size) if fact.form == "no_consumers" else fact
         return replace(fact, about=min(consumers)) if len(consumers) == 1 else unplaced
     if not fact.is_placed:
         return _among_dependencies(fact, facts, was_changed(fact.source), components)

@@ -28,7 +28,7 @@ _SURE = 6
 _REGULAR, _SILENT_GAPS = 15, 4.0
 """A log has fallen silent if it had this many lines, and now has a gap this many times as long as most before."""
 _BY_MONITORING = re.compile(
-    r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ ]"""
+    r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ \\]"""
     r"|stub_status|server-status|/metrics\b"
 )
 _TO_MONITORING = re.compile(

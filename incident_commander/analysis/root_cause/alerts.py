@@ -54,7 +54,7 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
         return ReadAlert(alert, fault, None, None, False, f"{fired}. {alert.finding}" if alert.finding else said)
     (moved,) = deviation_of_each((series,))
     onset = moved.onset if moved is not None and moved.ongoing else None
-    beyond = _beyond(alert, values)
+    beyond = beyond_threshold(alert, values)
     if onset is None and beyond is not None and beyond[-1]:
         # The last crossing; a series such as an error ratio may not exist before it.
         crossed = float(times[np.flatnonzero(~beyond)[-1] + 1]) if not beyond.all() else float(times[0])
@@ -66,7 +66,8 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
     return ReadAlert(alert, fault, onset, is_beyond, is_steady, f"{fired}. {said}")
 
 
-def _beyond(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
+def beyond_threshold(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
+    """Return which values reach an alert's threshold, or None if the threshold is unknown."""
     if alert.threshold is None or alert.direction is None:
         return None
     return values >= alert.threshold if alert.direction == "above" else values <= alert.threshold

@@ -46,7 +46,7 @@ def stopped_service(reading: Reading) -> Iterator[Lead]:
         if onset is None or starts_again(service, onset, until, reading.observations.changes):
             continue
         if any(fact.about == service and fact.form in ("unmonitored", "connections_full") for fact in reading.facts):
-            continue  # only its exporter is locked out
+            continue  # it is running, but its exporter cannot connect
         callers = _callers(service, onset, by_service, graph)
         if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
             continue  # no caller is affected: it runs unobserved, or is not needed

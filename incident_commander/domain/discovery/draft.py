@@ -159,7 +159,7 @@ class Draft:
         return self.entrance([name for name in self.running(keys) if name != caller], caller)
 
     def entrance(self, candidates: Iterable[ServiceName], caller: ServiceName) -> ServiceName | None:
-        """Return the only candidate, or the connection pooler that stands in front of the candidates."""
+        """Return the only candidate, or the connection pooler in front of the candidates."""
         found = list(candidates)
         offered = {protocol for name in found for protocol in program(self.services[name].program).offers}
         poolers = self.running(

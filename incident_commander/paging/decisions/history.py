@@ -215,7 +215,7 @@ class History:
         self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
         self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
         if cause := diagnosis.cause:
-            # A reason without a kind is news to somebody who was only told which service fails.
+            # A reason without a kind needs an update if the last message named only the failing service.
             self.cause_key = f"{'stated' if cause.fault == 'unknown' else cause.fault}/{cause.service}"
         else:
             self.cause_key = f"unknown/{place.service}" if place and self.place else ""

@@ -88,7 +88,8 @@ class Components:
             by_name[self.naming.service_of(each.labels)].append(each)
         for name, targets in sorted(by_name.items(), key=lambda each: bool(_OF_LOGS.fullmatch(each[0]))):
             job = targets[0].target[0]
-            if (found := _OF_LOGS.fullmatch(name)) and (same := draft.named(found[1])):
+            # A team's own service may be called audit-log, so this applies only to well-known software.
+            if (found := _OF_LOGS.fullmatch(name)) and (same := draft.named(found[1])) and draft.services[same].program:
                 draft.add_alias(same, name, f"The job {job} counts the lines in its log.")
             own = [sample.name for each in targets for sample in self._roles.get(each.target, {}).values()]
             if not own and _EXPORTER.fullmatch(name):

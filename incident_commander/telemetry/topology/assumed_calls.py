@@ -43,7 +43,7 @@ def _add_needs(draft: Draft, caller: ServiceName) -> None:
             reason = f"{key} normally needs a server such as {callee}, and there is no other."
             draft.add_call(caller, callee, reason, assumed=True)
     for callee in draft.running(program(key).uses) if program(key).forwards else ():
-        draft.add_call(caller, callee, f"{key} stands in front of servers such as {callee}.", assumed=True)
+        draft.add_call(caller, callee, f"{key} forwards connections to servers such as {callee}.", assumed=True)
     own, resolver = draft.services[caller], draft.offering("dns", caller)
     if resolver and own.kind in ("edge", "api") and {*own.runs_on} & {*draft.services[resolver].runs_on}:
         draft.add_call(caller, resolver, f"{resolver} is the DNS server on its own machine.", assumed=True)

@@ -121,3 +121,14 @@ def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
     )
     seen = replace(FAILING, discovered=(*scrapes, moved("mysql", "node_filefd_allocated", "count", 90, 90)))
     assert "slow network link" in found(seen).headline
+
+
+def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
+    seen = replace(
+        FAILING,
+        metrics=(moved("proxy", "error_ratio", "ratio", 0, 0), moved("mysql", "instances", "count", 1, 0)),
+        logs=logged("mysql", r'err="password authentication failed for user \"db_exporter\""'),
+    )
+    diagnosis = found(seen, "mysql")
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "the exporter of mysql cannot log in" in diagnosis.headline

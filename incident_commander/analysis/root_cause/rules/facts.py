@@ -69,10 +69,10 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
 
 @rule
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    ends = [each.facts[0] for each in context.walk.states.values() if each.is_end and each.is_linked]
     is_open = context.reading.components.is_discovered and not context.is_end(candidate.service)
     if not is_open or context.defect_of(candidate) or context.blamed(candidate.service):
         return
+    ends = [each.facts[0] for each in context.walk.states.values() if each.is_end and each.is_linked]
     # Latency and errors only repeat the alert, so anything else that was observed is a better lead.
     leads = [each for each in context.reading.facts if each.form not in _MEASURED and each.strength >= _LEAD]
     if ends:
