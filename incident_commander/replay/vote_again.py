@@ -20,6 +20,7 @@ from ..consensus.rule import rule
 from ..domain.ballot import VOTERS, Tally, Voter
 from ..domain.base import Digest, IncidentId, ServiceName
 from ..domain.fault import VoterFault
+from ..domain.findings import Hypothesis
 from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.model_hypotheses import NO_ADVICE, Advice
 from ..domain.plan import Plan
@@ -229,7 +230,7 @@ def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tupl
         required=required,
         bears=2 * required - installed.n - 1 if 2 * required > installed.n else None,
         verdict=rebuilt.diagnosis.verdict,
-        cause=None if cause is None else f"{text.words(cause.fault)} of {cause.service}",
+        cause=None if cause is None else _cause_text(cause),
         failing=rebuilt.diagnosis.place.service if rebuilt.diagnosis.place else "",
         plans=tuple(text.plan_text(each) for each in rebuilt.plans),
         rounds=tuple(_round(held, rebuilt) for held in decision.rounds[: last + 1]),
@@ -311,3 +312,9 @@ def _differs(subject: Subject, decision: Decision) -> str:
     if (certificate.plan_digest if certificate is not None else None) != subject.certified:
         return "the decision differs from the recorded one"
     return ""
+
+
+def _cause_text(cause: Hypothesis) -> str:
+    if cause.fault == "unknown":
+        return f"{cause.service}, reason not known"
+    return f"{text.words(cause.fault)} of {cause.service}"

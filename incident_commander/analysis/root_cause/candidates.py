@@ -65,7 +65,7 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
     for d in reading.bad:
         service = d.series.service
         fault = fault_shown(d, reading.observations.topology.kind_of(service), reading.found)
-        strength = own_strength(d) if d.meaning.resource != "pool" or reading.allows(service, fault) else 0.0
+        strength = own_strength(d) if fault != "connection_pool_exhaustion" or reading.allows(service, fault) else 0.0
         if d.meaning.resource == "queue" and reading.consumers(service):
             continue
         if strength < _LEAST:

@@ -212,7 +212,8 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
     if is_discovered:
         return is_used and (bool(signals) or (own is not None and own.capacity is not None))
     is_all_measured = reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
-    return is_used or (is_all_measured and (own is not None or service in (*context.origin, *reading.symptomatic)))
+    is_shown = own is not None or candidate.led > 0 or service in (*context.origin, *reading.symptomatic)
+    return is_used or (is_all_measured and is_shown)
 
 
 def _reviews(context: CauseContext) -> tuple[Review, ...]:

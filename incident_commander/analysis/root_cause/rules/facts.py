@@ -29,7 +29,7 @@ def stated_fault(reading: Reading) -> Iterator[Lead]:
         if fact.strength >= 0.25 and form_of(fact.form).tells >= 0.4 and not fact.is_vague:
             allowed = [kind for kind in form_of(fact.form).kinds if reading.allows(fact.about, kind)]
             fault: FaultKind = allowed[0] if allowed else "unknown"
-            if fault != "unknown" or not fact.is_effect:
+            if fault != "unknown" or not (fact.is_effect or fact.form == "down"):
                 strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
                 strength *= _BESIDE_DEFECT if _has_defect(reading) else 1.0
                 yield Lead(
