@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import Literal, Self
 
 import pytest
+from dbos import DBOS
+from dbos import error as dbos_error
 
 from incident_commander.actions.catalogue import OutOfBounds
 from incident_commander.composition import Commander
@@ -192,6 +194,32 @@ def test_a_question_waits_through_a_restart_and_an_update(
     monkeypatch.setattr(lifecycle, "WORKFLOW_VERSION", present)
     record = asyncio.run(answered_later(about))
     assert record.incident.status == "resolved"
+
+
+async def test_a_message_waits_for_a_workflow_that_is_about_to_be_started_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    send, was_refused = DBOS.send_async, asyncio.Event()
+
+    async def watched_send(*arguments, **options):
+        try:
+            await send(*arguments, **options)
+        except dbos_error.DBOSNonExistentWorkflowError:
+            was_refused.set()
+            raise
+
+    async with asked(sqlite_home(tmp_path)) as (serving, about):
+        await answer(serving, about, "denied")
+        await ended(serving, about.incident_id)
+        monkeypatch.setattr(DBOS, "send_async", watched_send)
+        (finished,) = await DBOS.list_workflows_async(name="respond")
+        await DBOS.get_result_async(finished.workflow_id)
+        await DBOS.delete_workflows_async([finished.workflow_id])
+        sending = asyncio.create_task(serving.lifecycle.engine.send(finished.workflow_id, "", topic="approval"))
+        await was_refused.wait()
+        assert not sending.done()
+        await serving.lifecycle.respond(about.incident_id)
+        await sending
 
 
 class DaysLater(datetime):

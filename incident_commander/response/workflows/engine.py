@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import logging
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
@@ -10,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 from typing import ParamSpec
 
 from dbos import DBOS, DBOSClient, SetWorkflowID
+from dbos import error as dbos_error
 from sqlalchemy.exc import DBAPIError
 
 from ...store.dialect import ABANDONED_MS
@@ -38,6 +40,8 @@ _NAME = "incident-commander"
 _FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
 """The states of a workflow that ended without completing its work."""
 _STOP_SECONDS = 5.0
+_RESTART_SECONDS, _RESEND_SECONDS = 30.0, 0.25
+"""How long a message waits for a workflow that does not exist, and how often it is sent again in that time."""
 _THREADS = 64
 _LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
 """The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
@@ -138,7 +142,11 @@ class Engine:
             raise
 
     async def send(self, workflow: str, message: str, topic: str) -> None:
-        """Store a message for a workflow, regardless of which worker is running the workflow."""
+        """Store a message for a workflow, regardless of which worker is running the workflow.
+
+        After an update, the leader deletes each unfinished workflow and starts it again. A message that arrives in
+        between waits for the new workflow.
+        """
 
         def as_client() -> None:
             client = DBOSClient(system_database_url=self.url, application_name=_NAME, retry_connection_errors=False)
@@ -147,7 +155,15 @@ class Engine:
             finally:
                 client.destroy()
 
-        await (DBOS.send_async(workflow, message, topic=topic) if self.launched else asyncio.to_thread(as_client))
+        deadline = time.monotonic() + _RESTART_SECONDS
+        while True:
+            sending = DBOS.send_async(workflow, message, topic=topic) if self.launched else asyncio.to_thread(as_client)
+            try:
+                return await sending
+            except dbos_error.DBOSNonExistentWorkflowError:
+                if time.monotonic() >= deadline:
+                    raise
+                await asyncio.sleep(_RESEND_SECONDS)
 
     @contextlib.contextmanager
     def supervised(self) -> Iterator[None]:
