@@ -192,7 +192,7 @@ def conclude(
     diagnosis = Diagnosis(
         verdict=verdict,
         hypotheses=with_database_findings(ranking.hypotheses[:_REPORTED], observations, alerting),
-        first_failing=ranking.first_failing,
+        first_failing=None if misleading else ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=gaps,
         next_question=" ".join(filter(None, (finding, step, revert, second_fault(lead, gathered.context)))),

@@ -68,6 +68,8 @@ class CaseReport(Value):
     location: Location | None = None
     also_changed: tuple[ChangedMetric, ...] = ()
     side_notes: tuple[Defect, ...] = ()
+    headline: str = ""
+    next_step: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +95,8 @@ class DiagnosedCase:
             location=diagnosis.location,
             also_changed=diagnosis.also_changed,
             side_notes=diagnosis.side_notes,
+            headline=diagnosis.headline,
+            next_step=diagnosis.next_question,
         )
 
 

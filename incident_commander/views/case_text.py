@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from ..analysis.changes.diffs import is_quiet
-from ..domain.findings import Evidence, Hypothesis, Remediation, ReviewedChange
+from ..domain.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
 from ..domain.telemetry import Change
 from ..domain.texts.diagnosis_texts import changed_text, place_text
 from ..domain.texts.fault_texts import hypothesis_phrase
@@ -91,16 +91,26 @@ def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
         guess = "" if lead.fault == "unknown" else f" Best guess, {_percent(lead.probability)}: {_fault(lead)}."
         return f"LOCATED: {place_text(place)}.{guess}"
     if verdict == "inconclusive":
-        return f"INCONCLUSIVE: no cause is certain enough. Most likely, {_percent(lead.probability)}: {_fault(lead)}."
+        return f"INCONCLUSIVE: no cause is certain enough.{_guess(lead, findings.diagnosis)}"
     since = f", since {_clock(lead.onset, day)} UTC" if lead.onset is not None else ""
     caused_by = _caused_by(lead, diagnosed)
-    return f"{verdict.upper()}, {_percent(lead.probability)}: {_fault(lead)}{since}{caused_by}."
+    # An observation can be the cause although no kind of fault fits it.
+    stated = findings.diagnosis.headline.partition(": ")[0] if lead.fault == "unknown" else ""
+    return f"{verdict.upper()}, {_percent(lead.probability)}: {stated or _fault(lead)}{since}{caused_by}."
+
+
+def _guess(lead: Hypothesis, diagnosis: Diagnosis) -> str:
+    """Return the leading hypothesis of an inconclusive diagnosis as a sentence. A misleading alert has none."""
+    if diagnosis.headline and diagnosis.first_failing is None:
+        return ""
+    return f" The main suspect is {lead.service}." if lead.fault == "unknown" else f" The best guess is {_fault(lead)}."
 
 
 def _caused_by(lead: Hypothesis, diagnosed: DiagnosedCase) -> str:
     """Describe the change that caused the incident, including its author and its effect."""
     if lead.change is None:
-        return "" if lead.defect else "; not caused by a change"
+        is_known = not any(gap.signal == "changes" for gap in diagnosed.findings.diagnosis.gaps)
+        return "; no reported change explains it" if is_known and not lead.defect else ""
     change = _causing_change(lead.change, diagnosed)
     if change is None:
         return f", after {lead.change}"

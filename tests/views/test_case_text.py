@@ -75,6 +75,16 @@ def test_the_first_line_names_verdict_service_fault_and_change_with_its_author_a
     )
 
 
+def test_a_cause_without_a_kind_is_stated_as_its_observation_also_in_the_json(folder: Path) -> None:
+    guilty = found_guilty(folder)
+    lead = guilty.findings.diagnosis.hypotheses[0].updated({"fault": "unknown", "change": None})
+    headline = "orders is read-only and refuses writes: orders logged an error"
+    diagnosis = guilty.findings.diagnosis.updated({"hypotheses": (lead,), "headline": headline})
+    diagnosed = DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25)
+    assert case_text(diagnosed).startswith("LIKELY, 82%: orders is read-only and refuses writes, since 09:55:00 UTC")
+    assert (diagnosed.report().headline, diagnosed.report().next_step) == (headline, "Why then?")
+
+
 def test_it_says_what_to_do_who_suffers_and_which_changes_are_not_guilty(folder: Path) -> None:
     text = case_text(found_guilty(folder))
     assert "\nDo:            roll back commit feed at orders (rollback)\n" in text
@@ -164,7 +174,7 @@ def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Pat
     report = found_guilty(folder).report().model_dump(mode="json")
     assert set(report) == {
         "verdict", "hypotheses", "first_failing_service", "blast_radius", "remediation", "gaps", "seconds", "location",
-        "also_changed", "side_notes",
+        "also_changed", "side_notes", "headline", "next_step",
     }  # fmt: skip
     first = report["hypotheses"][0]
     assert set(first) == {"rank", "service", "fault", "commit", "probability", "evidence", "against", "defect"}

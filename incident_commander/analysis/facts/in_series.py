@@ -97,7 +97,7 @@ def facts_in_series(
             yield _fact(each, "unavailable" if form == "setting" else form, change, peer)
         elif form == "idle" and peer:
             continue  # a service stops calling a dependency for many reasons
-        elif form == "misses" and not (peer and components.kind_of(peer) == "cache"):
+        elif form == "misses" and components.kind_of(peer or service) != "cache":
             continue  # a program has many small caches, which miss whenever its work changes
         elif form_of(form).about == "dns" and components.kind_of(service) != "dns":
             continue  # resolvers try several names for each lookup, so only the server's count says much
@@ -163,6 +163,9 @@ def _observed(each: _Series, others: Sequence[_Series]) -> tuple[str, Change] | 
     if standard == "latency" or (measure.kind == "duration" and each.name.endswith("_mean")):
         scale = milliseconds(1.0, unit) or (1.0 if standard and not unit else 0.0)
         return seen("slow", course.rise(3.0, _NOTICED_MS / scale) if scale and course.usual() > 0 else None)
+    if standard == "cache" and (whole := meaning_of(each.name, unit).capacity(unit, course.usual(1.0))):
+        missed = max(2.5 * (whole - course.usual()), whole - course.usual(0.1) + 0.1 * whole)
+        return seen("misses", course.where(whole - course.values >= missed))
     if each.is_rate and "miss" in measure.tags:
         return seen("misses", course.rise(10.0, 0.2))
     if each.is_rate:

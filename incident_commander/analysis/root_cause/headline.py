@@ -1,21 +1,24 @@
 """States the observation that a diagnosis rests on, or why an alert is misleading."""
 
+from dataclasses import replace
+
 from ...domain.findings import Hypothesis
 from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.wording import listed
-from ..facts import form_of
+from ..facts import Fact, form_of
 from ..words import quoted
+from .reading import Reading
 from .walk import CLEAR, State
 from .weighing import CauseContext
 
 _OF_CAPACITY = ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
 """The forms that a surge of traffic can bring about."""
 _ORIGINS = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
-_WORTH_SAYING, _LAG_SECONDS = 0.2, 45.0
+_WORTH_SAYING, _LAG_SECONDS, _FELT_SECONDS = 0.2, 45.0, 90.0
 _CHECK_THRESHOLD = (
     "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed."
 )
-_CHECK_EXPORTER = "Check that the exporter can reach the service and log in to it."
+_CHECK_EXPORTER = "Check that the service is running, and that its exporter can reach it and log in."
 
 
 def headline(lead: Hypothesis, context: CauseContext) -> str:
@@ -57,12 +60,20 @@ def false_alarm(context: CauseContext) -> tuple[str, str]:
     if all(each.is_steady for each in alerts):
         rule = f"the threshold of the alert rule {quoted(alerts[0].alert.name, 80)} may be wrong"
         return f"{rule}, because the value that it watches has not changed", _CHECK_THRESHOLD
-    lost = [fact for fact in context.reading.facts if fact.form == "unmonitored"]
-    is_felt = any(each.form != "error" and each.strength >= 0.4 for each in context.reading.facts)
-    if not lost or is_felt or context.reading.alerted - {fact.about for fact in lost}:
+    reading = context.reading
+    lost = [fact for fact in reading.facts if fact.form == "unmonitored" or _is_not_missed(fact, reading)]
+    is_felt = any(each.form != "error" and each.strength >= 0.4 and each not in lost for each in reading.facts)
+    if not lost or is_felt or reading.alerted - {fact.about for fact in lost}:
         return "", ""
-    shown = (*(fact for fact in context.reading.facts if fact.form == "monitoring_denied"), *lost)
-    return f"users do not seem to be affected, but {shown[0].claim}: {shown[0].what}", _CHECK_EXPORTER
+    shown = next((fact for fact in reading.facts if fact.form == "monitoring_denied"), None)
+    shown = shown or replace(lost[0], form="unmonitored")
+    return f"users do not seem to be affected, but {shown.claim}: {shown.what}", _CHECK_EXPORTER
+
+
+def _is_not_missed(fact: Fact, reading: Reading) -> bool:
+    """Return whether only its monitoring says that a component is down, while its callers go on working."""
+    is_old = fact.form == "down" and reading.period.now - fact.since > _FELT_SECONDS
+    return is_old and not reading.defects and not reading.allows(fact.about, "service_down")
 
 
 def _stated(state: State, *, is_open: bool) -> str:

@@ -160,10 +160,13 @@ def _evidence(node: str, calls: Calls, target: str, metrics: CallMetrics, excess
     said = [f"The {what} of {node} rose from {was} to {became}{in_step}."]
     if node != target and amount[target] > 0.0:
         share = added / amount[target]
-        said.append(f"In total, that added {number(added)} {unit}, or {share:.0%} of the increase at {target}.")
-    below = sum(amount[c] for c in callees_seen(calls, node, amount))
+        part = f"or {share:.0%} of" if share <= 1.0 else "which is enough to explain all of"
+        said.append(f"In total, that added {number(added)} {unit}, {part} the increase at {target}.")
+    if not (measured := callees_seen(calls, node, amount)):
+        return tuple(said)
+    below = sum(amount[c] for c in measured)
     part = f"{min(1.0, below / added):.0%}" if round(below / added, 2) else "None"
-    return (*said, f"{part} of the increase came from its dependencies.")
+    return (*said, f"{part} of the increase came from its measured dependencies.")
 
 
 def _worded(harm: Harm, value: float) -> str:

@@ -132,3 +132,22 @@ def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
     diagnosis = found(seen, "mysql")
     assert (diagnosis.cause, diagnosis.place) == (None, None)
     assert "the exporter of mysql cannot log in" in diagnosis.headline
+
+
+def test_a_database_that_only_its_exporter_misses_is_no_outage():
+    metrics = (moved("web", "error_rate", "", 0.001, 0.001), moved("mysql", "mysql_up", "", 1, 0))
+    diagnosis = found(replace(FAILING, metrics=metrics, topology=DISCOVERED.updated({"is_partial": False})), "mysql")
+    assert (diagnosis.cause, diagnosis.place, diagnosis.first_failing) == (None, None, None)
+    assert diagnosis.headline.startswith("users do not seem to be affected, but the monitoring of mysql has lost")
+
+
+def test_a_database_that_gets_the_misses_of_a_cache_is_not_the_cause():
+    services = (*DISCOVERED.services, Service(name="redis", kind="cache"))
+    seen = replace(
+        FAILING,
+        metrics=(*FAILING.metrics, moved("redis", "cache_hit_ratio", "ratio", 0.9, 0.2)),
+        logs=logged("mysql", "Too many connections"),
+        topology=Topology(services=services, calls=(*DISCOVERED.calls, ("web", "redis"))),
+    )
+    lead = found(seen).hypotheses[0]
+    assert (lead.service, lead.fault) == ("redis", "cache_failure")

@@ -48,7 +48,11 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         first = state.facts[0]
         # The fact is quoted here unless the lead for this kind of fault quotes it.
         is_quoted = any(lead.rule == "stated_fault" for lead in context.leads.to(candidate.service, candidate.fault))
-        what = f"No dependency explains that {first.claim}." if is_quoted else _clue(first, 1.0).what
+        what = (
+            f"No fault that was seen in a dependency explains this: {first.claim}."
+            if is_quoted
+            else _clue(first, 1.0).what
+        )
         news = _news(candidate.service, context)
         yield Clue(first.signal, what, state.strength * news, first.since)
         yield from (_clue(each, _DETAIL * news) for each in state.facts[1:3] if each.strength > SLIGHT)
