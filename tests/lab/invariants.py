@@ -45,7 +45,8 @@ def _of_answer(answer: Answer, truth: set[str], system: System, chance: random.R
             yield f"without {what}, {name} is blamed with confidence"
     if usual is None:
         return
-    if blamed(_renamed(seen), {PREFIX + name: at for name, at in alerting.items()}) != PREFIX + usual:
+    new = _renaming(seen)
+    if blamed(_renamed(seen), {new(name): at for name, at in alerting.items()}) != new(usual):
         yield "renaming changes the cause"
     if blamed(_with_noise(seen, chance)) != usual:
         yield "noise changes the cause"
@@ -90,13 +91,17 @@ def _with_less(seen: Observations, chance: random.Random) -> Iterator[tuple[str,
 _SERIES = ("metrics", "discovered", "instances")
 
 
+def _renaming(seen: Observations):
+    """Machines keep their names, and so do the hosts that only log lines mention."""
+    known = {each.name for each in seen.topology.services}
+    known |= {each.service for field in (*_SERIES, "logs", "alerts") for each in getattr(seen, field)}
+    known -= {None, *(each.name for each in seen.topology.machines)}
+    return lambda name: PREFIX + name if name in known else name
+
+
 def _renamed(seen: Observations) -> Observations:
     """Give each service a longer name, as a team's relabelling does. Its old name stays in labels and log lines."""
-    topology, machines = seen.topology, {each.name for each in seen.topology.machines}
-
-    def new(name):
-        return name if name is None or name in machines else PREFIX + name
-
+    topology, new = seen.topology, _renaming(seen)
     services = (
         each.updated({"name": new(each.name), "aliases": (*each.aliases, each.name)}) for each in topology.services
     )

@@ -78,7 +78,7 @@ def _placed(fact: Fact, facts: Sequence[Fact], changes: Sequence[tuple[str, floa
     if fact.about in components.machines and fact.signal == "metrics":
         hosted = sorted({each.about for each in facts if fact.about in components.machines_of(each.about)})
         path = fact.series.metric if fact.series else ""
-        owners = [name for name in hosted if any(each.about == name for each in same) or f"/{name}" in path]
+        owners = [name for name in hosted if any(each.about == name for each in same) or components.is_in(name, path)]
         return replace(fact, about=owners[0]) if len(owners) == 1 else fact
     is_queue = components.kind_of(fact.about) == "queue" or _OF_JOBS.search(fact.what)
     if fact.form == "no_consumers" or (fact.form == "backlog" and is_queue):
@@ -142,9 +142,9 @@ def _is_alive(
     has_probe_failed = any(
         each.about == each.source == name and each.form in ("timed_out", "failing") for each in facts
     )
-    return (
-        not stops and not has_probe_failed and any(each.metric in ("instances", "probe_success_ratio") for each in own)
-    )
+    signs = ("probe_success_ratio",) if stops else ("probe_success_ratio", "instances")
+    passing = (each for each in own if each.metric in signs and (not stops or each.values[-3:].all()))
+    return not has_probe_failed and any(not stops or each.timestamps.max(initial=0) >= start for each in passing)
 
 
 def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], components: Components) -> Fact | None:

@@ -82,6 +82,11 @@ class Components:
         only = self.machines if len(self.machines) == 1 else frozenset()
         return (frozenset(map(ServiceName, known)) or only) - {name}
 
+    def is_in(self, name: ServiceName, path: str) -> bool:
+        """Return whether a path names a service, as /var/lib/mysql does."""
+        aliases = self._draft.services[name].aliases if name in self._draft.services else ()
+        return any(f"/{each}" in path for each in (name, *aliases))
+
     def machine_at(self, labels: Iterable[tuple[str, str]]) -> ServiceName | None:
         """Return the machine that an alert's labels name."""
         values = {value for name, value in labels if name in ("instance", "node", "host", "nodename")}

@@ -33,7 +33,8 @@ _REPLICATION = re.compile(r"replica|slave|behind_master|master_link|replay")
 _IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progress)\b(?! users)")
 _AT_LIMIT = {"disk": "out_of_space", "memory": "memory_limit", "files": "out_of_files", "cpu": "", "queue": ""}
 """The form for each resource that is used up. Any other resource counts as a pool."""
-_FULL = 0.95
+_FULL, _POOL_FULL = 0.95, 0.93
+"""The share at which a resource is used up. A server keeps a few of its connections for administrators."""
 _NOTICED_MS, _SLOW_SCRAPE = 80.0, 1.5
 _HANGS_MS = 2500.0
 """A failed scrape or probe that took this long ran into its timeout. A quicker one was refused."""
@@ -222,7 +223,8 @@ def _at_limits(read: Sequence[_Series]) -> Iterator[tuple[_Series, str, Change]]
                 shares.append((used, used.measure.resource, limit))
     for each, resource, limit in shares:
         course, form = each.course, _AT_LIMIT.get(resource, "pool_full")
-        is_full = (course.values >= _FULL * limit) & (course.values > 1.03 * course.usual(0.9))
+        full = _POOL_FULL if form == "pool_full" else _FULL
+        is_full = (course.values >= full * limit) & (course.values > 1.03 * course.usual(0.9))
         if form and course.usual() <= limit and (change := course.where(is_full)):
             yield each, form, replace(change, size=change.size * (0.7 if resource == "memory" else 0.9))
 

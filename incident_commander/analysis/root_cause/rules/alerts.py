@@ -46,13 +46,18 @@ def signal_did_not_move(candidate: Candidate, context: CauseContext) -> Iterator
 @rule
 def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     reading = context.reading
-    placed = sorted(s for s in reading.alerting if s in reading.graph.callers or s in reading.graph.callees)
+    # A resource that is merely busy explains nothing elsewhere as long as no service is slow or failing.
+    is_unfelt = not reading.symptomatic and not candidate.led and candidate.service not in context.walk.states
+    placed = sorted(
+        s for s in reading.alerting if is_unfelt or s in reading.graph.callers or s in reading.graph.callees
+    )
     if placed and reached_by(candidate, context).isdisjoint(reading.alerting):
         what = (
             f"The alert is for {listed(placed[:4])}, and no alerting service is known to depend on {candidate.service}."
         )
         # The lead to a defect has already been discounted for this.
-        yield Clue("topology", what, graph_certainty(reading) * (SUPPORTING if context.defect_of(candidate) else 1.0))
+        certainty = 1.0 if is_unfelt and candidate.own else graph_certainty(reading)
+        yield Clue("topology", what, certainty * (SUPPORTING if context.defect_of(candidate) else 1.0))
 
 
 @rule
