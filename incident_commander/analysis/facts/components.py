@@ -161,8 +161,11 @@ class Components:
     def external_host(self, text: str) -> str:
         """Return a host that a text names and that is no known component, or an empty string."""
         found = _EXTERNAL.search(text.lower()) or (self.is_discovered and _ANY_HOST.search(text.lower()))
-        is_known = found and (self._draft.service_at(found[1]) or self._draft.machine_of(Address.of(found[1])))
-        return found[1] if found and not is_known else ""
+        if not found or self._draft.service_at(found[1]) or self._draft.machine_of(Address.of(found[1])):
+            return ""
+        # An error may quote the request that it was serving, whose host is known only from the URL of a probe.
+        urls = (alias for each in self._draft.services.values() for alias in each.aliases)
+        return "" if any(f"//{found[1]}/" in f"{url}/" for url in urls) else found[1]
 
     def _alike(self, source: ServiceName, line: str) -> ServiceName | None:
         """Return the dependency that a line names by a part of its name, or by its port on an unknown IP address."""
