@@ -65,6 +65,10 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
     for d in reading.bad:
         service = d.series.service
         fault = fault_shown(d, reading.observations.topology.kind_of(service), reading.found)
+        if fault == "memory_leak" and any(
+            (each.about, each.form) == (service, "memory_limit") for each in reading.facts
+        ):
+            fault = "out_of_memory"  # a store that is full of data has no leak, and a restart would lose that data
         strength = own_strength(d) if fault != "connection_pool_exhaustion" or reading.allows(service, fault) else 0.0
         if d.meaning.resource == "queue" and reading.consumers(service):
             continue

@@ -150,7 +150,9 @@ def _explains(deeper: Fact, fact: Fact) -> float:
     """Return the share of a fact that a fact about a dependency explains."""
     if deeper.since > fact.since + _LATER_SECONDS and (deeper.is_effect or deeper.strength < CLEAR):
         return 0.0
-    if deeper.form == fact.form and fact.signal == "logs" and not fact.is_effect:
+    is_error = fact.signal == "logs" or (fact.series is not None and fact.series.unit == "per_second")
+    is_same = deeper.form == fact.form or (deeper.form, fact.form) == ("memory_limit", "out_of_memory")
+    if is_same and is_error and not fact.is_effect:
         return 0.9  # it passes on the error of its dependency
     if fact.form == "out_of_space":
         return 0.0

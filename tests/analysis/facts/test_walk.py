@@ -151,3 +151,50 @@ def test_a_database_that_gets_the_misses_of_a_cache_is_not_the_cause():
     )
     lead = found(seen).hypotheses[0]
     assert (lead.service, lead.fault) == ("redis", "cache_failure")
+
+
+def with_redis(**changes):
+    services = (*DISCOVERED.services, Service(name="redis", kind="queue"))
+    calls = (*DISCOVERED.calls, ("web", "redis"))
+    return replace(FAILING, topology=DISCOVERED.updated({"services": services, "calls": calls}), **changes)
+
+
+def test_a_caller_that_counts_the_errors_of_a_full_store_is_not_out_of_memory():
+    errors = (
+        moved("redis", 'redis_errors_total{err="OOM"}', "per_second", 0, 5),
+        moved("web", 'django_http_exceptions_total_by_type_total{type="OutOfMemoryError"}', "per_second", 0, 1),
+    )
+    used = MetricSeries("redis", "memory_utilization", "percent", TIMES, np.interp(TIMES, TIMES[[-16, -10]], [4, 100]))
+    metrics = (*FAILING.metrics, moved("web", "error_ratio", "ratio", 0, 0.5), used)
+    cause = found(with_redis(metrics=metrics, discovered=errors)).cause
+    assert (cause.service, cause.fault) == ("redis", "out_of_memory")
+    assert cause.probability > 0.9
+
+
+def test_a_store_that_no_possible_caller_misses_is_not_down():
+    services = (*DISCOVERED.services, Service(name="redis", kind="cache"))
+    seen = replace(
+        FAILING,
+        metrics=(moved("web", "error_ratio", "ratio", 0, 0),),
+        discovered=(moved("redis", "up", "count", 1, 0),),
+        topology=DISCOVERED.updated({"services": services}),
+    )
+    assert found(seen, "redis").headline.startswith("users do not seem to be affected")
+
+
+def test_a_proxy_whose_probe_still_succeeds_is_not_down():
+    metrics = (moved("proxy", "instances", "count", 1, 0), moved("proxy", "probe_success_ratio", "ratio", 1, 1))
+    assert found(replace(FAILING, metrics=metrics)).headline.startswith("users do not seem to be affected")
+
+
+def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():
+    proxy = Service(name="proxy", kind="edge", aliases=("https://shop.example/health",))
+    topology = DISCOVERED.updated({"services": (proxy, *DISCOVERED.services[1:])})
+    logs = logged("web", "TimeoutError: timed out\nwhile serving <GET https://shop.example/cart>")
+    assert "shop.example" in found(replace(FAILING, logs=logs)).headline
+    assert "shop.example" not in found(replace(FAILING, logs=logs, topology=topology)).headline
+
+
+def test_a_less_certain_reading_of_the_same_service_does_not_withdraw_a_cause():
+    earlier = found(replace(FAILING, logs=logged("web", "Too many open files")))
+    assert _still_stands(earlier, found(replace(FAILING, logs=POOL_FULL)))
