@@ -175,6 +175,9 @@ def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], compone
     if is_checked and fact.about in alive - {fact.source} and forms <= {"unavailable", "idle", "failing"}:
         is_well = all(each.form in ("idle", "error", "changed") for each in facts if each.source == fact.about)
         return replace(fact, form="health_check", about=fact.source) if is_well else fact
+    if fact.form == "demand":  # callers retry when idle sessions have taken the connections
+        stores = {fact.about, *components.callees(fact.about)} if components.is_store(fact.about) else set()
+        return None if any(f.form == "held" and f.about in stores and f.since < fact.since for f in facts) else fact
     if fact.form == "slow_link" and any(each.form == fact.form and each.about != fact.about for each in facts):
         return None  # the monitoring system itself is slow
     if fact.form == "idle":

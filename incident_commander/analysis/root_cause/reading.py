@@ -267,7 +267,7 @@ class Reading:
         names |= {"watched" for each in self.alerts if each.fault == fault and each.is_beyond is not False}
         changes = [each for each in seen.changes if each.service in (service, None)]
         names |= {"change" for _ in changes} | {"deployment" for each in changes if each.kind != "scaling"}
-        if any(traffic_factor(name, self.found) > GROWN for name in (service, *callers)):
+        if "held" not in names and any(traffic_factor(name, self.found) > GROWN for name in (service, *callers)):
             names.add("traffic")
         failing = {
             *self.symptomatic,

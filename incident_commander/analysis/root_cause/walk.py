@@ -139,10 +139,15 @@ def _needs(reading: Reading) -> Mapping[ServiceName, frozenset[ServiceName]]:
     for queue in (name for name in reading.alerted if components.kind_of(name) == "queue"):
         needs[queue] = needs.get(queue, frozenset()) | components.consumers(queue)
     for misses in (each for each in reading.facts if each.form == "misses"):
-        # A store gets the requests that miss a cache. But if it failed first, it left the cache unfilled.
+        # A store gets the requests that miss a cache. But if it failed first, or if idle sessions rather than requests
+        # take its connections, then it left the cache unfilled.
         earlier = {each.about for each in reading.facts if each.since < misses.since - _LATER_SECONDS / 2}
-        for store in filter(components.is_store, asked_instead(misses.about, reading.graph) - earlier):
-            needs[store] = needs.get(store, frozenset()) | {misses.about}
+        held = {each.about for each in reading.facts if each.form == "held" and each.since <= misses.since}
+        for store in filter(components.is_store, asked_instead(misses.about, reading.graph)):
+            if not held.isdisjoint({store, *components.callees(store)}):
+                needs[misses.about] = needs.get(misses.about, frozenset()) | {store}
+            elif store not in earlier:
+                needs[store] = needs.get(store, frozenset()) | {misses.about}
     return needs
 
 
@@ -156,7 +161,7 @@ def _explains(deeper: Fact, fact: Fact) -> float:
         return 0.9  # it passes on the error of its dependency
     if fact.form == "out_of_space":
         return 0.0
-    if not fact.is_effect and fact.form != "idle":
+    if not fact.is_effect and fact.form not in ("idle", "misses"):
         is_reported = fact.form in ("down", "exception", "out_of_memory") and deeper.source == fact.about
         return min(1.0, deeper.strength) * (0.8 if is_reported else 0.0 if deeper.is_effect else _PARTLY)
     if deeper.form in _SILENT_ABOUT_CALLERS and fact.strength > _DELAYS:

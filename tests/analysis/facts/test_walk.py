@@ -198,3 +198,18 @@ def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():
 def test_a_less_certain_reading_of_the_same_service_does_not_withdraw_a_cause():
     earlier = found(replace(FAILING, logs=logged("web", "Too many open files")))
     assert _still_stands(earlier, found(replace(FAILING, logs=POOL_FULL)))
+
+
+def test_cache_misses_do_not_explain_a_pool_that_idle_sessions_hold():
+    services = (*DISCOVERED.services, Service(name="redis", kind="cache"))
+    seen = replace(
+        FAILING,
+        metrics=(*FAILING.metrics, moved("redis", "cache_hit_ratio", "ratio", 0.9, 0.2)),
+        discovered=(
+            moved("mysql", "pools_client_waiting_connections", "count", 0, 17),
+            moved("mysql", 'sessions{state="idle in transaction"}', "count", 0, 8),
+        ),
+        topology=Topology(services=services, calls=(*DISCOVERED.calls, ("web", "redis"))),
+    )
+    lead = found(seen).hypotheses[0]
+    assert (lead.service, lead.fault) == ("mysql", "connection_pool_exhaustion")
