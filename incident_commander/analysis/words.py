@@ -2,7 +2,7 @@
 
 from ..domain.telemetry import from_epoch
 from ..domain.texts.secret_patterns import redacted
-from ..domain.texts.wording import metric_of
+from ..domain.texts.wording import metric_of, quantity
 from .anomalies.deviations import Deviation
 
 _LONGEST = 1e12
@@ -17,8 +17,8 @@ def amount(value: float, unit: str) -> str:
             return f"{_figures(value, 3)}%"
         case "per_second":
             return f"{_figures(value, 3)}/s"
-        case "bytes_per_second":
-            return f"{_figures(value, 4)} bytes/s"
+        case "bytes" | "bytes_per_second":
+            return quantity(value, unit)
         case "count" | "":
             return _figures(value, 4)
         case "seconds":

@@ -239,6 +239,9 @@ def test_durations_read_as_people_say_them(seconds: float, text: str) -> None:
         (310, "ms", "310 ms"),
         (18432.7, "USD", "$18,433"),
         (31.5, "per_second", "31.5/s"),
+        (60_000_000, "bytes", "60 MB"),
+        (512, "bytes", "512 bytes"),
+        (6873, "bytes_per_second", "6.87 kB/s"),
     ],
 )
 def test_quantities_carry_their_unit(value: float, unit: str, text: str) -> None:

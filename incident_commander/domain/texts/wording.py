@@ -94,8 +94,10 @@ def quantity(value: float, unit: str) -> str:
             return f"{number(value)}%"
         case "per_second" | "/s":
             return f"{number(value)}/s"
+        case "bytes":
+            return _size(value)
         case "bytes_per_second":
-            return f"{number(value)} bytes/s"
+            return f"{_size(value)}/s"
         case "count" | "":
             return number(value)
         case "seconds":
@@ -104,6 +106,13 @@ def quantity(value: float, unit: str) -> str:
             return usd(value)
         case _:
             return f"{number(value)} {unit}"
+
+
+def _size(value: float) -> str:
+    for unit, size in (("TB", 1e12), ("GB", 1e9), ("MB", 1e6), ("kB", 1e3)):
+        if abs(value) >= size:
+            return f"{number(value / size)} {unit}"
+    return f"{number(value)} bytes"
 
 
 def between(low: float, high: float | None, unit: str) -> str:
