@@ -21,6 +21,12 @@ _ACTIONS = {
     "aps": ("aps:QueryMetrics", "aps:GetLabels"),
     "monitoring": ("cloudwatch:GetMetricData", "cloudwatch:ListMetrics"),
 }
+"""The IAM actions without which nothing can be read."""
+_FURTHER_ACTIONS = {
+    "aps": {"series": "aps:GetSeries", "metadata": "aps:GetMetricMetadata", "rules": "aps:ListRules"},
+    "monitoring": {},
+}
+"""The endpoints that need an IAM action of their own. Queries still work if one of these is denied."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +57,8 @@ class Signing:
         workspace = re.search(r"/workspaces/([\w-]+)", self.url)
         arn = f"arn:{{partition}}:aps:{{region}}:*:workspace/{workspace[1] if workspace else '*'}"
         resource = Where(region=self.region).fill(arn) if self.service == "aps" else "*"
-        return Statement(sid="QueryPromQL", actions=_ACTIONS[self.service], resources=(resource,))
+        actions = (*_ACTIONS[self.service], *_FURTHER_ACTIONS[self.service].values())
+        return Statement(sid="QueryPromQL", actions=actions, resources=(resource,))
 
 
 class SigV4(httpx.Auth):
@@ -82,10 +89,11 @@ class SigV4(httpx.Auth):
         if response.status_code in (401, 403):
             # Only its first line: after a wrong signature AWS repeats the request, with the session token.
             said = re.split(r"\\n|\n", (await response.aread()).decode(errors="replace"))[0][:300]
+            further = _FURTHER_ACTIONS[self._service].get(request.url.path.rpartition("/")[2])
             raise ApiError(
                 f"{request.url.host} refused the signed request with {response.status_code}: {said}",
-                f"use valid AWS credentials that are allowed {' and '.join(_ACTIONS[self._service])}",
-                down=True,
+                f"use valid AWS credentials that are allowed {further or ' and '.join(_ACTIONS[self._service])}",
+                down=further is None,
             )
 
     def close(self) -> None:

@@ -3,18 +3,23 @@
 import hmac
 import json
 import re
+from contextlib import closing
 from hashlib import sha256
 from urllib.parse import parse_qs, quote, unquote
 
 import httpx
 import pytest
 from botocore.session import get_session
+from pydantic import BaseModel
 
+from incident_commander.domain.breaker import Breaker
 from incident_commander.domain.ports import SourceUnavailable
+from incident_commander.telemetry.json_api import ApiError
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
+from incident_commander.telemetry.prometheus.client import PrometheusClient
 from incident_commander.telemetry.prometheus.cloudwatch import with_resource_names
 from incident_commander.telemetry.prometheus.readings import Reading
-from incident_commander.telemetry.prometheus.sigv4 import Signing
+from incident_commander.telemetry.prometheus.sigv4 import Signing, SigV4
 from incident_commander.telemetry.source import SourceMisconfigured
 
 from ...http_server import QuietHandler, http_server
@@ -23,6 +28,8 @@ from .test_fixtures import doctor
 
 pytestmark = pytest.mark.loopback
 WORKSPACE = "/workspaces/ws-1"
+FURTHER = {"series": "aps:GetSeries", "metadata": "aps:GetMetricMetadata", "rules": "aps:ListRules"}
+DENIED = set()
 
 
 def is_signed(request, body, service):
@@ -56,6 +63,8 @@ def servers(tmp_path_factory):
             service, form = "aps" if self.path.startswith(WORKSPACE) else "monitoring", parse_qs(body.decode())
             if not is_signed(self, body, service):
                 answer = httpx.Response(403, json={"message": f"The signature does not match.\n\n{self.headers}"})
+            elif self.path.partition("?")[0].rpartition("/")[2] in DENIED:
+                answer = httpx.Response(403, json={"message": "The user is not authorized to perform this action."})
             elif service == "monitoring" and ("timeout" in form or "__name__=~" in str(form)):
                 answer = httpx.Response(400, json={"errorType": "bad_data", "error": "not supported"})
             else:
@@ -103,6 +112,24 @@ async def test_bad_credentials_are_a_gap_without_the_session_token(front, server
     assert "session-token" not in str(raised.value.gap)
 
 
+@pytest.mark.parametrize(("endpoint", "action"), FURTHER.items())
+async def test_a_role_without_a_further_action_is_told_which_one_and_can_still_query(
+    front, servers, monkeypatch, endpoint, action
+):
+    monkeypatch.setenv("AWS_SESSION_TOKEN", "session-token")
+    monkeypatch.setitem(globals(), "DENIED", {endpoint})
+    url = servers[2] + WORKSPACE
+    auth = SigV4(Signing.of(url, "aps:eu-west-1"))
+    with closing(auth):
+        async with httpx.AsyncClient(auth=auth) as http:
+            client = PrometheusClient(url, http, 60, Breaker(), cloudwatch=False, is_saved=False)
+            for _ in range(10):
+                with pytest.raises(ApiError) as raised:
+                    await client.document(endpoint, BaseModel)
+                assert raised.value.remedy.endswith(f"allowed {action}")
+            assert (await client.scalar("1")).value == 1
+
+
 def test_a_reading_can_use_names_with_dots():
     reading = Reading(metric="active", unit="count", exporter="otel", sum='{$match,__name__="http.server.active"}')
     assert reading.names == {"http.server.active"}
@@ -127,5 +154,6 @@ def test_the_printed_policy_allows_rds_findings_and_queries_of_the_one_workspace
     url = f"https://aps-workspaces.eu-west-1.amazonaws.com{WORKSPACE}/"
     done = doctor("--iam", IC_PROMETHEUS_URL=url, IC_AWS_REGIONS='["eu-west-1"]')
     allowed = {action: each["Resource"] for each in json.loads(done.stdout)["Statement"] for action in each["Action"]}
-    assert allowed["aps:QueryMetrics"] == allowed["aps:GetLabels"] == ["arn:aws:aps:eu-west-1:*:workspace/ws-1"]
+    for action in ("aps:QueryMetrics", "aps:GetLabels", *FURTHER.values()):
+        assert allowed[action] == ["arn:aws:aps:eu-west-1:*:workspace/ws-1"]
     assert {"pi:GetResourceMetrics", "rds:DescribeEvents"} <= allowed.keys()
