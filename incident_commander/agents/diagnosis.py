@@ -127,9 +127,8 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     """
     if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
         return False
-    if now.cause is None and any(
-        h.service == earlier.cause.service or h.fault == earlier.cause.fault != "unknown" for h in now.hypotheses[:1]
-    ):
+    shown = (h for h in now.hypotheses[:1] if now.cause is None and any(e.weight >= _TELLING for e in h.evidence))
+    if any(h.service == earlier.cause.service or h.fault == earlier.cause.fault != "unknown" for h in shown):
         return True  # a less certain reading of the same trouble corrects nothing
     known = {(h.service, h.fault, e.rule) for h in earlier.hypotheses for e in h.evidence if e.weight >= _TELLING}
     is_still_suspected = any(
