@@ -127,9 +127,8 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     """
     if earlier.cause is None or earlier.defect is not None or _conclusion(earlier)[1] == _conclusion(now)[1]:
         return False
-    shown = (h for h in now.hypotheses[:1] if now.cause is None and any(e.weight >= _TELLING for e in h.evidence))
-    if any(h.service == earlier.cause.service or h.fault == earlier.cause.fault != "unknown" for h in shown):
-        return True  # a less certain reading of the same trouble corrects nothing
+    if now.cause is None and now.hypotheses and _is_similar(now.hypotheses[0], earlier.cause):
+        return True
     known = {(h.service, h.fault, e.rule) for h in earlier.hypotheses for e in h.evidence if e.weight >= _TELLING}
     is_still_suspected = any(
         (h.service, h.fault) == (earlier.cause.service, earlier.cause.fault) for h in now.hypotheses
@@ -137,6 +136,12 @@ def _still_stands(earlier: Diagnosis, now: Diagnosis) -> bool:
     rivals = now.hypotheses[:1] if is_still_suspected else now.hypotheses
     new = (each for h in rivals for each in h.evidence if (h.service, h.fault, each.rule) not in known)
     return not any(each.weight >= _TELLING for each in new)
+
+
+def _is_similar(lead: Hypothesis, cause: Hypothesis) -> bool:
+    """Return whether strong evidence still points to the service or to the kind of fault of a cause."""
+    is_same = lead.service == cause.service or lead.fault == cause.fault != "unknown"
+    return is_same and any(each.weight >= _TELLING for each in lead.evidence)
 
 
 def diagnose(

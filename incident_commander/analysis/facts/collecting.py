@@ -142,9 +142,12 @@ def _is_alive(
     has_probe_failed = any(
         each.about == each.source == name and each.form in ("timed_out", "failing") for each in facts
     )
-    signs = ("probe_success_ratio",) if stops else ("probe_success_ratio", "instances")
-    passing = (each for each in own if each.metric in signs and (not stops or each.values[-3:].all()))
-    return not has_probe_failed and any(not stops or each.timestamps.max(initial=0) >= start for each in passing)
+    if has_probe_failed:
+        return False
+    if not stops:
+        return any(each.metric in ("instances", "probe_success_ratio") for each in own)
+    probes = (each for each in own if each.metric == "probe_success_ratio")
+    return any(each.timestamps.max(initial=0) >= start and each.values[-3:].all() for each in probes)
 
 
 def _settled(fact: Fact, facts: Sequence[Fact], alive: set[ServiceName], components: Components) -> Fact | None:

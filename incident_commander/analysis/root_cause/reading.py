@@ -275,7 +275,7 @@ class Reading:
             *(fact.source for fact in self.facts if fact.form != "unmonitored"),
         }
         is_missed = not failing.isdisjoint(callers) or (self.components.is_partial and bool(failing - {service}))
-        askable = callers or [name for name in self.series if service in self.components.may_call(name)]
+        askable = callers or (name for name in self.series if service in self.components.may_call(name))
         if "unmonitored" not in names and (is_missed or self.series.keys().isdisjoint(askable)):
             names.add("missed")
         return has_requirements(fault, names)

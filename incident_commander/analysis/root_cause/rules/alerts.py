@@ -46,7 +46,7 @@ def signal_did_not_move(candidate: Candidate, context: CauseContext) -> Iterator
 @rule
 def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     reading = context.reading
-    # A resource that is merely busy explains nothing elsewhere as long as no service is slow or failing.
+    # If no service is slow or failing, a busy resource in one service cannot explain an alert for another.
     is_unfelt = not reading.symptomatic and not candidate.led and candidate.service not in context.walk.states
     placed = sorted(
         s for s in reading.alerting if is_unfelt or s in reading.graph.callers or s in reading.graph.callees
@@ -55,8 +55,8 @@ def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Cl
         what = (
             f"The alert is for {listed(placed[:4])}, and no alerting service is known to depend on {candidate.service}."
         )
-        # The lead to a defect has already been discounted for this.
         certainty = 1.0 if is_unfelt and candidate.own else graph_certainty(reading)
+        # The lead to a defect has already been discounted for this.
         yield Clue("topology", what, certainty * (SUPPORTING if context.defect_of(candidate) else 1.0))
 
 
