@@ -102,13 +102,33 @@ class Evidence(Value):
         return self.content_digest()
 
 
+class Cure(Value):
+    """The action of the catalogue that removes a defect in an AWS account.
+
+    Attributes:
+        resource: The ARN of the resource to act on. For an event source mapping, it is the mapping's UUID.
+        setting: For `restore_setting`, the name of the setting in AWS's API. A setting of a part of the resource, such
+            as an index, is written as `part.Name`.
+        previous: The value to restore. It comes from AWS's API or from an earlier reading, never from a received event.
+        current: The value that the setting has now.
+    """
+
+    action: Literal["rollback", "restart", "scale_out", "grow_storage", "restore_setting"]
+    resource: str
+    setting: str = ""
+    previous: str = ""
+    current: str = ""
+
+
 class Defect(Value):
-    """A problem that currently exists in a Kubernetes cluster. The text fields may quote untrusted input.
+    """A problem that currently exists in a Kubernetes cluster or an AWS account. The texts may quote untrusted input.
 
     Attributes:
         service: The service that the defect is attributed to, or the name of the failed node or control plane.
         check: The evidence rule that found the defect.
-        object: The object that has to be corrected, written as `Kind namespace/name`.
+        account: The AWS account and region. It is empty for a defect in a cluster.
+        object: The object that has to be corrected, written as `Kind namespace/name` or as the type and name of an AWS
+            resource.
         what: A one-sentence description of the defect.
         fix: A one-sentence description of what a person should do.
         command: A shell command that applies the fix or shows the information needed for it. It is never run
@@ -116,6 +136,7 @@ class Defect(Value):
         affected: The services whose pods or requests fail because of the defect.
         rollout: The reference of the rollout that introduced the defect. It is set only if a rollback would fix the
             defect.
+        cures: The actions that would remove a defect in an AWS account, the most direct one first.
     """
 
     service: ServiceName
@@ -129,6 +150,8 @@ class Defect(Value):
     since: UtcDatetime
     affected: tuple[ServiceName, ...] = ()
     rollout: str = ""
+    account: str = Field(default="", exclude_if=lambda name: not name)
+    cures: tuple[Cure, ...] = Field(default=(), exclude_if=lambda cures: not cures)
 
 
 class Hypothesis(Value):

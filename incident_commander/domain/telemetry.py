@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 from pydantic import Field
 
+from .account import AccountState
 from .alert import Alert
 from .base import ServiceName, UtcDatetime, Value
 from .cluster import ClusterState
@@ -507,6 +508,7 @@ class Observations:
         discovered: All other series of the alerting services and the main suspects. Counters are converted to rates,
             and each name includes the labels that distinguish the series, as in `queue_depth{queue="mail"}`.
         clusters: A current snapshot of each Kubernetes cluster, without secrets.
+        accounts: The current state of the AWS resources of the alerting services and their neighbours.
         quiet_days: Some of the same series at the same time yesterday and last week, if the alerts did not fire then.
     """
 
@@ -527,6 +529,7 @@ class Observations:
     discovered: tuple[MetricSeries, ...] = ()
     clusters: tuple[ClusterState, ...] = ()
     quiet_days: tuple[MetricSeries, ...] = ()
+    accounts: tuple[AccountState, ...] = ()
 
     def provenance_of(self, signal: Signal, service: ServiceName | None = None) -> Provenance:
         """Return the source of one kind of telemetry for a service.

@@ -1,0 +1,179 @@
+"""Defines the state of the resources in an AWS account. It contains no secrets, and its texts are untrusted input."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Literal
+
+from .base import ServiceName, UtcDatetime, Value
+
+HIDDEN = "***"
+"""The text that replaces a value that may be a secret."""
+LinkKind = Literal["calls", "consumes", "delivers", "dead_letters", "part", "uses", "may_call"]
+"""How a resource is related to another one.
+
+- `calls`: It sends requests to the other resource.
+- `consumes`: It receives messages from the other resource.
+- `delivers`: The other resource receives its messages.
+- `dead_letters`: It moves the messages that cannot be processed to the other resource.
+- `part`: The other resource is a part of it, as a target group is a part of an ECS service.
+- `uses`: It needs the other resource, which is not a service. Examples are roles, security groups and keys.
+- `may_call`: A policy or a security group allows it to call the other resource.
+"""
+
+
+class Link(Value):
+    """A reference from one resource to another.
+
+    Attributes:
+        to: An ARN, ID, name or host name of the other resource, which may not exist.
+        through: The setting that holds the reference, such as the name of an environment variable.
+    """
+
+    kind: LinkKind
+    to: str
+    through: str = ""
+    port: int | None = None
+
+
+class Report(Value):
+    """A statement by AWS about a resource, such as an event or the reason why a task stopped.
+
+    Attributes:
+        at: When it was made, or None if it describes the present.
+        revision: The task definition that it is about, if any.
+    """
+
+    text: str
+    at: UtcDatetime | None = None
+    revision: str = ""
+
+
+class Measure(Value):
+    """A CloudWatch metric of a resource, as (seconds since the epoch, value) pairs with at most one for each minute.
+
+    Attributes:
+        name: The name of the metric. For a part of the resource, such as an index, it is written as `part.Name`.
+    """
+
+    name: str
+    points: tuple[tuple[float, float], ...]
+
+
+class Rule(Value):
+    """A rule of a security group or a network ACL, or a route.
+
+    Attributes:
+        peer: An address range, a security group or a prefix list.
+        ports: The first and the last TCP port. Rules for other protocols are left out.
+        number: The position of a rule in a network ACL.
+        target: The gateway that a route leads to. `allows` is false if that gateway no longer exists.
+    """
+
+    direction: Literal["in", "out"]
+    peer: str
+    ports: tuple[int, int] = (0, 65535)
+    allows: bool = True
+    number: int = 0
+    target: str = ""
+
+
+class Grant(Value):
+    """A statement of an IAM policy. `actions` and `resources` may contain wildcards."""
+
+    policy: str
+    allows: bool
+    actions: tuple[str, ...]
+    resources: tuple[str, ...] = ()
+    principals: tuple[str, ...] = ()
+    is_conditional: bool = False
+
+
+class Edit(Value):
+    """A setting that was changed. `before` and `after` are None if they are unknown, and empty if it was not set.
+
+    Attributes:
+        at: When it was changed, if that is known and the edit is not part of a `Change`.
+    """
+
+    setting: str
+    before: str | None = None
+    after: str | None = None
+    at: UtcDatetime | None = None
+
+
+class Resource(Value):
+    """A resource in an AWS account.
+
+    Attributes:
+        kind: The type of resource, such as `lambda_function`. The types are listed in `telemetry/aws/state/kinds.toml`.
+        id: Its ARN or, if it has none, its ID.
+        aliases: Its other identifiers, such as host names.
+        service: The service that it is or belongs to. None for a shared resource, such as a route table.
+        settings: What people configure, keyed by the names that AWS's API uses.
+        status: What AWS maintains, such as a state or a count.
+        earlier: The previous values of its settings. They come from AWS's API or from an earlier reading.
+        is_current: Whether it was read for this diagnosis. If not, it comes from the cached inventory.
+        is_missing: Whether AWS answered that it does not exist.
+    """
+
+    kind: str
+    id: str
+    name: str
+    aliases: tuple[str, ...] = ()
+    service: ServiceName | None = None
+    settings: dict[str, str] = {}
+    status: dict[str, str] = {}
+    links: tuple[Link, ...] = ()
+    reports: tuple[Report, ...] = ()
+    measures: tuple[Measure, ...] = ()
+    rules: tuple[Rule, ...] = ()
+    grants: tuple[Grant, ...] = ()
+    earlier: tuple[Edit, ...] = ()
+    is_current: bool = False
+    is_missing: bool = False
+
+    @property
+    def identifiers(self) -> tuple[str, ...]:
+        """The texts by which other resources and API calls refer to it."""
+        return (self.id, *self.aliases, self.name)
+
+    def value(self, name: str) -> str:
+        """Return a setting or a status, or an empty string if the resource has neither."""
+        return self.settings.get(name) or self.status.get(name, "")
+
+
+@dataclass(frozen=True)
+class AccountState:
+    """The resources of one account and region that matter to a diagnosis, as they were at the time `at`."""
+
+    account: str
+    region: str
+    at: UtcDatetime
+    resources: tuple[Resource, ...] = ()
+    source: str = ""
+
+    @property
+    def name(self) -> str:
+        """The account and the region, for display."""
+        return f"{self.account}, {self.region}"
+
+    def find(self, identifier: str) -> Resource | None:
+        """Return the resource with an ARN, ID or host name. A bare name is found only if it is unique."""
+        return self._index.get(identifier)
+
+    def of(self, *kinds: str) -> Iterator[Resource]:
+        """Yield the resources of some types."""
+        return (each for each in self.resources if each.kind in kinds)
+
+    def linked(self, resource: Resource, *kinds: str) -> list[Resource]:
+        """Return the resources of some types that a resource refers to."""
+        found = {other.id: other for link in resource.links if (other := self.find(link.to))}
+        return [each for each in found.values() if each.kind in kinds]
+
+    @cached_property
+    def _index(self) -> dict[str, Resource | None]:
+        index: dict[str, Resource | None] = {}
+        for each in self.resources:
+            index[each.name] = None if each.name in index else each
+        return index | {name: each for each in self.resources for name in (*each.aliases, each.id)}
