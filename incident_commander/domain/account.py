@@ -6,10 +6,9 @@ from functools import cached_property
 from typing import Literal
 
 from .base import ServiceName, UtcDatetime, Value
+from .texts.secret_patterns import HIDDEN
 
-HIDDEN = "***"
-"""The text that replaces a value that may be a secret."""
-LinkKind = Literal["calls", "consumes", "delivers", "dead_letters", "part", "uses", "may_call"]
+LinkKind = Literal["calls", "consumes", "delivers", "dead_letters", "part", "uses"]
 """How a resource is related to another one.
 
 - `calls`: It sends requests to the other resource.
@@ -18,7 +17,6 @@ LinkKind = Literal["calls", "consumes", "delivers", "dead_letters", "part", "use
 - `dead_letters`: It moves the messages that cannot be processed to the other resource.
 - `part`: The other resource is a part of it, as a target group is a part of an ECS service.
 - `uses`: It needs the other resource, which is not a service. Examples are roles, security groups and keys.
-- `may_call`: A policy or a security group allows it to call the other resource.
 """
 
 
@@ -26,7 +24,7 @@ class Link(Value):
     """A reference from one resource to another.
 
     Attributes:
-        to: An ARN, ID, name or host name of the other resource, which may not exist.
+        to: The ID of the other resource.
         through: The setting that holds the reference, such as the name of an environment variable.
     """
 
@@ -41,12 +39,10 @@ class Report(Value):
 
     Attributes:
         at: When it was made, or None if it describes the present.
-        revision: The task definition that it is about, if any.
     """
 
     text: str
     at: UtcDatetime | None = None
-    revision: str = ""
 
 
 class Measure(Value):
@@ -93,13 +89,41 @@ class Edit(Value):
     """A setting that was changed. `before` and `after` are None if they are unknown, and empty if it was not set.
 
     Attributes:
-        at: When it was changed, if that is known and the edit is not part of a `Change`.
+        at: When it was changed. It is None if the edit is part of an `ApiCall`.
+        is_exact: Whether `at` is exact. If not, it is the last time at which the earlier value was read.
     """
 
     setting: str
     before: str | None = None
     after: str | None = None
     at: UtcDatetime | None = None
+    is_exact: bool = True
+
+    @property
+    def text(self) -> str:
+        """The edit as a phrase, such as `Timeout from 10 to 3`."""
+        if self.before and self.after and self.before != self.after:
+            return f"{self.setting} from {self.before} to {self.after}"
+        if self.after == "":
+            return f"{self.setting} (removed)"
+        return f"{self.setting} to {self.after}" if self.after and self.after != HIDDEN else self.setting
+
+
+class ApiCall(Value):
+    """The content of a change in an AWS account.
+
+    Attributes:
+        name: The name of the operation. It is empty if the change was found by comparing states.
+        mentions: The identifiers of the resources that it refers to, the changed resource first.
+        resource: The ID of the changed resource, if its state was read.
+        error: The error code and message, if the call failed and therefore changed nothing.
+    """
+
+    name: str = ""
+    mentions: tuple[str, ...] = ()
+    resource: str = ""
+    edits: tuple[Edit, ...] = ()
+    error: str = ""
 
 
 class Resource(Value):
@@ -107,8 +131,9 @@ class Resource(Value):
 
     Attributes:
         kind: The type of resource, such as `lambda_function`. The types are listed in `telemetry/aws/state/kinds.toml`.
+        noun: The type in words, such as `Lambda function`.
         id: Its ARN or, if it has none, its ID.
-        aliases: Its other identifiers, such as host names.
+        aliases: Its other identifiers, such as host names. A name has the prefix of its API, as in `lambda:cart`.
         service: The service that it is or belongs to. None for a shared resource, such as a route table.
         settings: What people configure, keyed by the names that AWS's API uses.
         status: What AWS maintains, such as a state or a count.
@@ -118,6 +143,7 @@ class Resource(Value):
     """
 
     kind: str
+    noun: str = "resource"
     id: str
     name: str
     aliases: tuple[str, ...] = ()
@@ -134,9 +160,9 @@ class Resource(Value):
     is_missing: bool = False
 
     @property
-    def identifiers(self) -> tuple[str, ...]:
-        """The texts by which other resources and API calls refer to it."""
-        return (self.id, *self.aliases, self.name)
+    def label(self) -> str:
+        """The type and the name, such as `Lambda function cart`."""
+        return f"{self.noun} {self.name}"
 
     def value(self, name: str) -> str:
         """Return a setting or a status, or an empty string if the resource has neither."""
@@ -159,7 +185,7 @@ class AccountState:
         return f"{self.account}, {self.region}"
 
     def find(self, identifier: str) -> Resource | None:
-        """Return the resource with an ARN, ID or host name. A bare name is found only if it is unique."""
+        """Return the resource with an ID or an alias."""
         return self._index.get(identifier)
 
     def of(self, *kinds: str) -> Iterator[Resource]:
@@ -172,8 +198,6 @@ class AccountState:
         return [each for each in found.values() if each.kind in kinds]
 
     @cached_property
-    def _index(self) -> dict[str, Resource | None]:
-        index: dict[str, Resource | None] = {}
-        for each in self.resources:
-            index[each.name] = None if each.name in index else each
-        return index | {name: each for each in self.resources for name in (*each.aliases, each.id)}
+    def _index(self) -> dict[str, Resource]:
+        aliases = {name: each for each in reversed(self.resources) for name in each.aliases}
+        return aliases | {each.id: each for each in self.resources}

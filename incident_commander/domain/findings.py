@@ -136,6 +136,7 @@ class Defect(Value):
         affected: The services whose pods or requests fail because of the defect.
         rollout: The reference of the rollout that introduced the defect. It is set only if a rollback would fix the
             defect.
+        change: The reference of the change in an AWS account that introduced the defect, if it is known.
         cures: The actions that would remove a defect in an AWS account, the most direct one first.
     """
 
@@ -151,6 +152,7 @@ class Defect(Value):
     affected: tuple[ServiceName, ...] = ()
     rollout: str = ""
     account: str = Field(default="", exclude_if=lambda name: not name)
+    change: str = Field(default="", exclude_if=lambda reference: not reference)
     cures: tuple[Cure, ...] = Field(default=(), exclude_if=lambda cures: not cures)
 
 

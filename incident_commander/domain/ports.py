@@ -11,9 +11,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Protocol, runtime_checkable
 
+from .account import AccountState
 from .alert import Alert
 from .ballot import Voter
-from .base import RunId
+from .base import RunId, ServiceName
 from .cluster import ClusterState
 from .event import Update
 from .fault import VoterFault
@@ -175,6 +176,15 @@ class ClusterPort(Protocol):
         ...
 
 
+class AccountPort(Protocol):
+    async def account(self, services: Sequence[ServiceName], window: Window) -> tuple[AccountState, ...]:
+        """Return the current state of the AWS resources of some services and their neighbours, without secrets.
+
+        If not everything can be read, the first services take precedence.
+        """
+        ...
+
+
 class ImpactPort(Protocol):
     async def impact(self, window: Window) -> Impact:
         """Return the impact on customers in the window, including its cost per minute."""
@@ -322,6 +332,7 @@ class Environment:
         rules: The sources that provide alert rules, in order of preference.
         details: The sources that can list all series of a service.
         clusters: The Kubernetes clusters.
+        accounts: The AWS accounts, one for each region.
         queries: The sources that evaluate PromQL, in order of preference.
         traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
             environment.
@@ -353,6 +364,7 @@ class Environment:
     voter_faults: Mapping[Voter, VoterFault] | None = None
     is_shut_down: Callable[[], Awaitable[bool]] = _never
     plugins: PluginChoice | None = None
+    accounts: tuple[AccountPort, ...] = ()
 
 
 class UnknownPracticeRun(Exception):

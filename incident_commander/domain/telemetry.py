@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 from pydantic import Field
 
-from .account import AccountState
+from .account import AccountState, ApiCall
 from .alert import Alert
 from .base import ServiceName, UtcDatetime, Value
 from .cluster import ClusterState
@@ -26,14 +26,14 @@ ServiceKind = Literal["edge", "api", "worker", "database", "cache", "queue", "st
 ChangeKind = Literal["deploy", "commit", "flag", "config", "scaling"]
 Signal = Literal[
     "metrics", "logs", "traces", "changes", "topology", "cluster", "impact", "alerts", "memory", "model", "hint",
-    "details",
+    "details", "account",
 ]  # fmt: skip
 """The kinds of evidence.
 
-Most are kinds of telemetry, including `cluster` for the state of Kubernetes objects. `memory` is evidence from past
-incidents, `model` is what language models suspect, and `hint` is what a person suspects. `details` is used only to
-report that additional series of suspected services could not be read. Such a gap does not lower the confidence of a
-diagnosis.
+Most are kinds of telemetry, including `cluster` for the state of Kubernetes objects and `account` for the state of AWS
+resources. `memory` is evidence from past incidents, `model` is what language models suspect, and `hint` is what a
+person suspects. `details` is used only to report that additional series of suspected services could not be read. Such
+a gap does not lower the confidence of a diagnosis.
 """
 TESTIMONY: frozenset[Signal] = frozenset({"memory", "model", "hint"})
 """The kinds of evidence that do not come from telemetry."""
@@ -271,6 +271,7 @@ class Change(Value):
         steps: The steps of a deployment, each with its time and the instances that it replaced. Empty if they are
             unknown.
         environment: The environment that was changed, such as `staging`. Empty if it is unknown.
+        call: The content of a change in an AWS account.
     """
 
     at: UtcDatetime
@@ -286,6 +287,7 @@ class Change(Value):
     steps: tuple[ReleaseStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     gitops: GitOps | None = Field(default=None, exclude_if=lambda gitops: gitops is None)
     environment: str = Field(default="", exclude_if=lambda text: not text)
+    call: ApiCall | None = Field(default=None, exclude_if=lambda call: call is None)
 
     def is_in(self, stage: str) -> bool:
         """Return whether the change may have affected the given environment. An empty `stage` means production."""

@@ -31,7 +31,8 @@ from ..domain.cluster.pods import Variable
 from ..domain.cluster.revisions import RESTARTED, digest, restarted
 from ..domain.cluster.workloads import RevisionData, WorkloadSpec
 from ..domain.texts.secret_patterns import HIDDEN, without_secrets
-from .variables import Redactor, Redactors, is_setting, public_part
+from ..domain.texts.variables import is_setting, public_part
+from .variables import Redactor, Redactors
 
 __all__ = ["Redactor", "Redactors", "is_setting", "redacted"]
 

@@ -47,7 +47,7 @@ def sentence(identifier: str) -> str:
 
 def signal_word(signal: str) -> str:
     """Return the display name of a kind of telemetry."""
-    return "Kubernetes" if signal == "cluster" else signal
+    return {"cluster": "Kubernetes", "account": "AWS"}.get(signal, signal)
 
 
 def as_sentence(clause: str) -> str:

@@ -1,0 +1,84 @@
+"""Gives the settings and identifiers in AWS's documents one form, so that states and API calls can be compared."""
+
+import re
+from collections.abc import Iterator
+
+from pydantic import JsonValue
+
+from .texts.secret_patterns import HIDDEN, without_secrets
+from .texts.variables import public_part
+
+_LONGEST_VALUE, _DEEPEST = 200, 12
+_PAIR_NAMES, _PAIR_VALUES = ("name", "key", "parametername", "path"), ("value", "parametervalue", "valuefrom")
+_PART_NAMES = ("indexname", "stagename", "name")
+_VARIABLES = ("environment", "variables", "environmentvariables")
+_SECRET = re.compile(
+    r"(?:passw\w*|secret(?:string|binary)?|token|credentials?|private\w*key|authorization|api_?key\w*|userdata"
+    r"|^value|content|body|input|plaintext|endpoint|command|entrypoint)$",
+    re.IGNORECASE,
+)
+"""Matches the fields whose values may hold a secret."""
+_CANONICAL = tuple(
+    (re.compile(pattern), form)
+    for pattern, form in (
+        (r".*?(arn:[\w-]+:lambda:[\w-]+:\d+:function:[\w.-]+).*", r"\1"),
+        (r"(arn:[\w-]+:secretsmanager:[\w-]+:\d+:secret:[^:]+):.*", r"\1"),
+        (r"(arn:[\w-]+:(?:dynamodb:[\w-]+:\d+:table/|s3:::)[^/]+)/.*", r"\1"),
+        (r"(arn:[\w-]+:elasticloadbalancing:[\w-]+:\d+):listener(?:-rule)?(/\w+/[^/]+/\w+)/.*", r"\1:loadbalancer\2"),
+        (r"https?://[^/]+/(\d{12}/[\w.-]+)", r"queue/\1"),
+    )
+)
+
+
+def canonical(identifier: str) -> str:
+    """Return the identifier of the resource that an ARN or URL leads to, such as a function for one of its aliases."""
+    return next((found.expand(form) for each, form in _CANONICAL if (found := each.fullmatch(identifier))), identifier)
+
+
+def settings_in(document: JsonValue, *, with_secrets: bool = False) -> dict[str, str]:
+    """Return the values in a nested document, keyed by the name of their field.
+
+    A field of a named part, such as an index or a container, is keyed as `part.Field`. Environment variables are
+    redacted in the same way as those of Kubernetes containers, unless `with_secrets` is true.
+    """
+    found: dict[str, list[str]] = {}
+    for part, name, value, is_variable in _fields(document, "", is_variable=False, depth=0):
+        text = str(value).lower() if isinstance(value, bool) else str(value)
+        if text and not with_secrets:
+            shown = public_part(name, text) if is_variable else "" if _SECRET.search(name) else without_secrets(text)
+            text = shown[:_LONGEST_VALUE] or HIDDEN
+        found.setdefault(f"{part}.{name}" if part else name, []).append(text)
+    return {name: ", ".join(dict.fromkeys(values)) for name, values in found.items()}
+
+
+def variables_in(document: JsonValue) -> Iterator[tuple[str, str]]:
+    """Yield the setting's name and the unredacted value of each environment variable in a document."""
+    for part, name, value, is_variable in _fields(document, "", is_variable=False, depth=0):
+        if is_variable:
+            yield f"{part}.{name}" if part else name, str(value)
+
+
+def _fields(
+    value: JsonValue, part: str, name: str = "", *, is_variable: bool, depth: int
+) -> Iterator[tuple[str, str, JsonValue, bool]]:
+    if value is None or depth > _DEEPEST:
+        return
+    if isinstance(value, list):
+        for each in value:
+            yield from _fields(each, part, name, is_variable=is_variable, depth=depth + 1)
+    elif not isinstance(value, dict):
+        yield part, name, value, is_variable
+    else:
+        keys = {key.lower(): key for key in value} if depth and name.lower() != "variables" else {}
+        called, held = (next((keys[key] for key in some if key in keys), "") for some in (_PAIR_NAMES, _PAIR_VALUES))
+        if called and held:
+            # The name of a reference to a secret is no secret, although it is called a password.
+            label = f"{value[called]} source" if held.lower() == "valuefrom" else str(value[called])
+            yield from _fields(value[held], part, label, is_variable=is_variable, depth=depth + 1)
+            return
+        naming = next((keys[key] for key in _PART_NAMES if key in keys and len(value) > 1), "")
+        inner = part or (str(value[naming]) if naming else "")
+        for key, each in value.items():
+            if key != naming:
+                is_inside = is_variable or key.lower() in _VARIABLES
+                yield from _fields(each, inner, key, is_variable=is_inside, depth=depth + 1)

@@ -1,0 +1,182 @@
+"""Converts a CloudTrail record or an AWS Health event to a change, whether it was read from AWS or received."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+from functools import cache
+from pathlib import Path
+
+import jmespath
+from pydantic import JsonValue
+
+from .account import ApiCall, Edit
+from .account_fields import canonical, settings_in
+from .base import ServiceName, Value
+from .files.toml import load_toml
+from .telemetry import Change, ChangeKind
+from .texts.secret_patterns import HIDDEN, without_secrets
+from .texts.wording import counted, one_line
+
+HEALTH = "AWS Health"
+"""The author of the changes that stand for AWS Health events."""
+REMOVING = re.compile(r"Delete|Revoke|Remove|Detach|Disable|Deregister|Disassociate|Stop|Terminate|Purge|Unsubscribe")
+"""Matches the start of the calls that take something away."""
+
+_VERSION = re.compile(r"20\d{2}_?\d{2}_?\d{2}(?:v\d+)?$")
+_IDENTIFIER = re.compile(r"(?:ids?|arns?|identifier|url|name|^service|^cluster)$", re.IGNORECASE)
+_BOOKKEEPING = re.compile(r"(?:token|applyMethod|applyImmediately|dryRun|publish|^op|^host|Document|^policy)$", re.I)
+_MOST_MENTIONS, _MOST_EDITS, _EDITS_IN_SUMMARY, _LONGEST_DETAIL = 20, 20, 4, 1500
+
+
+class _Kind(Value):
+    call: re.Pattern[str]
+    kind: ChangeKind
+    needs: tuple[str, ...] = ()
+    reference: str = ""
+
+
+class KnownCalls(Value):
+    """The content of `api_calls.toml`, which explains each field."""
+
+    sources: frozenset[str]
+    global_sources: frozenset[str]
+    routine: tuple[re.Pattern[str], ...]
+    routine_callers: frozenset[str]
+    service_parameters: tuple[str, ...]
+    important: tuple[str, ...]
+    kinds: tuple[_Kind, ...]
+
+
+@cache
+def known_calls() -> KnownCalls:
+    """Load and validate `api_calls.toml`."""
+    return load_toml(Path(__file__).with_name("api_calls.toml"), KnownCalls)
+
+
+def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
+    """Return the change in a CloudTrail record, or None if the call only reads or is routine.
+
+    Its service is the name or ARN that the request gives. A failed call is returned too, with its error.
+    """
+    known, source = known_calls(), source_of(record)
+    name, code = _VERSION.sub("", _text(record, "eventName")), _text(record, "errorCode")
+    call, caller = f"{source}:{name}", _text(record, "userIdentity.invokedBy").removesuffix(".amazonaws.com")
+    is_routine = caller in known.routine_callers or any(each.fullmatch(call) for each in known.routine)
+    is_denied = "Denied" in code or "Unauthorized" in code
+    if source not in known.sources or record.get("readOnly") is True or (is_routine and not is_denied):
+        return None
+    asked = request if isinstance(request := record.get("requestParameters"), dict) else {}
+    fitting = (each for each in known.kinds if each.call.fullmatch(call) and not code)
+    kind = next((each for each in fitting if not each.needs or any(_is_set(asked.get(n)) for n in each.needs)), None)
+    values = settings_in(asked)
+    naming = {key for key in known.service_parameters if key in asked} | {k for k in asked if _IDENTIFIER.search(k)}
+    edits = [Edit(setting=key, after=value) for key, value in values.items() if not _BOOKKEEPING.search(key)]
+    content = ApiCall(
+        name=name,
+        mentions=tuple(dict.fromkeys(_mentions(source, asked, record)))[:_MOST_MENTIONS],
+        edits=tuple(each for each in edits if each.setting not in naming)[:_MOST_EDITS],
+        error=code and one_line(without_secrets(f"{code}: {_text(record, 'errorMessage')}"), 600).removesuffix(":"),
+    )
+    owners = (*(values.get(key) for key in known.service_parameters), _text(record, "responseElements.functionArn"))
+    owner = next(filter(None, owners), "")
+    target = owner or next((values[key] for key in asked if key in naming and key in values), "")
+    return Change(
+        at=at,
+        service=ServiceName(_own_name(owner)) if owner else None,
+        kind=kind.kind if kind else "config",
+        reference=(kind and kind.reference and _text(record, kind.reference)) or _text(record, "eventID") or name,
+        summary=summary_of(content, _own_name(target)),
+        author=_author(record),
+        detail=json.dumps(values, sort_keys=True)[:_LONGEST_DETAIL] if values else "",
+        call=content,
+    )
+
+
+def source_of(record: Mapping[str, JsonValue]) -> str:
+    """Return the API that a CloudTrail record belongs to, such as `lambda`."""
+    return _text(record, "eventSource").removesuffix(".amazonaws.com")
+
+
+def summary_of(call: ApiCall, target: str) -> str:
+    """Describe a call in one line, such as `UpdateTable on carts: WriteCapacityUnits from 40 to 5`."""
+    head = f"{call.name or 'Change'} on {target}" if target else call.name
+    if call.error:
+        return f"{head} failed with {call.error.partition(':')[0]}"
+    return f"{head}: {edits_text(call.edits, call.name)}" if call.edits else head
+
+
+def edits_text(edits: Sequence[Edit], call: str = "") -> str:
+    """List edits, starting with those whose earlier value is known. The call decides whether they were removed."""
+    ordered = sorted(edits, key=lambda each: (each.before is None, each.after == HIDDEN))
+    is_content = REMOVING.match(call) or call.startswith(("Authorize", "Create", "Attach", "Change", "Replace"))
+    said = [f"{each.setting} {each.after}" if is_content and each.after else each.text for each in ordered]
+    more = len(said) - _EDITS_IN_SUMMARY
+    return ", ".join((*said[:_EDITS_IN_SUMMARY], *([f"and {counted(more, 'other setting')}"] if more > 0 else ())))
+
+
+def health_change(event: Mapping[str, JsonValue], description: str, at: datetime) -> Change:
+    """Return an AWS Health event as a change. `event` has the fields of either the API or the EventBridge event."""
+    code, status = _text(event, "eventTypeCode"), _text(event, "statusCode") or "open"
+    facts = {"category": _text(event, "eventTypeCategory"), "status": status}
+    facts["region"] = _text(event, "eventRegion || region")
+    return Change(
+        at=at,
+        service=None,
+        kind="scaling",  # nobody in the account made it, so it is never a change to undo
+        reference=_text(event, "eventArn || arn") or code,
+        summary=f"{code} is {status}",
+        author=HEALTH,
+        detail=one_line(description, _LONGEST_DETAIL),
+        call=ApiCall(
+            name=code,
+            mentions=(_text(event, "service").lower(),),
+            edits=tuple(Edit(setting=name, after=value) for name, value in facts.items()),
+        ),
+    )
+
+
+def _mentions(source: str, asked: Mapping[str, JsonValue], record: Mapping[str, JsonValue]) -> Iterator[str]:
+    """Yield the identifiers in a call, starting with those at the top of its request."""
+    if source == "ecs" and (service := _text(asked, "service || serviceName")):
+        yield f"ecs:{_own_name(_text(asked, 'cluster')) or 'default'}/{_own_name(service)}"
+    top = {key: value for key, value in asked.items() if isinstance(value, str) and _IDENTIFIER.search(key)}
+    answer = record.get("responseElements")
+    arns = {key: value for key, value in answer.items() if key.endswith("Arn")} if isinstance(answer, dict) else {}
+    for document in (top, dict(asked), arns):
+        for key, value in _texts(document):
+            if _IDENTIFIER.search(key) and len(value) <= _LONGEST_DETAIL:
+                found = canonical(value.removesuffix("."))
+                yield found if found.startswith(("arn:", "queue/")) else f"{source}:{without_secrets(found)}"
+
+
+def _texts(document: JsonValue) -> Iterator[tuple[str, str]]:
+    """Yield the texts in a document with the names of their fields, the outermost first. URLs may hold secrets."""
+    level = [("", document)]
+    while level:
+        for key, value in level:
+            if isinstance(value, str) and ("://" not in value or canonical(value) != value):
+                yield key, value
+        inner = [(key, each) for key, value in level if isinstance(value, list) for each in value]
+        objects = (value for key, value in level if isinstance(value, dict) and key.lower() != "environment")
+        level = inner + [pair for value in objects for pair in value.items()]
+
+
+def _author(record: Mapping[str, JsonValue]) -> str:
+    who = _text(record, "userIdentity.userName || userIdentity.arn || userIdentity.invokedBy")
+    return one_line(who.rpartition("/")[2], 120)
+
+
+def _own_name(identifier: str) -> str:
+    found = re.search(r"(?:targetgroup|loadbalancer/\w+|table|function)[/:]([^/:]+)", identifier)
+    is_path = identifier.startswith(("arn:", "http", "service/"))
+    return found[1] if found else re.split(r"[/:]", identifier)[-1] if is_path else identifier
+
+
+def _is_set(value: JsonValue) -> bool:
+    return value is not None and value is not False
+
+
+def _text(document: Mapping[str, JsonValue], path: str) -> str:
+    found = jmespath.search(path, document)
+    return str(found) if isinstance(found, str | int) and not isinstance(found, bool) else ""

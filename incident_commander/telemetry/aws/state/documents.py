@@ -1,0 +1,179 @@
+"""Makes the calls of `kinds.toml` within a budget, and keeps AWS's answers about each resource."""
+
+import asyncio
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+
+from pydantic import JsonValue, RootModel
+from pydantic_core import to_jsonable_python
+
+from ....aws import AwsError, Denied, NotFound
+from ....domain.account import Edit
+from ....domain.account_fields import settings_in
+from ....domain.base import JsonObject, utc_now
+from ....domain.telemetry import Gap, Signal
+from ..place import Place
+from .expressions import Expressions
+from .kinds import Kind, Read
+
+MOST = 3000
+"""The maximum number of resources of each kind that are listed."""
+_REREAD = timedelta(minutes=15)
+"""The age at which the inventory reads a resource's details again."""
+_REMEMBERED = timedelta(hours=24)
+"""How long the earlier value of a setting is kept."""
+_AT_ONCE, _LISTING_SECONDS = 8, 100.0
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """The answer to one read of a resource, with the parameters that were asked and the time."""
+
+    asked: JsonValue
+    value: JsonValue
+    at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """What AWS said about one resource. It may contain secrets, so it never leaves this package.
+
+    Attributes:
+        item: The resource as it was listed at the time `at`.
+        edits: The changes between our readings, oldest first.
+    """
+
+    kind: Kind
+    item: JsonObject
+    at: datetime
+    parts: Mapping[str, Part] = field(default_factory=dict)
+    edits: tuple[Edit, ...] = ()
+    is_current: bool = False
+    is_missing: bool = False
+
+    @property
+    def document(self) -> JsonObject:
+        """The document over which the expressions of its kind are evaluated."""
+        return self.item | {name: part.value for name, part in self.parts.items()}
+
+
+class Calls:
+    """One round of calls. The same call is made only once, and failures are collected in `failed`.
+
+    Args:
+        budget: The maximum number of calls that describe single resources.
+    """
+
+    def __init__(self, place: Place, expressions: Expressions, budget: int) -> None:
+        self._place, self._expressions, self.left = place, expressions, budget
+        self._made: dict[tuple[str, str], asyncio.Task[JsonObject]] = {}
+        self._turns: dict[str, asyncio.Semaphore] = {}
+        self.failed: dict[str, AwsError] = {}
+        self.truncated: list[str] = []
+
+    async def listed(self, kind: Kind) -> list[JsonObject]:
+        """Return the resources of a kind. Raises AwsError."""
+        value: JsonValue = {}
+        for read in kind.listing:
+            asked = self._asked(read, value)
+            answers = await asyncio.gather(*(self._answer(read, each) for each in asked))
+            if any(answer.get("NextToken") for answer in answers):
+                self.truncated.append(kind.noun)
+            value = self._kept(read, asked, answers)
+        return self._expressions.objects("@", value)
+
+    async def described(self, entry: Entry, *, is_regular: bool) -> Entry:
+        """Return an entry with the answers to its reads. A read that fails or exceeds the budget leaves its old answer.
+
+        Args:
+            is_regular: Whether to make only the reads of the inventory, and only those that are due.
+        """
+        now, new, is_complete = utc_now(), entry, True
+        for read in (each for each in entry.kind.reads if each.regular or not is_regular):
+            asked, old = self._asked(read, new.document), new.parts.get(read.into)
+            if old and old.asked == asked and (read.lasting or (is_regular and now - old.at < _REREAD)):
+                continue
+            unmade = sum((read.call, json.dumps(each, sort_keys=True)) not in self._made for each in asked)
+            if unmade > self.left or isinstance(self.failed.get(read.call), Denied):
+                is_complete = is_complete and not (read.exists or not read.into)
+                continue
+            self.left -= unmade
+            answers = await asyncio.gather(*(self._answer(read, each) for each in asked), return_exceptions=True)
+            errors = [each for each in answers if isinstance(each, BaseException)]
+            if failure := next((each for each in errors if not isinstance(each, NotFound)), None):
+                if not isinstance(failure, AwsError):
+                    raise failure
+                self.failed.setdefault(read.call, failure)
+                is_complete = is_complete and not (read.exists or not read.into)
+                continue
+            value = self._kept(read, asked, [{} if isinstance(each, BaseException) else each for each in answers])
+            if asked and ((errors and (read.exists or not read.into)) or not (read.into or value)):
+                return replace(new, is_current=not is_regular, is_missing=True)
+            if read.into:
+                new = replace(new, parts={**new.parts, read.into: Part(list(asked), value, now)})
+            elif isinstance(value, dict):
+                new = replace(new, item=value, at=now)
+        new = replace(new, is_current=is_complete and not is_regular, is_missing=False)
+        return with_edits(entry, new, self._expressions)
+
+    def gaps(self, signal: Signal) -> list[Gap]:
+        """Return the failures as gaps. All missing permissions are named in one gap."""
+        denied = [each for each in self.failed.values() if isinstance(each, Denied)]
+        others = {type(each): each for each in self.failed.values() if not isinstance(each, Denied)}
+        found = [self._place.gap(signal, error, "some resources") for error in others.values()]
+        return [*([self._place.denial(signal, denied)] if denied else ()), *found]
+
+    def _asked(self, read: Read, document: JsonValue) -> list[JsonObject]:
+        asked = self._expressions.objects(read.ask, document)
+        return [each for each in asked if all(value not in (None, [], "") for value in each.values())]
+
+    def _kept(self, read: Read, asked: list[JsonObject], answers: list[JsonObject]) -> JsonValue:
+        kept = [self._expressions.value(read.keep, a | b) if b else [] for a, b in zip(asked, answers, strict=True)]
+        if kept and all(isinstance(each, list) for each in kept):
+            return [item for each in kept if isinstance(each, list) for item in each]
+        return next(filter(None, kept), None)
+
+    def _answer(self, read: Read, asked: JsonObject) -> asyncio.Task[JsonObject]:
+        key = read.call, json.dumps(asked, sort_keys=True)
+        if key not in self._made:
+            self._made[key] = asyncio.ensure_future(self._call(read, asked))
+        return self._made[key]
+
+    async def _call(self, read: Read, asked: JsonObject) -> JsonObject:
+        service, _, operation = read.call.partition(":")
+        async with self._turns.setdefault(service, asyncio.Semaphore(_AT_ONCE)):
+            if read.paged:
+                sizes = {"MaxItems": MOST, **({"PageSize": read.page} if read.page else {})}
+                paged = {**asked, "PaginationConfig": sizes}
+                answer = await self._place.read_all(_Answer, service, operation, paged, _LISTING_SECONDS)
+            else:
+                answer = await self._place.read(_Answer, service, operation, asked)
+        found: JsonObject = to_jsonable_python(answer.root, bytes_mode="base64")
+        return found
+
+
+def with_edits(old: Entry, new: Entry, expressions: Expressions) -> Entry:
+    """Return the newer reading of a resource, with the settings that differ from the older one added to its edits."""
+    if old.kind.settings == "null" or (old.item == new.item and old.parts == new.parts):
+        return new
+    # A part that is read for the first time is no change.
+    before = old.item | {name: old.parts.get(name, part).value for name, part in new.parts.items()}
+    changed = [part.at for name, part in old.parts.items() if part.value != new.parts.get(name, part).value]
+    since = min(changed, default=old.at)
+    found = differences(*(expressions.value(old.kind.settings, each) for each in (before, new.document)))
+    kept = (each for each in old.edits if each.at and new.at - each.at < _REMEMBERED)
+    return replace(new, edits=(*kept, *(each.updated({"at": since, "is_exact": False}) for each in found)))
+
+
+def differences(before: JsonValue, after: JsonValue) -> list[Edit]:
+    """Return the settings that differ between two documents. Secret values are compared, but not shown."""
+    old, new = settings_in(before, with_secrets=True), settings_in(after, with_secrets=True)
+    names = [name for name in old | new if old.get(name, "") != new.get(name, "")]
+    old, new = (settings_in(before), settings_in(after)) if names else (old, new)
+    return [Edit(setting=name, before=old.get(name, ""), after=new.get(name, "")) for name in names]
+
+
+class _Answer(RootModel[dict[str, object]]):
+    """Any answer."""

@@ -1,0 +1,120 @@
+"""Reads the current state of some services' resources and of their neighbours, nearest first, within a budget."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import timedelta
+
+from ....aws import AwsError
+from ....domain.account import AccountState, Link, Resource
+from ....domain.base import ServiceName, utc_now
+from ....domain.ports import SourceUnavailable
+from ....domain.telemetry import Gap, Incomplete, Window
+from ...ttl_cache import TtlCache
+from ..changes import AwsChanges
+from ..estate import Inventory
+from ..inventory import InventoryCache
+from ..place import Place
+from .documents import Calls
+from .measures import with_measures
+from .survey import Survey
+
+MOST_CALLS = 75
+"""The maximum number of calls that describe resources for one diagnosis."""
+MOST_CALLS_FOR_ALL = 3000
+"""The same maximum for a check of the whole account."""
+_MOST_RESOURCES, _MOST_CALLERS, _AT_ONCE = 150, 12, 16
+_FRESH_SECONDS = 20.0
+"""How long a state is reused. The stages of one investigation ask for it within seconds of each other."""
+_MEASURED, _SETTLED = timedelta(hours=4), timedelta(seconds=60)
+
+
+class AwsState:
+    """Reads the state of the resources in one account and region. Implements `AccountPort`."""
+
+    def __init__(self, place: Place, inventory: InventoryCache, changes: AwsChanges) -> None:
+        self._place, self._inventory, self._changes = place, inventory, changes
+        self._cache = TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountState, ...]](_FRESH_SECONDS)
+
+    async def account(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+        """Return the state of the resources of some services, or of all if `services` is None.
+
+        Raises:
+            SourceUnavailable: The account cannot be read at all.
+        """
+        key = None if services is None else tuple(services), window.start.timestamp() // 60
+        return await self._cache.get(key, lambda: self._read(services, window))
+
+    def close(self) -> None:
+        """Cancel running reads."""
+        self._cache.close()
+
+    async def _read(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+        try:
+            source = await self._place.source("ec2")
+        except AwsError as error:
+            raise SourceUnavailable(self._place.gap("account", error)) from error
+        inventory, now = await self._inventory.inventory(), utc_now()
+        order = {name: place for place, name in reversed(list(enumerate(services or ())))}
+        own = [each for each in inventory.resources if each.service and (services is None or each.service in order)]
+        if inventory.survey is None or not (own or services is None):
+            return ()
+        survey = inventory.survey.copy()
+        calls = Calls(self._place, survey.read, MOST_CALLS_FOR_ALL if services is None else MOST_CALLS)
+        start = [each.id for each in sorted(own, key=lambda each: order.get(each.service or ServiceName(""), 0))]
+        links = await _walk(start, survey, calls, inventory, len(start) * 20 if services is None else _MOST_RESOURCES)
+        resources: Sequence[Resource] = await asyncio.to_thread(survey.resources, links, inventory.names)
+        gaps = [*inventory.state_gaps, *calls.gaps("account")]
+        if unread := [each for each in resources if each.id in start[:3] and not each.is_current and not gaps]:
+            reason = f"{self._place.name}: the limit of calls was reached before {unread[0].label} was read"
+            gaps.append(Gap(signal="account", reason=reason, remedy="run `incident-commander diagnose --aws`"))
+        end = (now - _SETTLED).replace(second=0, microsecond=0)
+        begins = max(window.start, end - _MEASURED).replace(second=0, microsecond=0)
+        try:
+            requests = 20 if services is None else 1
+            resources = await with_measures(resources, survey, self._place, begins, end, requests)
+        except AwsError as error:
+            gaps.append(self._place.gap("account", error, "the metrics of the resources"))
+        state = AccountState(survey.read.account, survey.read.region, now, tuple(resources), source)
+        state, missing = await self._changes.with_earlier_values(state, window)
+        gaps += missing
+        return Incomplete((state,), dict.fromkeys(gaps)) if gaps else (state,)
+
+
+async def _walk(
+    start: Sequence[str], survey: Survey, calls: Calls, inventory: Inventory, most: int
+) -> dict[str, tuple[Link, ...]]:
+    """Read the given resources and all that they need, and return the links of each.
+
+    What a service consists of is read before the services that it calls. Its callers are added from the inventory.
+    """
+    inbound: defaultdict[str, list[tuple[str, Link]]] = defaultdict(list)
+    for each in inventory.resources:
+        for link in each.links:
+            inbound[link.to].append((each.id, link))
+    found: dict[str, tuple[Link, ...]] = {}
+
+    async def read(ids: Iterable[str]) -> list[str]:
+        new = [id for id in dict.fromkeys(ids) if id not in found][: most - len(found)]
+        entries = await asyncio.gather(*(calls.described(survey.entries[id], is_regular=False) for id in new))
+        for id, entry in zip(new, entries, strict=True):
+            survey.put(entry, id)
+        found.update({id: survey.links(id) for id in new})
+        return new
+
+    ahead = list(start)
+    while ahead and len(found) < most:
+        # Few are read at a time, so that the budget goes to the nearest ones.
+        size = _AT_ONCE if calls.left > MOST_CALLS else 2
+        level, ahead = await read(ahead[:size]), ahead[size:]
+        while level:
+            near = [link.to for id in level for link in found[id] if link.kind in ("part", "uses")]
+            near += [other for id in level for other, link in inbound[id] if link.kind == "part" and other[:4] == "arn:"]
+            ahead += [link.to for id in level for link in found[id] if link.kind not in ("part", "uses")]
+            ahead += [other for id in level for other, link in inbound[id] if link.kind not in ("calls", "uses", "part")]
+            level = await read(near)
+    for id in [id for id in found if survey.entries[id].kind.role or survey.entries[id].kind.key == "target_group"]:
+        for caller in [other for other, link in inbound[id] if link.kind == "calls"][:_MOST_CALLERS]:
+            if len(found) < 2 * most:
+                found.setdefault(caller, survey.links(caller))
+    return found
