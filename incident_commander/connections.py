@@ -18,7 +18,7 @@ from .domain.ports import ChangesPort, Clock, Environment, Policy
 from .domain.settings import Settings
 from .extensions.entry_points import built_in
 from .ingest import Intake
-from .onboarding.corrections import with_corrections
+from .onboarding.corrections import file_of, with_corrections
 from .onboarding.saved import NOTHING_SAVED, Saved
 from .paging.channels import SlackOverHttps, channels_of
 from .paging.on_call.roster import OnCall
@@ -121,7 +121,8 @@ def kubernetes_executor_of(
 
 def add_aws(sources: Sources, settings: Settings) -> Sources:
     """Add the configured AWS accounts and regions to the telemetry sources."""
-    return with_aws(sources, aws_sources_of(settings))
+    stated = frozenset(each.name for each in file_of(sources).services)
+    return with_aws(sources, aws_sources_of(settings, stated=stated))
 
 
 def add_kubernetes(sources: Sources, settings: Settings) -> Sources:
@@ -276,8 +277,14 @@ def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
     return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
 
 
-def aws_sources_of(settings: Settings, handlers: "Handlers | None" = None) -> "tuple[AwsSource, ...]":
-    """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS."""
+def aws_sources_of(
+    settings: Settings, handlers: "Handlers | None" = None, stated: frozenset[str] = frozenset()
+) -> "tuple[AwsSource, ...]":
+    """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS.
+
+    Args:
+        stated: The services in the topology file.
+    """
     if settings.resources_file is None and not settings.aws_regions:
         return ()
     # Importing the AWS client is slow, so only do it if it is used.
@@ -292,5 +299,8 @@ def aws_sources_of(settings: Settings, handlers: "Handlers | None" = None) -> "t
             services=named.services,
             metrics=settings.cloudwatch_metrics,
             handlers=handlers,
+            listed=named.listed,
+            stated=stated | {each.service for each in named.resources},
+            labels={account.id: label for label, account in reversed(named.accounts.items())},
         )
     )

@@ -63,9 +63,8 @@ class Rule(Value):
         """Return whether the rule's conditions are met, or None if that depends on unknown facts about the target."""
         # A former name can make the policy stricter, but must not allow an action that was not allowed before.
         target = _target(action, circumstances)
-        others = (
-            () if self.decision == "allow" else (*incident.names_of(action.target), *(target.aliases if target else ()))
-        )
+        aliases = (*target.aliases, *target.groups) if target else ()
+        others = () if self.decision == "allow" else (*incident.names_of(action.target), *aliases)
         names = (action.target, *others)
         if not (
             self.incidents in (incident.traits.world, "any")

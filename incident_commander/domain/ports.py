@@ -330,6 +330,8 @@ class Environment:
             incidents must be closed.
         plugins: Selects the plugins whose evidence rules are used in diagnoses. If it is None, only the built-in rules
             are used.
+        with_accounts: A function that takes this environment and the IDs of AWS accounts, and returns it without the
+            sources of all other accounts. None if there is no more than one source of AWS.
     """
 
     clock: Clock
@@ -353,6 +355,7 @@ class Environment:
     voter_faults: Mapping[Voter, VoterFault] | None = None
     is_shut_down: Callable[[], Awaitable[bool]] = _never
     plugins: PluginChoice | None = None
+    with_accounts: "Callable[[Environment, frozenset[str]], Environment] | None" = None
 
 
 class UnknownPracticeRun(Exception):

@@ -271,6 +271,7 @@ class Change(Value):
         steps: The steps of a deployment, each with its time and the instances that it replaced. Empty if they are
             unknown.
         environment: The environment that was changed, such as `staging`. Empty if it is unknown.
+        account: The AWS account whose event reported the change. Empty for other changes. It is not stored.
     """
 
     at: UtcDatetime
@@ -286,6 +287,7 @@ class Change(Value):
     steps: tuple[ReleaseStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     gitops: GitOps | None = Field(default=None, exclude_if=lambda gitops: gitops is None)
     environment: str = Field(default="", exclude_if=lambda text: not text)
+    account: str = Field(default="", exclude=True)
 
     def is_in(self, stage: str) -> bool:
         """Return whether the change may have affected the given environment. An empty `stage` means production."""
@@ -387,6 +389,7 @@ class Service(Value):
         program: The software that the service is, such as `postgres`. Empty if it is unknown.
         runs_on: The names of its machines.
         aliases: Other names and addresses that mean this service.
+        groups: The names that it shares with other services, such as a tag. Earlier versions used them as its name.
     """
 
     name: ServiceName
@@ -395,6 +398,16 @@ class Service(Value):
     program: str = Field(default="", exclude_if=lambda name: not name)
     runs_on: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
     aliases: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
+    groups: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
+
+
+class AccountNames(Value):
+    """The services in one AWS account and region. `resources` pairs the name of each resource with its service."""
+
+    account: str
+    region: str
+    services: tuple[ServiceName, ...] = ()
+    resources: tuple[tuple[str, ServiceName], ...] = ()
 
 
 class Machine(Value):
@@ -438,6 +451,7 @@ class Topology(Value):
         not_calls: The calls that a person has ruled out.
         is_stated: Whether a person wrote this topology, so that it takes precedence over others.
         is_partial: Whether it comes from discovery or from corrections to it, so that calls are probably missing.
+        accounts: The AWS accounts and regions that were read. They are not stored.
     """
 
     services: tuple[Service, ...] = ()
@@ -450,6 +464,7 @@ class Topology(Value):
     not_calls: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda values: not values)
     is_stated: bool = Field(default=False, exclude_if=lambda value: not value)
     is_partial: bool = Field(default=False, exclude_if=lambda value: not value)
+    accounts: tuple[AccountNames, ...] = Field(default=(), exclude=True)
 
     def main_names(self) -> dict[str, ServiceName]:
         """Return the service that each name or address means, keyed in lower case."""

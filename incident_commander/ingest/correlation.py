@@ -19,6 +19,7 @@ from ..domain.alert import SEVERITIES
 from ..domain.incident import Incident
 from ..domain.telemetry import Topology
 from ..store import Counts, GroupingDecision, Tie
+from .aws_resources import AwsResources
 from .identity import Identity, are_stages_apart, identity_reading, words_of
 from .known_names import KnownNames
 from .relations import RELATIONS, Kind, Subject, is_elsewhere, kind_of, name_of, relation_by, value_of
@@ -127,12 +128,15 @@ class CallPaths:
     a proxy, or because they are both assumed to use the same server.
 
     Attributes:
-        services: The names of the services that were not merely discovered.
+        services: The names of the services that were not merely discovered, as earlier versions named them.
     """
 
     def __init__(self, topology: Topology) -> None:
         self.topology = topology
-        self.services = frozenset[str](service.name for service in topology.established().services)
+        self.services = frozenset(
+            name for each in topology.established().services for name in each.groups or [each.name]
+        )
+        self.aws = AwsResources(topology)
         self.names = KnownNames(topology)
         self._neighbours: dict[str, list[_Hop]] = {}
         self._from: dict[str, Mapping[str, tuple[str, ...]]] = {}
@@ -161,7 +165,7 @@ class CallPaths:
                     taken.add(hop)
                     ways.setdefault(hop.service, (*way, hop.service))
                     reached.append(((*way, hop.service), hop))
-        return ways
+        return ways | {own: way for name, way in ways.items() for own in self.aws.own_names(name)}
 
 
 def best_match(
@@ -298,7 +302,7 @@ class _Weighing:
                 else f"{value} is part of a composite alarm."
             )
             return _Evidence(12.0, named, tie, gap)
-        if kind == "service" and value in self._about.names:
+        if kind == "service" and (value in self._about.names or len(self._ways.get(value, ())) == 1):
             return self._lasting(8.0, f"The alert is for the same service, {value}.", tie, gap)
         if kind == "service" and value in self._ways and (tie.open or len(self._ways[value]) <= 2):
             way = self._ways[value]

@@ -1,6 +1,7 @@
 """Finds the incident that an alert belongs to, and stores the grouping keys that match later alerts to it."""
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, Alert
@@ -21,6 +22,8 @@ _NO_COUNTS = Counts(0, {})
 def subject(sent: Alert, paths: CallPaths) -> Subject:
     """Identify the service or resource that an alert is about, using the same names as the telemetry."""
     read, about = identify(sent.labels), identify(sent.labels, paths.services)
+    if ("TableName" in sent.labels or "ApiName" in sent.labels) and paths.aws.service_of(sent.labels, None):
+        about = read  # the topology of earlier versions seldom had tables and APIs, so they went by the alarm's tag
     if sent.service not in (None, read.service):
         # Its sender or the settings use another name for the service than the labels.
         names = tuple(dict.fromkeys((str(sent.service), *about.names)))
@@ -29,6 +32,10 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
     if sent.earlier_labels and (former := identify(sent.earlier_labels, paths.services).service) in paths.services:
         labels = labels | {FORMER_SERVICE: former}
     about, is_discovered = paths.names.locate(about, sent.labels)
+    if (watched := paths.aws.service_of(sent.labels, about.service)) and watched != about.service:
+        # The other name still relates alerts if it is that of a service, and no call connects the two.
+        unrelated = paths.services - paths.aws.groups - paths.within_reach(watched).keys()
+        about, is_discovered = replace(about, names=(watched, *unrelated & {about.service or ""})), True
     if about.service != before:
         labels = {FORMER_SERVICE: before or ""} | labels
         labels |= {DISCOVERED_SERVICE: about.service or ""} if is_discovered else {}

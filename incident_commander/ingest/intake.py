@@ -52,8 +52,11 @@ TIDY_TIES_SECONDS = 300.0
 open.
 """
 
-TOPOLOGY_WAIT_SECONDS = 1.0
-"""How long an alert waits for the live topology. After this time, it is grouped by its service and labels only."""
+TOPOLOGY_WAIT_SECONDS = 2.0
+"""How long an alert waits for the live topology. After this time, it is grouped by its service and labels only.
+
+It is longer than the wait for a single source, so that there is time to combine the answers of the others.
+"""
 
 TOPOLOGY_SHARED_SECONDS = 1.0
 """How long the topology is cached during an alert storm."""

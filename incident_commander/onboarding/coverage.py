@@ -46,6 +46,7 @@ class ServiceCoverage(Value):
     dependencies: tuple[ServiceName, ...]
     callers: tuple[ServiceName, ...]
     inferred: tuple[Inference, ...]
+    groups: tuple[str, ...] = ()
 
 
 class Coverage(Value):
@@ -118,6 +119,7 @@ def coverage_of(observations: Observations) -> Coverage:
             kind=of.kind,
             machines=of.runs_on,
             aliases=of.aliases,
+            groups=of.groups,
             dependencies=topology.callees(of.name),
             callers=topology.callers(of.name),
             inferred=tuple(inferred[of.name]),

@@ -14,9 +14,11 @@ from ..domain.provenance import Provenance
 from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
+from ..ingest.aws_resources import under_resource_names
 from ..ingest.stages import changes_for
 from ..telemetry.topology.logged_calls import with_logged_calls
 from ..telemetry.unconfigured import NoTelemetry
+from .accounts import for_alerts
 from .alert_signals import alert_signals, firing_at
 from .details import with_details
 from .quiet_days import with_quiet_days
@@ -84,11 +86,13 @@ async def observe(
     Args:
         alerts: The incident's alerts. If an alert is firing at `now`, the signal that its rule monitors is read too.
             Changes are omitted if their deployment stage, such as staging, differs from that of these alerts.
+            Only the AWS accounts that matter to them are read.
 
     Returns:
         The observations and the current customer impact. Sources that could not be read are listed in the `gaps`
         field of the observations.
     """
+    environment = await for_alerts(environment, alerts)
     window = Window(start=began_at - LOOKBACK, end=min(now, began_at + LONGEST_WAVE))
     gaps: list[Gap] = []
 
@@ -120,7 +124,7 @@ async def observe(
     (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
         telemetry, asyncio.gather(*(read(each.cluster(), ()) for each in environment.clusters))
     )
-    changes = changes_for(alerts, changes)
+    alerts, changes = under_resource_names(alerts, topology), changes_for(alerts, changes)
     clusters = tuple(state for found in states for state in found)
     signals = await read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ())
     kind = "simulated" if environment.clock.kind == "simulated" else "live"

@@ -28,6 +28,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import ONLY_A_TEST
 from ..domain.texts.fault_texts import hypothesis_phrase
+from ..ingest.aws_resources import with_resource_names
 from ..paging.silences import is_silenced
 from ..store import Database
 from .actions import act, roll_back
@@ -460,6 +461,7 @@ class Stages:
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
+        incident, alerts = with_resource_names(incident, alerts, observations.topology)
         notices = environment.policy.notices(now)
         case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled, advice=found.advice)
         if self.learning is not None and incident.traits.learns:

@@ -10,7 +10,6 @@ from typing import TypeVar
 
 from ..domain.ports import (
     ChangesPort,
-    KnownTopologyPort,
     LogsPort,
     MetricsPort,
     NamesPort,
@@ -30,6 +29,7 @@ from ..domain.telemetry import (
     Window,
 )
 from .topology.assumed_calls import with_assumed_calls
+from .topology.latest import LatestTopology
 from .topology.merging import merged_topology
 
 T = TypeVar("T")
@@ -68,6 +68,10 @@ class PlacedMetrics:
 
     def __init__(self, places: Sequence[tuple[str, MetricsPort]]) -> None:
         self._places = places
+
+    def without(self, sources: Sequence[MetricsPort]) -> "PlacedMetrics":
+        """Return a reader for the other places."""
+        return PlacedMetrics([(place, source) for place, source in self._places if source not in sources])
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """Return the metrics of a window from all places.
@@ -122,7 +126,10 @@ class MergedTraces:
 
 
 class MergedChanges:
-    """Merges change sources. If several sources report the same change, the first source's copy is used."""
+    """Merges change sources. If several sources report the same change, the first source's copy is used.
+
+    If that copy is from an AWS event, the other is used, because AWS's API says more about a change than its events.
+    """
 
     def __init__(self, sources: Sequence[ChangesPort]) -> None:
         self._sources = sources
@@ -136,11 +143,11 @@ class MergedChanges:
         found: dict[Hashable, int] = {}
         kept: list[Change] = []
         answers, gaps = await _all(source.changes(window) for source in self._sources)
-        for number, answer in enumerate(answers):
-            for change in answer:
-                # One source may report a flag twice, on and off, but two sources report the same change.
-                if found.setdefault((change.service, change.kind, change.reference), number) == number:
-                    kept.append(change)
+        numbered = [(number, change) for number, answer in enumerate(answers) for change in answer]
+        for number, change in sorted(numbered, key=lambda pair: bool(pair[1].account)):
+            # One source may report a flag twice, on and off, but two sources report the same change.
+            if found.setdefault((change.service, change.kind, change.reference), number) == number:
+                kept.append(change)
         return _told(sorted(kept, key=lambda change: change.at), gaps)
 
 
@@ -152,6 +159,7 @@ class MergedTopology:
 
     def __init__(self, sources: Sequence[TopologyPort]) -> None:
         self._sources = sources
+        self._latest = [LatestTopology(source) for source in sources]
         self._last: tuple[tuple[Topology, ...], Topology] = ((), Topology())
         self._names: tuple[tuple[Topology, ...], Topology] = self._last
         self._lock = asyncio.Lock()
@@ -167,13 +175,12 @@ class MergedTopology:
     async def known_topology(self) -> Topology:
         """Return the combined topology without waiting for services to be discovered.
 
+        A source that is slow contributes its previous answer, and does not keep the others from being used.
+
         Raises:
             SourceUnavailable: No source answered.
         """
-        return await self._merged(
-            source.known_topology() if isinstance(source, KnownTopologyPort) else source.topology()
-            for source in self._sources
-        )
+        return await self._merged(source.topology() for source in self._latest)
 
     async def service_names(self) -> Topology:
         """Return the combined topology of the sources that know aliases."""

@@ -57,7 +57,8 @@ def _deployments_once(reported: tuple[ReportedChange, ...]) -> tuple[Change, ...
         deployment = each.source == "eventbridge" and change.kind == "deploy"
         key = each.source, each.account, *((change.service, change.reference) if deployment else (each.key,))
         began = changes[key].at if key in changes else change.at
-        changes[key] = change.model_copy(update={"at": began})
+        account = each.account if each.source == "eventbridge" else ""
+        changes[key] = change.model_copy(update={"at": began, "account": account})
     return tuple(changes.values())
 
 

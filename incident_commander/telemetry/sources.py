@@ -1,9 +1,9 @@
 """Combines all configured telemetry sources for live incidents into one set of ports."""
 
 import asyncio
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, fields, replace
+from typing import TYPE_CHECKING, Any
 
 from ..domain.ports import (
     AlertRulesPort,
@@ -23,6 +23,7 @@ from ..domain.ports import (
 )
 from ..domain.telemetry import Change, Window
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
+from .named_changes import NamedChanges
 from .prometheus import PrometheusSource
 from .repositories import DeployDiffs
 from .source import Source, SourceState
@@ -42,6 +43,7 @@ class Sources:
         every: All sources, without duplicates.
         diffs: The reader that adds diffs to deployments, or None if no repositories are configured.
         infrastructure: The sources that are AWS accounts or Kubernetes clusters.
+        aws: The AWS accounts and regions.
     """
 
     every: tuple[Source, ...] = ()
@@ -53,10 +55,30 @@ class Sources:
     diffs: DeployDiffs | None = None
     infrastructure: tuple[Source, ...] = ()
     clusters: tuple[ClusterPort, ...] = ()
+    aws: tuple["AwsSource", ...] = ()
 
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """Return the environment for live incidents, which reads its telemetry from these sources."""
-        changes = MergedChanges(self.changes) if self.changes else None
+        whole = self._environment(policy, clock)
+
+        def with_accounts(environment: Environment, accounts: frozenset[str]) -> Environment:
+            skipped = [each for each in self.aws if each.account and each.account not in accounts]
+            part = self._without(skipped)._environment(policy, whole.clock, {each.account for each in skipped})
+            # A port that the caller has replaced, as a backtest does, stays in place.
+            same = (each.name for each in fields(whole) if getattr(environment, each.name) is getattr(whole, each.name))
+            return replace(environment, **{name: getattr(part, name) for name in same})
+
+        return replace(whole, with_accounts=with_accounts) if len(self.aws) > 1 else whole
+
+    def _without(self, skipped: Sequence["AwsSource"]) -> "Sources":
+        lists = {each.name: value for each in fields(self) if isinstance(value := getattr(self, each.name), tuple)}
+        kept: dict[str, Any] = {name: tuple(s for s in old if s not in skipped) for name, old in lists.items()}
+        metrics = (each.without(skipped) if isinstance(each, PlacedMetrics) else each for each in self.metrics)
+        return replace(self, **{**kept, "metrics": tuple(metrics)})
+
+    def _environment(self, policy: Policy, clock: Clock | None, skipped: Collection[str] = ()) -> Environment:
+        named = [NamedChanges(each, self.aws, skipped) for each in self.changes] if self.aws else self.changes
+        changes = MergedChanges(named) if named else None
         topology = MergedTopology(self.topology) if self.topology else None
         environment = live_environment(
             policy,
@@ -123,6 +145,7 @@ def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
         changes=(*(_WhereReported(changes) for changes in sources.changes), *aws),
         topology=(*sources.topology, *aws),
         infrastructure=(*sources.infrastructure, *aws),
+        aws=(*sources.aws, *aws),
     )
 
 

@@ -55,6 +55,7 @@ def facts_of(service: ServiceCoverage, coverage: Coverage) -> list[str]:
         "Calls": [other + " (assumed)" * ((name, other) in assumed) for other in service.dependencies],
         "Called by": [other + " (assumed)" * ((other, name) in assumed) for other in service.callers],
         "Other names": list(service.aliases),
+        "Group": list(service.groups),
         "Measured": [*read, *probe] or ["none of the main signals"],
     }
     return _sentences(lists)
@@ -62,7 +63,11 @@ def facts_of(service: ServiceCoverage, coverage: Coverage) -> list[str]:
 
 def others_of(coverage: Coverage) -> list[str]:
     """Return sentences about what is not shown as a service."""
-    lists = {"Machines": [each.name for each in coverage.machines], "Ignored names": list(coverage.ignored)}
+    lists: dict[str, list[str]] = {}
+    for group, name in sorted((group, each.service) for each in coverage.services for group in each.groups):
+        lists.setdefault(f"Services in the group {group}", []).append(name)
+    lists = dict(list(lists.items())[:MOST_ITEMS])
+    lists |= {"Machines": [each.name for each in coverage.machines], "Ignored names": list(coverage.ignored)}
     more = f"Only {MOST_SERVICES} of {len(coverage.services):,} services are shown; doctor --services --json lists all."
     return [more] * (len(coverage.services) > MOST_SERVICES) + _sentences(lists)
 

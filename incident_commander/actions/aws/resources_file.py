@@ -4,12 +4,14 @@ An action identifies a service, and this file identifies the resource to change.
 policy. Only the listed resources are changed, and only within their bounds.
 """
 
+import re
 from pathlib import Path
 from typing import Self
 
 from pydantic import model_validator
 
 from ...aws import Account
+from ...aws.listed import Listed
 from ...domain.base import ServiceName, Value
 from ...domain.files.toml import TomlFile
 from ...domain.plan import ActionName
@@ -17,6 +19,9 @@ from .operation import Resource
 from .operations.firewall import WafRule
 from .resources import AnyResource
 from .webhook import Webhook
+
+_SCALED = re.compile(r"(?:service/(?P<cluster>[^/]+)/|[\w-]+[/:])(?P<name>[^/:]+)")
+"""Finds the resource in the ID of a scalable target, such as `service/prod/cart` or `table/carts/index/by-id`."""
 
 
 class ResourcesError(ValueError):
@@ -60,6 +65,21 @@ class Resources(Value):
     def services(self) -> dict[str, ServiceName]:
         """A mapping from each resource's name in AWS to its service."""
         return {each.aws_name: each.service for each in self.resources if each.aws_name} | self.names
+
+    @property
+    def listed(self) -> tuple[Listed, ...]:
+        """The resources whose names follow from the entries, each with its account."""
+        found = []
+        for each in self.resources:
+            name, cluster = (each.aws_name, each.cluster if each.type == "ecs_service" else "")
+            if each.type == "dead_letter_queue":
+                name = each.arn.rpartition(":")[2]
+            elif each.type == "scalable_target" and (target := _SCALED.match(each.resource_id)):
+                name, cluster = target["name"], target["cluster"] or ""
+            if name:
+                service = self.names.get(name, each.service)
+                found.append(Listed(self.account_of(each).id, name, service, cluster, is_part=not each.aws_name))
+        return tuple(found)
 
     def find(self, service: ServiceName, action: ActionName) -> "AnyResource | None":
         """Return the resource to change when the action runs on the service."""

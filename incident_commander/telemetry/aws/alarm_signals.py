@@ -44,7 +44,7 @@ class AlarmSignals:
             watched = tuple(dict.fromkeys(each.metric.metric_name for each in alarm.metrics))
             signal = replace(AlertSignal.of(alert), metrics=watched, is_trusted=True)
             for wanted in _statistics(alarm, listing.wanted):
-                service, metric = names.of(wanted.owner), wanted.reading.metric
+                service, metric = names.of(wanted.owner, wanted.metric.cluster), wanted.reading.metric
                 if series := own.get((service, metric)):
                     return _with_threshold(replace(signal, series=series), alarm, wanted)
                 for ratio in self._readings.ratios:  # a count of errors is read only as a part of all requests

@@ -82,7 +82,7 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
             raise SourceUnavailable(self._place.gap("alerts", error, "the alarms' history")) from error
         names = (await self._inventory.inventory()).names
         owners = {
-            alarm.name: dict.fromkeys(names.of(each.owner) for each in alarm.metrics if each.owner)
+            alarm.name: dict.fromkeys(names.of(each.owner, each.metric.cluster) for each in alarm.metrics if each.owner)
             for alarm in listing.alarms
         }
         records = [

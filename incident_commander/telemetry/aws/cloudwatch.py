@@ -282,7 +282,7 @@ def _series(
     for number, each in enumerate(wanted):
         column = _column(each, found.get(number, _Found()), span, inventory)
         if column is not None:
-            service = inventory.names.of(each.owner)
+            service = inventory.names.of(each.owner, each.metric.cluster)
             by_metric.setdefault((service, each.reading.metric), {}).setdefault(each.rank, []).append((each, column))
     told: dict[tuple[ServiceName, str], tuple[str, _Column]] = {}
     for key, ranks in by_metric.items():

@@ -94,7 +94,7 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
     return [
         Change(
             at=at,
-            service=inventory.names.of(service.service_name),
+            service=inventory.names.of(service.service_name, service.cluster_arn),
             kind="deploy",
             reference=deployment.external_id if deployment.started_by == "CODE_DEPLOY" else deployment.id,
             summary=f"task set {deployment.status.lower()}"

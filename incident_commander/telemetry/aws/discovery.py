@@ -85,7 +85,7 @@ class CloudWatchDiscovery:
 
     async def _read(self, service: ServiceName, window: Window) -> Details:
         inventory, listing = await asyncio.gather(self._inventory.inventory(), self._lister.listing())
-        known = [each for each in listing.wanted if inventory.names.of(each.owner) == service]
+        known = [each for each in listing.wanted if inventory.names.of(each.owner, each.metric.cluster) == service]
         if not known:
             return Details()
         resources = list(dict.fromkeys(_resources(service, known)))
@@ -130,7 +130,8 @@ def _others(
     wanted = []
     for metric in {each.key: each for each in listed if each.key not in read}.values():
         owner = WatchedStatistic(metric, "").owner
-        if not owner or service in (owner, names.of(owner)):  # a load balancer also lists its target groups' metrics
+        # A load balancer also lists its target groups' metrics, and an ECS service those of its namesakes.
+        if not owner or service == names.of(owner, metric.cluster) or (service == owner and not metric.cluster):
             wanted.append(WantedStatistic(metric, _reading(metric.metric_name), owner or service, -1))
     return sorted(wanted, key=lambda each: (len(each.metric.dimensions), each.metric.metric_name))
 

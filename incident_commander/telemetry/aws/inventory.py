@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import TypeVar
 
@@ -11,6 +12,7 @@ from ...aws import AwsError, Camel, Pascal
 from ...domain.base import ServiceName
 from ...domain.telemetry import Gap
 from ..ttl_cache import TtlCache
+from .directory import Directory
 from .estate import (
     CacheCluster,
     Container,
@@ -22,7 +24,8 @@ from .estate import (
     LoadBalancer,
     TargetGroup,
 )
-from .names import LOGICAL_ID, Names, cache_group, named_by_tags, own_name
+from .names import Names
+from .naming import Stated
 from .place import Place
 
 KNOWN_SECONDS = 300.0
@@ -42,11 +45,14 @@ class InventoryCache:
 
     Args:
         given: Service names, keyed by AWS resource name. They take precedence over all other names.
+        directory: The directory that all accounts and regions share, or None if this is the only one.
     """
 
-    def __init__(self, place: Place, given: Mapping[str, ServiceName]) -> None:
+    def __init__(self, place: Place, given: Mapping[str, ServiceName], directory: Directory | None = None) -> None:
         self._place = place
         self._given = given
+        self._directory = directory or Directory(Stated(given))
+        self._directory.join(place, self.inventory)
         self._cache = TtlCache[None, Inventory](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
 
     async def inventory(self) -> Inventory:
@@ -83,8 +89,10 @@ class InventoryCache:
             logical = group.create_task(part(self._stacked, "the CloudFormation stacks"))
         containers = await part(lambda: self._containers(services.result()), "the ECS task definitions")
         tags = {each.resource_arn: {tag.key: tag.value for tag in each.tags} for each in tagged.result()}
-        return Inventory(
-            names=_names(self._given, services.result(), caches.result(), databases.result(), tags, logical.result()),
+        # A role without this permission is reported only if it keeps a tag from being applied.
+        has_apis = any("::/restapis/" in arn for arn in tags)
+        apis = {each.id: each.name for each in await part(self._rest_apis, "the REST APIs")} if has_apis else {}
+        found = Inventory(
             services=services.result(),
             containers=dict(containers),
             functions=functions.result(),
@@ -96,6 +104,8 @@ class InventoryCache:
             tagged=tags,
             gaps=tuple(gaps),
         )
+        logical_ids = {each.physical_resource_id: each.logical_resource_id for each in logical.result()}
+        return replace(found, names=await self._directory.names(self._place, found, logical_ids, apis))
 
     async def _all(self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
         sizes: dict[str, object] = {"MaxItems": MOST, **({"PageSize": page} if page else {})}
@@ -143,6 +153,9 @@ class InventoryCache:
     async def _caches(self) -> tuple[CacheCluster, ...]:
         return (await self._all(_Caches, "elasticache", "DescribeCacheClusters")).cache_clusters
 
+    async def _rest_apis(self) -> tuple["_RestApi", ...]:
+        return (await self._all(_RestApis, "apigateway", "GetRestApis", page=500)).items
+
     async def _tags(self) -> tuple["_TaggedResource", ...]:
         found = await self._all(_Tagged, "resourcegroupstaggingapi", "GetResources", page=100)
         return found.resource_tag_mapping_list
@@ -159,27 +172,6 @@ class InventoryCache:
             )
         )
         return tuple(chain.from_iterable(each.stack_resources for each in found))
-
-
-def _names(
-    given: Mapping[str, ServiceName],
-    services: Sequence[EcsService],
-    caches: Sequence[CacheCluster],
-    databases: Sequence[DbInstance],
-    tagged: Mapping[str, Mapping[str, str]],
-    stacked: Sequence["_StackResource"],
-) -> Names:
-    logical = {own_name(each.physical_resource_id): each.logical_resource_id for each in stacked}
-    logical |= {own_name(arn): tags[LOGICAL_ID] for arn, tags in tagged.items() if LOGICAL_ID in tags}
-    nodes = {each.cache_cluster_id: each.replication_group_id or cache_group(each.cache_cluster_id) for each in caches}
-    nodes |= {each.id: each.cluster for each in databases if each.cluster}
-    groups = {own_name(each.target_group_arn): service for service in services for each in service.load_balancers}
-    return Names(
-        given=given,
-        tagged={own_name(arn): service for arn, tags in tagged.items() if (service := named_by_tags(tags))},
-        logical=logical,
-        stand_for=nodes | {group: service.service_name for group, service in groups.items() if group},
-    )
 
 
 class _Clusters(Camel):
@@ -224,6 +216,15 @@ class _Databases(BaseModel):
 
 class _Caches(Pascal):
     cache_clusters: tuple[CacheCluster, ...] = ()
+
+
+class _RestApi(Camel):
+    id: str
+    name: str
+
+
+class _RestApis(Camel):
+    items: tuple[_RestApi, ...] = ()
 
 
 class _Tag(Pascal):

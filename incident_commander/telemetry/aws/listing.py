@@ -50,6 +50,11 @@ class Metric(Pascal):
         return {each.name: each.value for each in self.dimensions}
 
     @property
+    def cluster(self) -> str:
+        """The ECS cluster that the metric is from, or an empty string."""
+        return self.of.get("ClusterName", "")
+
+    @property
     def key(self) -> tuple[str, str, frozenset[tuple[str, str]]]:
         """A key that identifies the metric regardless of the order of its dimensions."""
         return self.namespace, self.metric_name, frozenset(self.of.items())

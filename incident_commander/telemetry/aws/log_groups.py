@@ -69,5 +69,5 @@ def _configured(inventory: Inventory) -> Iterator[tuple[str, str, ServiceName]]:
             options = container.log_configuration.options
             group = options.get("awslogs-group", "")
             if container.log_configuration.log_driver == "awslogs" and group:
-                named = inventory.names.of(service.service_name)
+                named = inventory.names.of(service.service_name, service.cluster_arn)
                 yield group, options.get("awslogs-stream-prefix", container.name), named

@@ -5,7 +5,7 @@ A resource's "own name" is the name that AWS displays, such as `cart` for
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from ...domain.base import ServiceName
@@ -19,6 +19,11 @@ _GENERATED = re.compile(r"-[A-Za-z0-9]{8,14}$")
 _MADE_UP = re.compile(r"(?=.*\d)(?=.*[A-Za-z])")
 _LOAD_BALANCER = re.compile(r"(?:loadbalancer/)?(?:app|net|gwy)/([^/]+)/[0-9a-f]+$")
 _TARGET_GROUP = re.compile(r"targetgroup/([^/]+)/[0-9a-f]+$")
+_ECS_SERVICE = re.compile(r"(?:arn:[^:]*:ecs:[^:]*:[^:]*:)?service/([^/]+)/[^/]+")
+_ADDRESS = re.compile(
+    r"arn:[^:]*:[^:]*:(?P<region>[^:]*):(?P<account>[^:]*):.*"
+    r"|https://sqs\.(?P<queue_region>[a-z0-9-]+)\.amazonaws\.[a-z.]+/(?P<queue_account>\d{12})/.+"
+)
 _NODE = re.compile(r"^(.+?)(?:-\d{4})?-\d{3}$")
 
 
@@ -32,16 +37,43 @@ class Names:
             IDs.
         stand_for: Maps a resource to the resource that it is part of. For example, it maps a target group to its ECS
             service.
+        services: The resources that are services, keyed by own name. An ECS service is keyed by `cluster/name` if
+            several clusters have that name.
+        renamed: The name with a suffix for each service that has a namesake in another account or environment.
+        groups: The name that each service shares with others, if any.
+        place: The account and the region.
+        elsewhere: A function that returns the names in an account and region, or None if it is not read.
     """
 
     given: Mapping[str, ServiceName] = field(default_factory=dict)
     tagged: Mapping[str, ServiceName] = field(default_factory=dict)
     logical: Mapping[str, str] = field(default_factory=dict)
     stand_for: Mapping[str, str] = field(default_factory=dict)
+    services: Mapping[str, ServiceName] = field(default_factory=dict)
+    renamed: Mapping[str, ServiceName] = field(default_factory=dict)
+    groups: Mapping[ServiceName, str] = field(default_factory=dict)
+    place: tuple[str, str] | None = None
+    elsewhere: Callable[[str, str], "Names | None"] = field(default=lambda account, region: None, compare=False)
 
-    def of(self, own: str) -> ServiceName:
-        """Return the name of the service that a resource belongs to."""
-        own = self.stand_for.get(own, own)
+    def of(self, own: str, cluster: str = "") -> ServiceName:
+        """Return the name of the service that a resource belongs to.
+
+        Args:
+            own: The resource's own name, its ARN, or the URL of a queue. The last two may be in another account.
+            cluster: The name or ARN of its cluster, if it is an ECS service that is given by its own name.
+        """
+        if own not in self.given and (address := _ADDRESS.fullmatch(own)):
+            place = address["account"] or address["queue_account"], address["region"] or address["queue_region"]
+            names = (self.elsewhere(*place) if place != self.place else None) or self
+            return names.of(own_name(own), cluster_of(own))
+        in_cluster = f"{own_name(cluster)}/{own}"
+        key = in_cluster if in_cluster in self.services else self.stand_for.get(own, own)
+        if key in self.services:
+            return self.services[key]
+        name = self._without_suffix(key)
+        return self.renamed.get(name, name)
+
+    def _without_suffix(self, own: str) -> ServiceName:
         if own in self.given:
             return self.given[own]
         if own in self.tagged:
@@ -72,6 +104,12 @@ def own_name(arn: str) -> str:
     if parts[2] == "dynamodb":
         return resource.removeprefix("table/").partition("/")[0]
     return re.split(r"[:/]", resource)[-1]
+
+
+def cluster_of(arn: str) -> str:
+    """Return the cluster in the ARN of an ECS service, or an empty string for any other text."""
+    found = _ECS_SERVICE.fullmatch(arn)
+    return found[1] if found else ""
 
 
 def cache_group(cluster_id: str) -> str:

@@ -8,6 +8,7 @@ from typing import TypeVar
 from pydantic import BaseModel
 
 from ...aws import Account, Aws, AwsError, Handlers
+from ...aws.listed import Listed
 from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
@@ -31,10 +32,14 @@ from .alarm_signals import AlarmSignals
 from .alarms import AlarmHistory
 from .changes import AwsChanges
 from .cloudwatch import CloudWatchMetrics
+from .directory import Directory
 from .discovery import CloudWatchDiscovery
 from .inventory import InventoryCache
 from .listing import Lister
 from .logs import CloudWatchLogs
+from .named import with_names
+from .names import Names
+from .naming import Stated
 from .place import LIMITS, Place
 from .rds import RdsFindings
 from .readings import load_readings
@@ -58,6 +63,7 @@ class AwsAt:
         services: Service names, keyed by AWS resource name.
         metrics: A user-supplied file of CloudWatch metric definitions.
         handlers: The botocore event handlers to pass to each `Aws` client.
+        listed, stated, labels: See `listed`, `services` and `labels` of `Stated`.
     """
 
     accounts: tuple[Account, ...] = ()
@@ -65,6 +71,9 @@ class AwsAt:
     services: Mapping[str, ServiceName] = field(default_factory=dict)
     metrics: Path | None = None
     handlers: Handlers | None = None
+    listed: tuple[Listed, ...] = ()
+    stated: frozenset[str] = frozenset()
+    labels: Mapping[str, str] = field(default_factory=dict)
 
 
 def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
@@ -78,10 +87,10 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     # An account without a role uses the process' own credentials, like the regions, and is not read twice.
     own = {account.region for account in at.accounts if account.role is None}
     places += [(None, region) for region in dict.fromkeys(at.regions) if region not in own]
-    found = []
+    found, directory = [], Directory(Stated(at.services, at.listed, at.stated, at.labels))
     for account, region in places:
         place = Place(account, region, Aws(region, LIMITS, account, at.handlers))
-        inventory_cache, lister = InventoryCache(place, at.services), Lister(place, readings)
+        inventory_cache, lister = InventoryCache(place, at.services, directory), Lister(place, readings)
         metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
         logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
         traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
@@ -106,6 +115,8 @@ class AwsSource:
         rules: AlarmSignals,
     ) -> None:
         self._place = place
+        self._inventory = inventory_cache
+        self._named: tuple[Topology, Names, Topology] | None = None
         self._metrics = metrics
         self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
         databases = RdsFindings(place, inventory_cache)
@@ -147,7 +158,19 @@ class AwsSource:
 
     async def topology(self) -> Topology:
         """Return the services and the calls between them."""
-        return await self._noted("topology", self._topology.topology())
+        topology, names = await self._noted("topology", self._topology.topology()), await self.names()
+        if self._named is None or self._named[0] is not topology or self._named[1] is not names:
+            self._named = topology, names, with_names(topology, names)
+        return self._named[2]
+
+    async def names(self) -> Names:
+        """Return the service names of the resources."""
+        return (await self._inventory.inventory()).names
+
+    @property
+    def account(self) -> str:
+        """The ID of the account, or an empty string if it is not known yet."""
+        return self._place.name.rpartition(", ")[0]
 
     async def alarm_messages(self, window: Window) -> tuple[JsonObject, ...]:
         """Return the alarm state changes in a window. See `AlarmHistory.messages`."""

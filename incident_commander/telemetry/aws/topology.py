@@ -88,7 +88,7 @@ def _alone(inventory: Inventory) -> Iterator[Known]:
     """Yield every known service, including those that no other service calls."""
     names = inventory.names
     for service in inventory.services:
-        yield names.of(service.service_name), "api" if service.load_balancers else "worker"
+        yield names.of(service.service_name, service.cluster_arn), "api" if service.load_balancers else "worker"
     for function in inventory.functions:
         yield names.of(function.function_name), "api"
     for database in inventory.databases:
@@ -108,21 +108,21 @@ def _calls(inventory: Inventory) -> Iterator[tuple[Known, Known]]:
         behind = balanced.get(group.target_group_name)
         if behind is not None:
             for arn in group.load_balancer_arns:
-                yield (names.of(own_name(arn)), "edge"), (names.of(behind), "api")
+                yield (names.of(own_name(arn)), "edge"), (names.of(group.target_group_name), "api")
     for each in inventory.event_sources:
         if each.event_source_arn and each.function_arn:
             # A worker counts as the caller of the queue that it consumes.
             kind = _KIND_OF.get(each.event_source_arn.split(":")[2], "queue")
-            yield (names.of(own_name(each.function_arn)), "worker"), (names.of(own_name(each.event_source_arn)), kind)
+            yield (names.of(own_name(each.function_arn)), "worker"), (names.of(each.event_source_arn), kind)
     hosts = {database.endpoint.address.lower(): database for database in inventory.databases}
     for caller, value in _settings(inventory):
         for host, database in hosts.items():
             if host and host in value.lower():
                 yield caller, (names.of(database.cluster or database.id), "database")
-        for queue in _QUEUE_URL.findall(value):
-            yield caller, (names.of(queue), "queue")
+        for queue in _QUEUE_URL.finditer(value):
+            yield caller, (names.of(queue[0] if "//sqs." in queue[0] else queue[1]), "queue")
         for found in _ARN.finditer(value):
-            yield caller, (names.of(own_name(found[0])), _KIND_OF[found[1]])
+            yield caller, (names.of(found[0]), _KIND_OF[found[1]])
 
 
 def _settings(inventory: Inventory) -> Iterator[tuple[Known, str]]:
@@ -132,7 +132,7 @@ def _settings(inventory: Inventory) -> Iterator[tuple[Known, str]]:
         kind: ServiceKind = "api" if service.load_balancers else "worker"
         for container in inventory.containers.get(service.task_definition, ()):
             for setting in container.environment:
-                yield (names.of(service.service_name), kind), setting.value
+                yield (names.of(service.service_name, service.cluster_arn), kind), setting.value
     for function in inventory.functions:
         for value in function.environment.variables.values():
             yield (names.of(function.function_name), "api"), value

@@ -6,7 +6,7 @@ from functools import reduce
 
 from ...domain.base import ServiceName
 from ...domain.discovery.programs import program, program_named
-from ...domain.telemetry import Inference, Machine, Service, Topology
+from ...domain.telemetry import AccountNames, Inference, Machine, Service, Topology
 
 
 def merged_topology(parts: Sequence[Topology]) -> Topology:
@@ -38,6 +38,7 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
         not_services=tuple(sorted(not_services)),
         not_calls=tuple(sorted(not_calls)),
         is_partial=any(part.is_partial for part in parts),
+        accounts=tuple(each for part in ordered for each in part.accounts),
     )
     if not (inferred := [*reasons, *(each for part in ordered for each in part.inferred)]):
         return merged
@@ -87,6 +88,10 @@ def _renamed(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
         kept = (alias for alias in (old.name, *old.aliases) if alias != new and better.get(alias.lower(), new) == new)
         return old.updated({"name": new, "aliases": tuple(kept)})
 
+    def account(old: AccountNames) -> AccountNames:
+        resources = tuple((own, name(service)) for own, service in old.resources)
+        return old.updated({"services": tuple(map(name, old.services)), "resources": resources})
+
     inferred = (
         each.updated({"service": name(each.service), "value": name(each.value) if each.about == "call" else each.value})
         for each in part.inferred
@@ -98,6 +103,7 @@ def _renamed(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
             "not_calls": tuple((name(caller), name(callee)) for caller, callee in part.not_calls),
             "not_services": tuple(each for each in part.not_services if each.lower() not in better),
             "inferred": tuple(inferred),
+            "accounts": tuple(map(account, part.accounts)),
         }
     )
 
@@ -110,6 +116,7 @@ def _completed(known: Service, other: Service) -> Service:
         program=known.program or other.program,
         runs_on=known.runs_on or other.runs_on,
         aliases=tuple(dict.fromkeys((*known.aliases, *other.aliases))),
+        groups=tuple(dict.fromkeys((*known.groups, *other.groups))),
     )
 
 

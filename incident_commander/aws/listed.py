@@ -1,0 +1,21 @@
+"""Defines what an entry of the resources file says about the name of a resource."""
+
+from typing import NamedTuple
+
+from ..domain.base import ServiceName
+
+
+class Listed(NamedTuple):
+    """A resource that the resources file lists, under its name in AWS.
+
+    Attributes:
+        account: The ID of its account.
+        cluster: Its ECS cluster, if it is an ECS service.
+        is_part: Whether the entry is only about a part or a use of the resource, such as the capacity of a table.
+    """
+
+    account: str
+    name: str
+    service: ServiceName
+    cluster: str = ""
+    is_part: bool = False

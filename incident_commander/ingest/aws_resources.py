@@ -1,0 +1,74 @@
+"""Finds the service that a CloudWatch alarm is about, which is the service of the resource that it watches."""
+
+import re
+from collections.abc import Mapping, Sequence
+
+from ..domain.alert import Alert
+from ..domain.base import ServiceName
+from ..domain.incident import Incident
+from ..domain.telemetry import Topology
+
+_DIMENSIONS = (
+    "FunctionName", "DBInstanceIdentifier", "DBClusterIdentifier", "CacheClusterId", "ReplicationGroupId", "QueueName",
+    "TableName", "StreamName", "TargetGroup", "LoadBalancer", "ApiName", "ApiId", "AutoScalingGroupName",
+    "DistributionId",
+)  # fmt: skip
+"""The dimensions that identify a resource, the most specific first. An ECS service is identified by two others."""
+_BALANCER = re.compile(r"(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]+")
+
+
+class AwsResources:
+    """The resources of the AWS accounts in a topology.
+
+    Attributes:
+        groups: The names that several services share.
+    """
+
+    def __init__(self, topology: Topology) -> None:
+        self._names = {(each.account, each.region): dict(each.resources) for each in topology.accounts}
+        self.groups = frozenset(group for each in topology.services for group in each.groups)
+        services = {each.name for each in topology.services}
+        self._own_names: dict[str, list[str]] = {}
+        for own, service in (pair for each in topology.accounts for pair in each.resources):
+            if own not in services and own not in self.groups:
+                self._own_names.setdefault(service, []).append(own)
+
+    def service_of(self, labels: Mapping[str, str], otherwise: str | None) -> ServiceName | None:
+        """Return the service of the resource that an alarm watches, or None if that is unknown.
+
+        Args:
+            otherwise: The name to look up if no dimension identifies a resource.
+        """
+        names = self._names.get((labels.get("account", ""), labels.get("region", "")))
+        if names is None:
+            return None
+        if (cluster := labels.get("ClusterName")) and (own := labels.get("ServiceName")):
+            return names.get(f"{cluster}/{own}") or names.get(own, ServiceName(own))
+        if value := next(filter(None, map(labels.get, _DIMENSIONS)), ""):
+            own = balancer[1] if (balancer := _BALANCER.fullmatch(value)) else value
+            return names.get(own, ServiceName(own))
+        return names.get(otherwise or "")
+
+    def own_names(self, service: str) -> Sequence[str]:
+        """Return the names in AWS of a service's resources. An alarm has one if it came before they were listed."""
+        return self._own_names.get(service, ())
+
+
+def under_resource_names(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert, ...]:
+    """Return the alerts under the names that the telemetry has now, even if they arrived before those were known."""
+    resources = AwsResources(topology)
+    return tuple(
+        each.updated({"service": resources.service_of(each.labels, each.service) or each.service}) for each in alerts
+    )
+
+
+def with_resource_names(
+    incident: Incident, alerts: Sequence[Alert], topology: Topology
+) -> tuple[Incident, tuple[Alert, ...]]:
+    """Return an incident and its alerts under the names that the telemetry has now. Its former names are kept."""
+    named = under_resource_names(alerts, topology)
+    if named == tuple(alerts):
+        return incident, named
+    others = [name for name in incident.services if all(each.service != name for each in alerts)]
+    services = tuple(dict.fromkeys((*(each.service for each in named if each.service), *others)))
+    return incident.updated({"services": services, "former_services": incident.established_services}), named

@@ -1,0 +1,37 @@
+"""Gives the changes that AWS events report the service names that their accounts use."""
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+from ..domain.ports import ChangesPort
+from ..domain.telemetry import Change, Incomplete, Window
+
+if TYPE_CHECKING:
+    from .aws import AwsSource
+    from .aws.names import Names
+
+
+class NamedChanges:
+    """Renames the changes of a source. Implements `ChangesPort`.
+
+    Args:
+        skipped: The accounts whose changes are left out.
+    """
+
+    def __init__(self, changes: ChangesPort, accounts: Sequence["AwsSource"], skipped: Collection[str] = ()) -> None:
+        self._changes, self._accounts, self._skipped = changes, accounts, skipped
+
+    async def changes(self, window: Window) -> tuple[Change, ...]:
+        """Return the changes in a window."""
+        read = await self._changes.changes(window)
+        if not any(each.account for each in read):
+            return read
+        known = [await each.names() for each in self._accounts]
+        named = (_named(each, known) for each in read if each.account not in self._skipped)
+        return Incomplete(named, read.gaps) if isinstance(read, Incomplete) else tuple(named)
+
+
+def _named(change: Change, known: Sequence["Names"]) -> Change:
+    own = change.service or ""
+    found = (names.of(own) for names in known if own and names.place and names.place[0] == change.account)
+    return change.updated({"service": next((name for name in found if name != own), change.service)})
