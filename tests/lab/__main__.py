@@ -3,6 +3,7 @@
 import argparse
 import os
 import sys
+from pathlib import Path
 
 from . import runs, systems
 from .description import System
@@ -12,6 +13,8 @@ from .isolation import in_host_of
 
 
 def main() -> None:
+    if sys.argv[1:2] == ["aws"]:
+        return _aws(sys.argv[2:])
     parser = _parser()
     asked, rest = parser.parse_known_args()
     if asked.command == "record" and not any(word.startswith("-") for word in rest):
@@ -53,6 +56,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="scripts/lab", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("list", help="list the systems and their scenarios")
+    commands.add_parser("aws", help="score the diagnosis on an emulated AWS account; see `aws --help`")
 
     def command(name: str, description: str) -> argparse.ArgumentParser:
         added = commands.add_parser(name, help=description)
@@ -89,6 +93,13 @@ def _parser() -> argparse.ArgumentParser:
     for scoring in (discover, score):
         scoring.add_argument("--json", action="store_true", help="print the result as JSON")
     return parser
+
+
+def _aws(options: list[str]) -> None:
+    """Replace this process with the AWS runner, which has its own options."""
+    runner = Path(__file__).parent / "aws" / "run.py"
+    product = Path(sys.executable).with_name("incident-commander")
+    os.execv(sys.executable, [sys.executable, str(runner), str(product), *options])
 
 
 def _list() -> None:

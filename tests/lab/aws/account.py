@@ -1,0 +1,423 @@
+"""What all emulated accounts have in common. A fault changes an account through these methods."""
+
+import io
+import json
+import random
+import time
+import uuid
+import zipfile
+from abc import ABC, abstractmethod
+from collections import Counter
+from functools import cache
+from threading import Lock
+
+import boto3
+from botocore import xform_name
+from botocore.config import Config
+
+import trail
+from alarms import alarm_events, transitions
+from fronts import METRIC_LAG
+from wire import moment, stamp
+
+HISTORY, FUTURE = 120, 30
+"""The minutes of telemetry before the fault, and after the account was made."""
+MAKING_CLIENT = Lock()
+session = cache(boto3.Session)
+"""Created on first use, after the runner has removed the user's AWS settings."""
+
+
+class Account(ABC):
+    """An AWS account with two hours of history. Services have short names, such as `web` for `shop-prod-web`.
+
+    Attributes:
+        application: The account's name in the resources file, its `Application` tag, and the folder of its images.
+        prefix: What the name of every resource begins with. The judge ignores it.
+        cluster: The ECS cluster of a `Service`.
+        database: The short name of the RDS instance that an event or a log line belongs to by default.
+        owners: For `--tags owner`, the service whose tag a store or a load balancer carries.
+        topology: The `calls` of the topology file.
+        kinds: The kind of each service in the topology file.
+        resources: For each resource of the resources file, its service, its type and its other keys as TOML.
+        names: The `names` table of the resources file.
+        denied: The IAM actions that the product's role lacks, such as `ecs:ListTasks`.
+        fields: Members that replace those of moto, by a member and its value that identify the structure.
+        database_events: (time, categories, message), optionally followed by the source's identifier and type.
+        cache_events: (time, message, the source's identifier, the source's type).
+        target_health: The health of the tasks in every target group that is not in `health_by_target_group`.
+        decoys: The IDs of innocent changes. An answer that blames one of them is wrong.
+    """
+
+    application = prefix = cluster = database = team = ""
+    region, environment = "eu-west-1", "prod"
+    topology, resources = (), ()
+    owners, kinds, names = {}, {}, {}
+
+    def __init__(self, emulator, account, tags="own", age=7, seed=1):
+        self.url, self.account, self.key, self.tagging, self.seed = (
+            emulator.url,
+            account,
+            f"AKIASHOP{account}",
+            tags,
+            seed,
+        )
+        self.random, self.ready = random.Random(seed), False
+        self.first_minute = int(time.time() // 60) - age
+        self.onset, self.now = self.first_minute * 60 + 5, time.time()
+        self.long_ago = self.onset - 20 * 86400
+        self.calls, self.unanswered, self.queries, self.fields, self.tagged, self.services = (
+            Counter(),
+            set(),
+            {},
+            {},
+            {},
+            {},
+        )
+        self.trail, self.events, self.lines, self.database_events, self.health, self.effects, self.decoys = (
+            [],
+            [],
+            [],
+            [],
+            [],
+            [],
+            [],
+        )
+        self.target_health = {"State": "healthy"}
+        self.denied, self.cache_events, self.health_by_target_group = set(), [], {}
+        self.metrics, self.alarms, self.groups, self.route_tables = [], {}, {}, {}
+        self.client, self.minute, self.is_listed = cache(self.client), cache(self.minute), cache(self.is_listed)
+        emulator.accounts[self.key] = self
+
+    def build(self, chosen):
+        """Create the account, and apply the fault `chosen`."""
+        self.make_resources()
+        self.metrics = self.make_metrics()
+        self.alarms = self.make_alarms()
+        self.make_decoys()
+        chosen.apply(self)
+        self.make_noise()
+        self.lines.sort()
+        self.ready = True
+
+    # What each account defines
+
+    @abstractmethod
+    def make_resources(self):
+        """Create the resources in moto."""
+
+    @abstractmethod
+    def make_metrics(self):
+        """Return a list of `Metric`."""
+
+    @abstractmethod
+    def make_alarms(self):
+        """Return each `Alarm` by its short name."""
+
+    @abstractmethod
+    def make_decoys(self):
+        """Make innocent changes, and then call `mark_decoys`."""
+
+    @abstractmethod
+    def make_noise(self):
+        """Write the log lines and events of an ordinary day. The fault has been applied by then."""
+
+    @abstractmethod
+    def usual_minute(self, minutes, random):
+        """Return the state of a healthy minute, which effects change and metrics read."""
+
+    def derive(self, state):
+        """Return a minute's state, with the values that depend on the effects filled in."""
+        return state
+
+    def queue_attributes(self, url):
+        """Return the attributes of a queue that replace those of moto, such as its number of messages."""
+        return {}
+
+    def log_group(self, short):
+        if short in self.services:
+            return f"/ecs/{self.name(short)}"
+        if short == self.database:
+            return f"/aws/rds/instance/{self.name(short)}/postgresql"
+        return f"/aws/lambda/{self.name(short)}"
+
+    def log_stream(self, short, at, stream):
+        if short in self.services:
+            return f"ecs/{short}/{stream}"
+        return f"{self.name(short)}.0" if short == self.database else f"{moment(at):%Y/%m/%d}/[$LATEST]{stream}"
+
+    # Names and tags
+
+    def name(self, short):
+        return self.prefix + short
+
+    def short(self, name):
+        return (name or "").lower().removeprefix(self.prefix)
+
+    def arn(self, service, resource):
+        return f"arn:aws:{service}:{self.region}:{self.account}:{resource}"
+
+    def tags(self, short):
+        common = {"Environment": self.environment, "Team": self.team, "ManagedBy": "terraform"}
+        named = {
+            "owner": {"Service": self.owners.get(short, short)},
+            "application": {"Application": self.application},
+            "none": {},
+        }
+        return common | named.get(self.tagging, {"Service": short})
+
+    def tag(self, arn, short):
+        self.tagged[arn] = self.tags(short)
+        return arn
+
+    def hexadecimal(self, length):
+        return f"{self.random.getrandbits(4 * length):0{length}x}"
+
+    def identifier(self):
+        return str(uuid.UUID(self.hexadecimal(32), version=4))
+
+    # What a fault uses
+
+    def client(self, service):
+        with MAKING_CLIENT:
+            config = Config(retries={"total_max_attempts": 1}, proxies={}, read_timeout=300)
+            return session().client(
+                service,
+                self.region,
+                endpoint_url=self.url,
+                aws_access_key_id=self.key,
+                aws_secret_access_key="made-up",
+                config=config,
+            )
+
+    def change(self, at, who, service, operation, **parameters):
+        """Make a call, and put it into CloudTrail at the time `at`."""
+        answer = getattr(self.client(service), xform_name(operation))(**parameters)
+        del answer["ResponseMetadata"]
+        self.record(at, who, service, operation, parameters, answer)
+        return answer
+
+    def record(self, at, who, service, operation, parameters, answer=None, error=None):
+        """Put a call into CloudTrail without making it. `error` is the code and the message of a failed call."""
+        self.trail.append(trail.entry(self, at, who, service, operation, parameters, answer, error))
+
+    def emit(self, at, source, kind, resource, detail):
+        """An EventBridge event."""
+        self.events.append(
+            {
+                "version": "0",
+                "id": self.identifier(),
+                "detail-type": kind,
+                "source": source,
+                "account": self.account,
+                "time": stamp(at)[:19] + "Z",
+                "region": self.region,
+                "resources": [resource] if resource else [],
+                "detail": detail,
+            }
+        )
+
+    def effect(self, function):
+        """Register `function(state, minutes)`, which changes each minute. The fault begins with minute 0."""
+        self.effects.append(function)
+
+    def log(self, short, per_minute, text, start=0, end=None):
+        """Write lines from `start` to `end`, in minutes after the fault began. `text` is given the time and a request
+        ID.
+        """
+        at, last = self.onset + 60 * start, self.now + 60 * FUTURE if end is None else self.onset + 60 * end
+        streams = [self.hexadecimal(32) for _ in range(4)]
+        while (at := at + self.random.expovariate(per_minute / 60)) < last:
+            stream = self.log_stream(short, at, self.random.choice(streams))
+            self.lines.append((at, self.log_group(short), stream, text(at, self.identifier())))
+
+    def lambda_error(self, short, per_minute, kind, message, frame, **when):
+        trace = f'Traceback (most recent call last):\n  File "/var/task/handler.py", {frame}'
+        self.log(short, per_minute, lambda at, request: f"[ERROR] {kind}: {message}\n{trace}", **when)
+
+    def lambda_report(self, short, per_minute, ms, more="", **when):
+        def line(at, request):
+            took = ms(at)
+            return (
+                f"REPORT RequestId: {request}\tDuration: {took:.2f} ms\tBilled Duration: {took:.0f} ms\tMemory Size: "
+                f"512 MB\tMax Memory Used: 118 MB\t{more}"
+            )
+
+        self.log(short, per_minute, line, **when)
+
+    def health_event(self, at, service, code, category, text, start=None):
+        event = {
+            "arn": f"arn:aws:health:{self.region}::event/{service}/{code}/{code}_{self.hexadecimal(12).upper()}",
+            "service": service,
+            "eventTypeCode": code,
+            "eventTypeCategory": category,
+            "region": self.region,
+            "startTime": moment(start or at),
+            "lastUpdatedTime": moment(at),
+            "statusCode": "open" if category == "issue" else "upcoming",
+            "eventScopeCode": "PUBLIC" if category == "issue" else "ACCOUNT_SPECIFIC",
+        }
+        self.health.append((event, text))
+        detail = {
+            key: event[key] for key in ("service", "eventTypeCode", "eventTypeCategory", "eventScopeCode", "statusCode")
+        }
+        self.emit(
+            at,
+            "aws.health",
+            "AWS Health Event",
+            None,
+            detail
+            | {
+                "eventArn": event["arn"],
+                "eventRegion": self.region,
+                "startTime": f"{event['startTime']:%a, %d %b %Y %H:%M:%S} GMT",
+                "affectedAccount": self.account,
+                "eventDescription": [{"language": "en_US", "latestDescription": text}],
+            },
+        )
+
+    def release_function(self, at, short, publish=False):
+        answer = self.change(
+            at,
+            "github-actions",
+            "lambda",
+            "UpdateFunctionCode",
+            FunctionName=self.name(short),
+            ZipFile=code(self.identifier()),
+            Publish=publish,
+        )
+        for version in ("", ":$LATEST", f":{answer['Version']}"):
+            self.fields["FunctionArn", self.arn("lambda", f"function:{self.name(short)}{version}")] = {
+                "LastModified": moment(at)
+            }
+        return answer
+
+    def mark_decoys(self):
+        """Declare every change until now innocent."""
+        self.decoys = [record["eventID"] for _, record, _ in self.trail] + [
+            (record["responseElements"] or {}).get("revisionId") for _, record, _ in self.trail
+        ]
+        self.decoys += [each["id"] for service in self.services.values() for each in service.deployments]
+
+    # What the emulator reads
+
+    def minute(self, minute):
+        since = minute - self.first_minute
+        state = self.usual_minute(since, random.Random(f"{self.seed}/{since}"))
+        for effect in self.effects:
+            effect(state, since)
+        return self.derive(state)
+
+    def state(self, at=None):
+        return self.minute(int((at or time.time()) // 60))
+
+    def metric(self, namespace, name, dimensions):
+        return next(
+            (m for m in self.metrics if (m.namespace, m.name, m.dimensions) == (namespace, name, dimensions)), None
+        )
+
+    def samples(self, metric, stat, period, start, end):
+        """The periods that begin from `start` on and have data of a minute that ended before `end`."""
+        periods = {}
+        for minute in range(max(int(start // 60), self.first_minute - HISTORY), int(end // 60)):
+            if (value := metric.value(self.minute(minute), stat)) is not None:
+                periods.setdefault(minute * 60 - (minute * 60 - int(start // 60) * 60) % period, []).append(value)
+        together = {
+            "Sum": sum,
+            "SampleCount": sum,
+            "Minimum": min,
+            "Average": lambda values: sum(values) / len(values),
+        }.get(stat, max)
+        return [(at, together(values)) for at, values in periods.items()]
+
+    def is_listed(self, metric):
+        return bool(self.samples(metric, "Sum", 60, 0, time.time() - METRIC_LAG))
+
+    def transitions(self, alarm):
+        return transitions(self, alarm)
+
+    def due_events(self):
+        """All that EventBridge has sent until now, oldest first, with the alarms' changes of state."""
+        events = [each for each in self.events if each["time"] <= stamp(time.time())]
+        return sorted(events + alarm_events(self), key=lambda each: each["time"])
+
+    # Parts that most accounts have
+
+    def make_vpc(self, groups, endpoints=()):
+        """Create two public and two private subnets, a NAT gateway, interface endpoints and empty security groups."""
+        ec2 = self.client("ec2")
+        self.vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
+        subnets = [
+            ec2.create_subnet(VpcId=self.vpc, CidrBlock=f"10.0.{n}.0/24", AvailabilityZone=self.region + "ab"[n % 2])[
+                "Subnet"
+            ]["SubnetId"]
+            for n in (0, 1, 10, 11)
+        ]
+        self.public, self.private = subnets[:2], subnets[2:]
+        gateway = ec2.create_internet_gateway()["InternetGateway"]["InternetGatewayId"]
+        ec2.attach_internet_gateway(InternetGatewayId=gateway, VpcId=self.vpc)
+        self.nat = ec2.create_nat_gateway(
+            SubnetId=self.public[0], AllocationId=ec2.allocate_address(Domain="vpc")["AllocationId"]
+        )["NatGateway"]["NatGatewayId"]
+        for short, members, way in (
+            ("public", self.public, {"GatewayId": gateway}),
+            ("private", self.private, {"NatGatewayId": self.nat}),
+        ):
+            table = self.route_tables[short] = ec2.create_route_table(VpcId=self.vpc)["RouteTable"]["RouteTableId"]
+            ec2.create_route(RouteTableId=table, DestinationCidrBlock="0.0.0.0/0", **way)
+            for subnet in members:
+                ec2.associate_route_table(RouteTableId=table, SubnetId=subnet)
+        for service in endpoints:
+            ec2.create_vpc_endpoint(
+                VpcId=self.vpc,
+                ServiceName=f"com.amazonaws.{self.region}.{service}",
+                VpcEndpointType="Interface",
+                SubnetIds=self.private,
+            )
+        for short in groups:
+            self.groups[short] = ec2.create_security_group(
+                GroupName=self.name(short), Description=short, VpcId=self.vpc
+            )["GroupId"]
+            self.tag(self.arn("ec2", f"security-group/{self.groups[short]}"), short)
+
+    def rule(self, caller, callee, port):
+        return {
+            "GroupId": self.groups[callee],
+            "IpPermissions": [
+                {
+                    "IpProtocol": "tcp",
+                    "FromPort": port,
+                    "ToPort": port,
+                    "UserIdGroupPairs": [{"GroupId": self.groups[caller]}],
+                }
+            ],
+        }
+
+    def role(self, short, principal, actions, resource):
+        trust = {
+            "Version": "2012-10-17",
+            "Statement": [
+                {"Effect": "Allow", "Principal": {"Service": f"{principal}.amazonaws.com"}, "Action": "sts:AssumeRole"}
+            ],
+        }
+        arn = self.client("iam").create_role(
+            RoleName=self.name(f"{short}-role"), AssumeRolePolicyDocument=json.dumps(trust)
+        )["Role"]["Arn"]
+        self.client("iam").put_role_policy(**self.policy(short, actions, resource))
+        return arn
+
+    def policy(self, short, actions, resource):
+        document = {
+            "Version": "2012-10-17",
+            "Statement": [{"Effect": "Allow", "Action": actions, "Resource": resource}],
+        }
+        return {
+            "RoleName": self.name(f"{short}-role"),
+            "PolicyName": "application",
+            "PolicyDocument": json.dumps(document),
+        }
+
+
+def code(mark):
+    with zipfile.ZipFile(content := io.BytesIO(), "w") as archive:
+        archive.writestr("handler.py", f"# {mark}\n")
+    return content.getvalue()

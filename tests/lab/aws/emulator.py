@@ -1,0 +1,132 @@
+"""AWS on 127.0.0.1: moto holds the resources, and the functions in `fronts/` answer what moto has no history for.
+
+The access key selects the account. Every answer that a front makes up is validated against botocore's service model.
+"""
+
+import io
+import logging
+import os
+import threading
+from datetime import datetime
+
+from moto.core.config import default_user_config
+from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
+from werkzeug.serving import make_server
+from werkzeug.wrappers import Request, Response
+
+from fronts import AMEND, FRONT, METRIC_LAG, TRAIL_LAG, amend, front, page
+from fronts.cloudwatch import dimensions, samples
+from fronts.logs import lines
+from wire import Call, Refused, moment, seconds, stamp
+
+__all__ = [
+    "AGED",
+    "FRONT",
+    "METRIC_LAG",
+    "TRAIL_LAG",
+    "Emulator",
+    "Refused",
+    "aged",
+    "amend",
+    "dimensions",
+    "front",
+    "lines",
+    "moment",
+    "page",
+    "samples",
+    "seconds",
+    "stamp",
+]
+
+AGED = (
+    "lambda",
+    "rds",
+    "secretsmanager",
+    "kms",
+    "dynamodb",
+    "elbv2",
+    "ecs",
+    "ecr",
+    "elasticache",
+    "acm",
+    "ssm",
+    "iam",
+    "kinesis",
+    "autoscaling",
+    "application-autoscaling",
+    "apigateway",
+    "apigatewayv2",
+)
+"""The services in whose answers moto's times, which are all of this minute, are replaced."""
+
+
+class Emulator:
+    def __init__(self, port=0):
+        os.environ["MOTO_EC2_LOAD_DEFAULT_AMIS"] = "false"
+        default_user_config["lambda"]["use_docker"] = False
+        logging.getLogger("werkzeug").setLevel(logging.ERROR)
+        self.moto, self.accounts = DomainDispatcherApplication(create_backend_app), {}
+        self.server = make_server("127.0.0.1", port, self, threaded=True)
+        self.url = f"http://127.0.0.1:{self.server.port}"
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def __call__(self, environ, start):
+        call = Call(Request(environ))
+        account = self.accounts[call.key]
+        try:
+            response = self.answer(account, call, environ)
+        except Refused as error:
+            response = call.refuse(*error.args)
+        except Exception as error:  # noqa: BLE001 - the runner prints every call that was not answered
+            account.unanswered.add(f"{call.service}:{call.name} ({type(error).__name__}: {str(error)[:200]})")
+            response = call.refuse("UnknownOperationException", "the emulator cannot answer this")
+        return response(environ, start)
+
+    def answer(self, account, call, environ):
+        key = (call.service, call.name)
+        if account.ready:
+            account.calls[f"{call.service}:{call.name}"] += 1
+            if {call.action, f"{call.service}:{call.name}"} & account.denied:
+                return call.deny(f"arn:aws:sts::{account.account}:assumed-role/incident-commander/reader")
+            if key in FRONT:
+                if call.region != account.region and call.service not in ("cloudtrail", "health"):
+                    return call.answer({}, check=False)
+                if (values := FRONT[key](account, call.parameters, call)) is not None:
+                    return call.answer(values)
+        environ = environ | {"wsgi.input": io.BytesIO(call.body), "HTTP_X_MOTO_ACCOUNT_ID": account.account}
+        response = Response.from_app(self.moto, environ, buffered=True)
+        if response.status_code >= 500:
+            raise NotImplementedError("moto does not implement it")
+        if not account.ready or response.status_code != 200:
+            return response
+        is_aged = call.service in AGED and call.name.startswith(("Describe", "List", "Get")) and call.shape
+        if not is_aged and key not in AMEND:
+            return response
+        values = aged(account, call.read(response), call.shape)
+        if key in AMEND and call.region == account.region:
+            AMEND[key](account, call.parameters, values)
+        return call.answer(values, check=False)
+
+    def close(self):
+        self.server.shutdown()
+        self.server.server_close()
+
+
+def aged(account, value, shape):
+    """Moto's answer with old times, and with the fields that the account has set for a resource."""
+    if shape.type_name == "list":
+        return [aged(account, each, shape.member) for each in value]
+    if shape.type_name != "structure":
+        return moment(account.long_ago) if isinstance(value, datetime) else value
+    found = {name: aged(account, each, shape.members[name]) for name, each in value.items() if each is not None}
+    if isinstance(found.get("LastModified"), str):
+        found["LastModified"] = stamp(account.long_ago, "+0000")
+    for (name, wanted), fields in account.fields.items():
+        if found.get(name) == wanted and fields.keys() <= shape.members.keys():
+            found |= {
+                k: stamp(v.timestamp(), "+0000")
+                if isinstance(v, datetime) and shape.members[k].type_name == "string"
+                else v
+                for k, v in fields.items()
+            }
+    return found

@@ -1,0 +1,28 @@
+"""The state of resources, where moto has none or differs from AWS."""
+
+from .registry import amend, front
+
+
+@front("resourcegroupstaggingapi", "GetResources")
+def get_resources(account, asked, call):
+    found = [
+        {"ResourceARN": arn, "Tags": [{"Key": key, "Value": value} for key, value in tags.items()]}
+        for arn, tags in account.tagged.items()
+        if tags and arn in asked.get("ResourceARNList", [arn])
+        if all(
+            each["Key"] in tags and tags[each["Key"]] in (each.get("Values") or tags.values())
+            for each in asked.get("TagFilters", ())
+        )
+        if any(
+            arn.split(":")[2] == kind.partition(":")[0]
+            for kind in asked.get("ResourceTypeFilters", [arn.split(":")[2]])
+        )
+    ]
+    return {"ResourceTagMappingList": found}
+
+
+@amend("sqs", "GetQueueAttributes")
+def count_messages(account, asked, answer):
+    times = {"CreatedTimestamp": str(account.long_ago), "LastModifiedTimestamp": str(account.long_ago)}
+    known = times | account.queue_attributes(asked["QueueUrl"])
+    answer["Attributes"] = {name: known.get(name, value) for name, value in answer.get("Attributes", {}).items()}
