@@ -18,6 +18,7 @@ from botocore.config import Config
 import trail
 from alarms import alarm_events, transitions
 from fronts import METRIC_LAG
+from measures import Alarm, Metric
 from wire import moment, stamp
 
 HISTORY, FUTURE = 120, 30
@@ -44,12 +45,15 @@ class Account(ABC):
         fields: Members that replace those of moto, by a member and its value that identify the structure.
         database_events: (time, categories, message), optionally followed by the source's identifier and type.
         cache_events: (time, message, the source's identifier, the source's type).
+        scaling_activities: The activities of Application Auto Scaling, as its API returns them.
+        group_activities: The activities of Auto Scaling groups, as their API returns them.
         target_health: The health of the tasks in every target group that is not in `health_by_target_group`.
         decoys: The IDs of innocent changes. An answer that blames one of them is wrong.
     """
 
     application = prefix = cluster = database = team = ""
     region, environment = "eu-west-1", "prod"
+    concurrency_limit = 1000
     topology, resources = (), ()
     owners, kinds, names = {}, {}, {}
 
@@ -84,6 +88,7 @@ class Account(ABC):
         )
         self.target_health = {"State": "healthy"}
         self.denied, self.cache_events, self.health_by_target_group = set(), [], {}
+        self.scaling_activities, self.group_activities = [], []
         self.metrics, self.alarms, self.groups, self.route_tables = [], {}, {}, {}
         self.client, self.minute, self.is_listed = cache(self.client), cache(self.minute), cache(self.is_listed)
         emulator.accounts[self.key] = self
@@ -96,6 +101,7 @@ class Account(ABC):
         self.make_decoys()
         chosen.apply(self)
         self.make_noise()
+        self.finish()
         self.lines.sort()
         self.ready = True
 
@@ -124,6 +130,9 @@ class Account(ABC):
     @abstractmethod
     def usual_minute(self, minutes, random):
         """Return the state of a healthy minute, which effects change and metrics read."""
+
+    def finish(self):  # noqa: B027 - most accounts have nothing left to do
+        """Make the last changes, after the fault and the noise."""
 
     def derive(self, state):
         """Return a minute's state, with the values that depend on the effects filled in."""
@@ -189,7 +198,7 @@ class Account(ABC):
                 config=config,
             )
 
-    def change(self, at, who, service, operation, **parameters):
+    def change(self, at, who, service, operation, /, **parameters):
         """Make a call, and put it into CloudTrail at the time `at`."""
         answer = getattr(self.client(service), xform_name(operation))(**parameters)
         del answer["ResponseMetadata"]
@@ -234,12 +243,12 @@ class Account(ABC):
         trace = f'Traceback (most recent call last):\n  File "/var/task/handler.py", {frame}'
         self.log(short, per_minute, lambda at, request: f"[ERROR] {kind}: {message}\n{trace}", **when)
 
-    def lambda_report(self, short, per_minute, ms, more="", **when):
+    def lambda_report(self, short, per_minute, ms, more="", memory=512, used=118, **when):
         def line(at, request):
             took = ms(at)
             return (
                 f"REPORT RequestId: {request}\tDuration: {took:.2f} ms\tBilled Duration: {took:.0f} ms\tMemory Size: "
-                f"512 MB\tMax Memory Used: 118 MB\t{more}"
+                f"{memory} MB\tMax Memory Used: {used} MB\t{more}"
             )
 
         self.log(short, per_minute, line, **when)
@@ -290,6 +299,31 @@ class Account(ABC):
                 "LastModified": moment(at)
             }
         return answer
+
+    def configure_function(self, at, who, short, **settings):
+        answer = self.change(
+            at, who, "lambda", "UpdateFunctionConfiguration", FunctionName=self.name(short), **settings
+        )
+        for version in ("", ":$LATEST"):
+            self.fields["FunctionArn", self.arn("lambda", f"function:{self.name(short)}{version}")] = {
+                "LastModified": moment(at)
+            }
+        return answer
+
+    def add_metric(self, namespace, dimensions, name, kind, of):
+        self.metrics.append(metric := Metric(namespace, dimensions, name, kind, of))
+        return metric
+
+    def add_alarm(self, short, service, metric, stat, threshold, **options):
+        self.alarms[short] = Alarm(self.name(short), service, "high", metric, stat, threshold, **options)
+
+    def lower_threshold(self, at, short, threshold):
+        alarm = self.alarms[short]
+        alarm.edited, alarm.earlier_threshold, alarm.threshold = at, alarm.threshold, threshold
+        self.record(at, "terraform", "cloudwatch", "PutMetricAlarm", alarm.definition)
+
+    def days_ago(self, days):
+        return self.onset - days * 86400
 
     def mark_decoys(self):
         """Declare every change until now innocent."""

@@ -86,6 +86,7 @@ class Service:
             executionRoleArn=self.role,
             containerDefinitions=[container],
         )["taskDefinition"]["taskDefinitionArn"]
+        shop.fields["taskDefinitionArn", definition] = {"registeredAt": moment(at - 3)}
         new = {
             "id": f"ecs-svc/{shop.random.randrange(10**18, 10**19)}",
             "status": "PRIMARY",
@@ -206,6 +207,11 @@ class Service:
         else:
             self.deployments[0]["failedTasks"] += 1
         self.announce(at, task)
+
+    def write(self, task, at, text):
+        """Write a line to the log stream of one task."""
+        stream = self.shop.log_stream(self.short, at, task["taskArn"].rpartition("/")[2])
+        self.shop.lines.append((at, self.shop.log_group(self.short), stream, text))
 
     def announce(self, at, task):
         self.shop.emit(

@@ -7,7 +7,6 @@ import io
 import logging
 import os
 import threading
-from datetime import datetime
 
 from moto.core.config import default_user_config
 from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
@@ -15,6 +14,7 @@ from werkzeug.serving import make_server
 from werkzeug.wrappers import Request, Response
 
 from fronts import AMEND, FRONT, METRIC_LAG, TRAIL_LAG, amend, front, page
+from fronts.ageing import aged, with_fields
 from fronts.cloudwatch import dimensions, samples
 from fronts.logs import lines
 from wire import Call, Refused, moment, seconds, stamp
@@ -58,6 +58,7 @@ AGED = (
     "apigatewayv2",
 )
 """The services in whose answers moto's times, which are all of this minute, are replaced."""
+AGED_CALLS = (("ec2", "DescribeSubnets"), ("ec2", "DescribeNatGateways"))
 
 
 class Emulator:
@@ -100,33 +101,14 @@ class Emulator:
         if not account.ready or response.status_code != 200:
             return response
         is_aged = call.service in AGED and call.name.startswith(("Describe", "List", "Get")) and call.shape
-        if not is_aged and key not in AMEND:
+        if not is_aged and key not in AMEND and key not in AGED_CALLS:
             return response
         values = aged(account, call.read(response), call.shape)
         if key in AMEND and call.region == account.region:
             AMEND[key](account, call.parameters, values)
+            values = with_fields(account, values, call.shape)
         return call.answer(values, check=False)
 
     def close(self):
         self.server.shutdown()
         self.server.server_close()
-
-
-def aged(account, value, shape):
-    """Moto's answer with old times, and with the fields that the account has set for a resource."""
-    if shape.type_name == "list":
-        return [aged(account, each, shape.member) for each in value]
-    if shape.type_name != "structure":
-        return moment(account.long_ago) if isinstance(value, datetime) else value
-    found = {name: aged(account, each, shape.members[name]) for name, each in value.items() if each is not None}
-    if isinstance(found.get("LastModified"), str):
-        found["LastModified"] = stamp(account.long_ago, "+0000")
-    for (name, wanted), fields in account.fields.items():
-        if found.get(name) == wanted and fields.keys() <= shape.members.keys():
-            found |= {
-                k: stamp(v.timestamp(), "+0000")
-                if isinstance(v, datetime) and shape.members[k].type_name == "string"
-                else v
-                for k, v in fields.items()
-            }
-    return found

@@ -9,6 +9,7 @@ FAULTS = []
 
 @fault(
     FAULTS,
+    cause=26,
     services="web, orders-db",
     kinds="network_fault, bad_config, routing_misconfiguration",
     reason=(r"security.?group", r"revok|remov|lets less|no rule|not allow"),
@@ -36,6 +37,7 @@ def security_group(shop):
 
 @fault(
     FAULTS,
+    cause=28,
     services="cart-api",
     kinds="authentication_failure, bad_config",
     reason=(r"PutItem|cart-api-role", r"not authorized|permission|policy|denied"),
@@ -68,6 +70,7 @@ def iam_permission(shop):
 
 @fault(
     FAULTS,
+    cause=1,
     services="web",
     kinds="image_pull_failure, bad_deploy, bad_config",
     reason=(r"CannotPull|image.{0,80}(pull|not found|not exist|missing)|pull.{0,40}image",),
@@ -95,6 +98,7 @@ def image_pull(shop):
 
 @fault(
     FAULTS,
+    cause=29,
     services="web, orders-db",
     kinds="authentication_failure, bad_config",
     reason=(r"rotat|new value|stale|old password", r"secret"),
@@ -133,6 +137,7 @@ def secret_rotated(shop):
 
 @fault(
     FAULTS,
+    cause=11,
     services="cart-api",
     kinds="quota_exhaustion, bad_config, overload",
     reason=(r"reserved.?concurren|concurrency (limit|was|is)",),
@@ -140,6 +145,8 @@ def secret_rotated(shop):
 )
 def reserved_concurrency(shop):
     """The reserved concurrency of cart-api was lowered from 100 to 3."""
+    usual = {"FunctionName": shop.name("cart-api"), "ReservedConcurrentExecutions": 100}
+    shop.change(shop.days_ago(19), "terraform", "lambda", "PutFunctionConcurrency", **usual)
     shop.change(
         shop.onset - 5,
         "jonas",
@@ -157,6 +164,7 @@ def reserved_concurrency(shop):
 
 @fault(
     FAULTS,
+    cause=14,
     services="cart-api",
     kinds="bad_deploy",
     reason=(r"alias|version|deploy|release",),
@@ -184,10 +192,11 @@ def bad_version(shop):
 
 @fault(
     FAULTS,
+    cause=19,
     services="carts",
     kinds="quota_exhaustion, overload, bad_config",
     reason=(r"by-customer|secondary index|\bGSI\b", r"throttl|throughput|capacity"),
-    cures="scale_out carts",
+    cures="scale_out carts, restore_setting carts",
 )
 def index_throttled(shop):
     """The write capacity of the index by-customer was lowered from 40 to 5 a while ago. Its reserve is used up, and
@@ -232,7 +241,14 @@ def index_throttled(shop):
             s.table_throttled = s.index_throttled = s.cart_requests * 0.3 * 5
 
 
-@fault(FAULTS, services="orders-db", kinds="disk_full", reason=(r"disk|storage|space",), cures="grow_storage orders-db")
+@fault(
+    FAULTS,
+    cause=20,
+    services="orders-db",
+    kinds="disk_full",
+    reason=(r"disk|storage|space",),
+    cures="grow_storage orders-db",
+)
 def storage_full(shop):
     """The database filled its 100 GiB within the last hour, and storage autoscaling is off."""
     shop.fields["DBInstanceIdentifier", shop.name("orders-db")] = {"DBInstanceStatus": "storage-full"}
@@ -264,6 +280,7 @@ def storage_full(shop):
 
 @fault(
     FAULTS,
+    cause=18,
     services="fulfilment, order-events, order-events-dlq",
     kinds="bad_data",
     reason=(r"JSONDecode|poison|malformed|cannot be (process|pars)|bad.data",),
@@ -298,6 +315,4 @@ def poison_messages(shop):
 @fault(FAULTS)
 def threshold_lowered(shop):
     """Nothing is wrong. Someone set the latency alarm to 0.2 seconds instead of 2."""
-    alarm = shop.alarms["web-latency"]
-    alarm.edited, alarm.earlier_threshold, alarm.threshold = shop.onset + 180, alarm.threshold, 0.2
-    shop.record(alarm.edited, "terraform", "cloudwatch", "PutMetricAlarm", alarm.definition)
+    shop.lower_threshold(shop.onset + 180, "web-latency", 0.2)

@@ -103,6 +103,17 @@ class Shop(Account):
 
         self.log("orders-db", per_minute, line, **when)
 
+    def gateway_permission(self):
+        """The parameters of the call that lets the API invoke cart-api."""
+        return {
+            "FunctionName": self.name("cart-api"),
+            "Qualifier": "live",
+            "StatementId": "AllowInvokeFromApiGateway",
+            "Action": "lambda:InvokeFunction",
+            "Principal": "apigateway.amazonaws.com",
+            "SourceArn": self.arn("execute-api", f"{self.api_id}/*/*/*"),
+        }
+
     # What the emulator reads
 
     def usual_minute(self, minutes, random):
@@ -116,6 +127,8 @@ class Shop(Account):
         return state
 
     def log_group(self, short):
+        if short == "api":
+            return f"API-Gateway-Execution-Logs_{self.api_id}/prod"
         return f"/ecs/{self.name(short)}" if short in ("web", "reports") else super().log_group(short)
 
     def queue_attributes(self, url):
@@ -126,6 +139,14 @@ class Shop(Account):
         }
 
     # The account before the fault
+
+    def finish(self):
+        """Let the API invoke cart-api, unless the fault removed that permission."""
+        if not any(
+            record["eventName"].startswith("RemovePermission") and record["eventSource"].startswith("lambda")
+            for _, record, _ in self.trail
+        ):
+            self.client("lambda").add_permission(**self.gateway_permission())
 
     def make_resources(self):
         for part in (self.make_network, self.make_stores, self.make_containers, self.make_functions):
@@ -328,6 +349,7 @@ class Shop(Account):
             FunctionName=self.name("fulfilment"), EventSourceArn=self.queue, BatchSize=1
         )["UUID"]
         api = gateway.create_rest_api(name=self.name("api"))
+        self.api_id = api["id"]
         method = {
             "restApiId": api["id"],
             "resourceId": gateway.create_resource(restApiId=api["id"], parentId=api["rootResourceId"], pathPart="cart")[
@@ -371,16 +393,22 @@ class Shop(Account):
 
     def make_noise(self):
         always = {"start": -HISTORY}
-        self.web_log(6, "info", "request completed", **always)
-        self.web_log(1.5, "warn", "payment was declined by the issuer", **always)
-        self.web_log(2, "error", "request failed", ("Error", "aborted: the client closed the connection"), **always)
-        self.web_log(0.3, "warn", "slow render of /search", **always)
+        while_web_runs = always | {"end": None if self.state().web_desired else 0}
+        while_cart_runs = always | {"end": None if self.state().api_failed < self.state().cart_requests else 0}
+        self.web_log(6, "info", "request completed", **while_web_runs)
+        self.web_log(1.5, "warn", "payment was declined by the issuer", **while_web_runs)
+        self.web_log(
+            2, "error", "request failed", ("Error", "aborted: the client closed the connection"), **while_web_runs
+        )
+        self.web_log(0.3, "warn", "slow render of /search", **while_web_runs)
         self.log(
             "reports", 0.2, lambda at, _: f"{stamp(at)} WARN export skipped 1 row with an invalid postcode", **always
         )
-        self.lambda_error("cart-api", 0.8, "ValueError", "quantity must be positive", "line 52, in add_item", **always)
+        self.lambda_error(
+            "cart-api", 0.8, "ValueError", "quantity must be positive", "line 52, in add_item", **while_cart_runs
+        )
         self.lambda_report(
-            "cart-api", 4, lambda at: self.state(at).cart_ms[0] * self.random.uniform(0.6, 1.5), **always
+            "cart-api", 4, lambda at: self.state(at).cart_ms[0] * self.random.uniform(0.6, 1.5), **while_cart_runs
         )
         self.lambda_report("thumbnails", 2, lambda at: self.random.uniform(500, 1900), **always)
         self.lambda_report(

@@ -74,6 +74,10 @@ def usual_minute(minute, random):
         cache_hits=about(4200 * load, 0.02),
         cache_misses=about(260 * load),
         nat_bytes=about(9e6 * load, 0.1),
+        web_desired=4,
+        api_failed=0,
+        api_rejected=0,
+        cache_evictions=0,
     )
 
 
@@ -91,7 +95,7 @@ def metrics_of(shop):
         return s.web_requests - s.alb_502 - s.alb_503 - s.alb_504
 
     def invoked(s):
-        return s.cart_requests - s.cart_throttled
+        return s.cart_requests - s.cart_throttled - s.api_failed - s.api_rejected
 
     balancer = {"LoadBalancer": shop.balancer.partition(":loadbalancer/")[2]}
     group = balancer | {"TargetGroup": shop.target_group.rpartition(":")[2]}
@@ -134,8 +138,8 @@ def metrics_of(shop):
         web,
         level={
             "RunningTaskCount": lambda s: s.web_running,
-            "DesiredTaskCount": lambda s: 4,
-            "PendingTaskCount": lambda s: 4 - s.web_running,
+            "DesiredTaskCount": lambda s: s.web_desired,
+            "PendingTaskCount": lambda s: max(0, s.web_desired - s.web_running),
         },
     )
     add(
@@ -146,7 +150,7 @@ def metrics_of(shop):
 
     def gateway_time(s, extra):
         return (
-            s.cart_ms[0] + extra if s.cart_throttled < s.cart_requests / 2 else extra + 9,
+            s.cart_ms[0] + extra if invoked(s) > s.cart_requests / 2 else extra + 9,
             s.cart_ms[1] + 2 * extra,
             s.cart_requests,
         )
@@ -157,8 +161,8 @@ def metrics_of(shop):
             dimensions,
             count={
                 "Count": lambda s: s.cart_requests,
-                "5XXError": lambda s: s.cart_throttled + invoked(s) * s.cart_failed,
-                "4XXError": lambda s: s.cart_requests * 0.008,
+                "5XXError": lambda s: s.api_failed + s.cart_throttled + invoked(s) * s.cart_failed,
+                "4XXError": lambda s: s.api_rejected + s.cart_requests * 0.008,
             },
             time={"Latency": lambda s: gateway_time(s, 14), "IntegrationLatency": lambda s: gateway_time(s, 10)},
         )
@@ -285,7 +289,11 @@ def metrics_of(shop):
     add(
         "AWS/ElastiCache",
         {"CacheClusterId": name("sessions") + "-001", "CacheNodeId": "0001"},
-        count={"CacheHits": lambda s: s.cache_hits, "CacheMisses": lambda s: s.cache_misses, "Evictions": lambda s: 0},
+        count={
+            "CacheHits": lambda s: s.cache_hits,
+            "CacheMisses": lambda s: s.cache_misses,
+            "Evictions": lambda s: s.cache_evictions,
+        },
         level={
             "EngineCPUUtilization": lambda s: s.cache_cpu,
             "DatabaseMemoryUsagePercentage": lambda s: s.cache_memory,

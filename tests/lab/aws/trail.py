@@ -71,9 +71,13 @@ def entry(account, at, who, service, operation, parameters, answer=None, error=N
         "managementEvent": True,
         "recipientAccountId": account.account,
     }
+    if "lastModified" in (record["responseElements"] or {}):
+        record["responseElements"]["lastModified"] = stamp(at, "+0000")
     if error:
         record |= {"errorCode": error[0], "errorMessage": error[1]}
     resources = [(f"AWS::{kind}", parameters[key]) for key, kind in RESOURCE_TYPES.items() if key in parameters]
+    if service == "kms" and not parameters.get("KeyId", "arn:").startswith("arn:"):
+        resources.append(("AWS::KMS::Key", account.arn("kms", f"key/{parameters['KeyId']}")))
     return at, record, resources
 
 

@@ -1,4 +1,4 @@
-"""What has happened in an account: CloudTrail, the events of databases and caches, and AWS Health."""
+"""What has happened in an account: CloudTrail, the events of databases and caches, scaling, and AWS Health."""
 
 import json
 import time
@@ -80,6 +80,29 @@ def events_asked_for(events, asked):
             if all(asked.get(key, each[key]) == each[key] for key in ("SourceIdentifier", "SourceType"))
         ]
     }
+
+
+@front("application-autoscaling", "DescribeScalingActivities")
+def describe_scaling_activities(account, asked, call):
+    found = [
+        each
+        for each in account.scaling_activities
+        if all(
+            asked.get(key, each[key]) == each[key] for key in ("ServiceNamespace", "ResourceId", "ScalableDimension")
+        )
+        if asked.get("IncludeNotScaledActivities") or "NotScaledReasons" not in each
+    ]
+    return {"ScalingActivities": sorted(found, key=lambda each: each["StartTime"], reverse=True)}
+
+
+@front("autoscaling", "DescribeScalingActivities")
+def describe_group_activities(account, asked, call):
+    found = [
+        each
+        for each in account.group_activities
+        if asked.get("AutoScalingGroupName") in (None, each["AutoScalingGroupName"])
+    ]
+    return {"Activities": sorted(found, key=lambda each: each["StartTime"], reverse=True)} if found else None
 
 
 @front("health", "DescribeEvents")

@@ -26,3 +26,16 @@ def count_messages(account, asked, answer):
     times = {"CreatedTimestamp": str(account.long_ago), "LastModifiedTimestamp": str(account.long_ago)}
     known = times | account.queue_attributes(asked["QueueUrl"])
     answer["Attributes"] = {name: known.get(name, value) for name, value in answer.get("Attributes", {}).items()}
+
+
+@front("rds", "DescribeDBParameters")
+def describe_default_parameters(account, asked, call):
+    """Every account has the default parameter groups, which moto lacks."""
+    group = asked["DBParameterGroupName"]
+    if not group.startswith("default."):
+        return None
+    formula = (
+        "LEAST({DBInstanceClassMemory/9531392},5000)" if "postgres" in group else "{DBInstanceClassMemory/12582880}"
+    )
+    limit = {"ParameterName": "max_connections", "ParameterValue": formula, "Source": "system"}
+    return {"Parameters": [limit] if asked.get("Source", "system") == "system" else []}
