@@ -2,7 +2,7 @@
 
 import json
 
-from moto.awslambda.models import lambda_backends
+from moto.awslambda.utils import get_backend
 from moto.ec2.models import ec2_backends
 
 from wire import Refused
@@ -12,7 +12,7 @@ from .registry import amend, front
 
 @front("lambda", "GetAccountSettings")
 def get_account_settings(account, asked, call):
-    functions = list(lambda_backends[account.account][account.region].list_functions())
+    functions = list(get_backend(account.account, account.region).list_functions())
     reserved = sum(int(each.reserved_concurrency or 0) for each in functions)
     limit = account.concurrency_limit
     return {
