@@ -231,7 +231,7 @@ def _reviewed(ranking: Ranking, defect: Defect | None) -> tuple[ReviewedChange, 
     found = []
     for each in ranking.reviews:
         is_blamed, reason = each.blamed, each.reason
-        if defect is not None and each.change.reference == defect.rollout:
+        if defect is not None and each.change.reference in (defect.rollout, defect.change):
             is_blamed, reason = True, f"It introduced the defect. {defect.what}"
         elif defect is not None and is_blamed and not defect.rollout:
             is_blamed, reason = False, "Undoing it would not remove the defect that was found."
@@ -275,7 +275,7 @@ def _sureness(lead: Hypothesis, probability: float, gaps: tuple[Gap, ...]) -> Ve
     signals = {evidence.signal for evidence in lead.evidence} - TESTIMONY
     needed = _DISTINGUISHED_BY.get(lead.fault, frozenset[Signal]()) | {"metrics"}
     if lead.defect is not None:
-        needed = frozenset({"cluster"})
+        needed = frozenset({"account" if lead.defect.account else "cluster"})
     if probability >= CONFIRMED and len(signals) >= 2 and not any(gap.signal in needed for gap in gaps):
         return "confirmed"
     return "likely"

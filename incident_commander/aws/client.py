@@ -211,6 +211,10 @@ class Aws:
 
         return await self._in_thread(service, "query", sign)
 
+    def in_region(self, region: str) -> "Aws":
+        """Return a client with the same credentials and limits for another region. It must be closed separately."""
+        return Aws(region, self._limits, self._account, self._handlers)
+
     def close(self) -> None:
         """Shut down the thread pool. Calls in progress continue until they finish or time out."""
         self._threads.shutdown(wait=False, cancel_futures=True)

@@ -12,7 +12,7 @@ from ..operating.cloudwatch.definitions import NAMESPACE
 from ..reasoning.models import load_models
 from ..reasoning.permissions import statements_of
 from ..reasoning.services import load_services
-from ..telemetry.aws.permissions import READING
+from ..telemetry.aws.permissions import READING, READING_APIS
 from ..telemetry.prometheus.sigv4 import Signing
 
 
@@ -44,7 +44,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
     return merged(
         (
             *statements_of(load_services(), settings.model_dump(), load_models(), where),
-            *((READING,) if settings.aws_regions else ()),
+            *((READING, READING_APIS) if settings.aws_regions else ()),
             *((signing.statement(),) if signing else ()),
             *(each for name in own for each in _in_account(settings, resources, name, resources.accounts[name])),
             *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
@@ -58,7 +58,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
 
 
 def _in_account(settings: Settings, resources: Resources, name: str, account: Account) -> tuple[Statement, ...]:
-    reading = (READING,) if account.read else ()
+    reading = (READING, READING_APIS) if account.read else ()
     queues = _queues(settings, {account.id}, theirs=True) if account.role is not None else ()
     return merged((*reading, *statements_in(resources, name, load_catalogue()), *queues))
 

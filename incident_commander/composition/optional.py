@@ -10,6 +10,7 @@ from ..operating.jobs import Job, every, in_background
 from ..operating.optional_parts import keep_running
 from ..operating.traces import tracing
 from ..store.upkeep.workflow_database import workflow_problem
+from ..telemetry.sources import REFRESH_SECONDS
 from .commander import Commander
 
 _NO_INVESTIGATIONS = "Alerts are still accepted and paged, but incidents are not investigated."
@@ -64,6 +65,7 @@ class Investigations:
             partial(follow_up.fill, lifecycle.queue),
             partial(lifecycle.queue.run, follow_up.follow),
             lambda: follow_up.watch(commander.sources),
+            every(REFRESH_SECONDS, commander.sources.refresh),
             every(retention.EVERY_SECONDS, lifecycle.engine.forget),
         ]
         if commander.model_queue is not None:

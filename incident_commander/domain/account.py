@@ -137,7 +137,8 @@ class Resource(Value):
         service: The service that it is or belongs to. None for a shared resource, such as a route table.
         settings: What people configure, keyed by the names that AWS's API uses.
         status: What AWS maintains, such as a state or a count.
-        earlier: The previous values of its settings. They come from AWS's API or from an earlier reading.
+        earlier: The previous values of its settings. They come from AWS's API or from an earlier reading, and the most
+            reliable ones come last.
         is_current: Whether it was read for this diagnosis. If not, it comes from the cached inventory.
         is_missing: Whether AWS answered that it does not exist.
     """
@@ -164,6 +165,18 @@ class Resource(Value):
         """The type and the name, such as `Lambda function cart`."""
         return f"{self.noun} {self.name}"
 
+    def setting_called(self, name: str) -> str | None:
+        """Return the setting that a request's parameter stands for. Requests spell names in their own way."""
+        wanted = name.lower()
+        same = [each for each in self.settings if each.lower() == wanted]
+        fitting = same or [each for each in self.settings if each.lower().endswith(f".{wanted}")]
+        return fitting[0] if len(fitting) == 1 else None
+
+    def previous(self, setting: str) -> str | None:
+        """Return the value that a setting had before its present one, or None if that is unknown."""
+        now = self.settings.get(setting, "")
+        return next((e.before for e in reversed(self.earlier) if (e.setting, e.after) == (setting, now)), None)
+
     def value(self, name: str) -> str:
         """Return a setting or a status, or an empty string if the resource has neither."""
         return self.settings.get(name) or self.status.get(name, "")
@@ -188,6 +201,10 @@ class AccountState:
         """Return the resource with an ID or an alias."""
         return self._index.get(identifier)
 
+    def changed_by(self, call: ApiCall | None) -> Resource | None:
+        """Return the resource that a call changed, which is the first one that it mentions."""
+        return next(filter(None, map(self.find, call.mentions if call else ())), None)
+
     def of(self, *kinds: str) -> Iterator[Resource]:
         """Yield the resources of some types."""
         return (each for each in self.resources if each.kind in kinds)
@@ -196,6 +213,32 @@ class AccountState:
         """Return the resources of some types that a resource refers to."""
         found = {other.id: other for link in resource.links if (other := self.find(link.to))}
         return [each for each in found.values() if each.kind in kinds]
+
+    def referring(self, resource: Resource, *kinds: LinkKind) -> list[Resource]:
+        """Return the resources that have one of some kinds of link to a resource."""
+        return list({each.id: each for each, kind in self._inbound.get(resource.id, ()) if kind in kinds}.values())
+
+    def using(self, resource: Resource) -> list[Resource]:
+        """Return a resource if it belongs to a service. Otherwise, return the resources of services that need it."""
+        found, ahead = {resource.id: resource}, [resource]
+        while ahead:
+            if not (each := ahead.pop()).service:
+                new = [other for other in self.referring(each, "uses", "part", "calls") if other.id not in found]
+                found |= {other.id: other for other in new}
+                ahead += new
+        return [each for each in found.values() if each.service]
+
+    def users(self, resource: Resource) -> list[ServiceName]:
+        """Return the service of a resource, or the services that share it."""
+        return sorted({each.service for each in self.using(resource) if each.service})
+
+    @cached_property
+    def _inbound(self) -> dict[str, list[tuple[Resource, LinkKind]]]:
+        found: dict[str, list[tuple[Resource, LinkKind]]] = {}
+        for each in self.resources:
+            for link in each.links:
+                found.setdefault(link.to, []).append((each, link.kind))
+        return found
 
     @cached_property
     def _index(self) -> dict[str, Resource]:

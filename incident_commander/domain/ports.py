@@ -177,7 +177,7 @@ class ClusterPort(Protocol):
 
 
 class AccountPort(Protocol):
-    async def account(self, services: Sequence[ServiceName], window: Window) -> tuple[AccountState, ...]:
+    async def resources(self, services: Sequence[ServiceName], window: Window) -> tuple[AccountState, ...]:
         """Return the current state of the AWS resources of some services and their neighbours, without secrets.
 
         If not everything can be read, the first services take precedence.

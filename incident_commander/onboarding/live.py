@@ -108,6 +108,10 @@ class LiveConnections:
         """Query the state of each source."""
         return await self.sources.check()
 
+    async def refresh(self) -> None:
+        """Read the inventory of each AWS account again."""
+        await self.sources.refresh()
+
     async def close(self) -> None:
         """Close all sources. The next `reload` reconnects to the saved Prometheus server."""
         self._use(None)

@@ -18,6 +18,7 @@ from ..ingest.aws_resources import under_resource_names
 from ..ingest.stages import changes_for
 from ..telemetry.topology.logged_calls import with_logged_calls
 from ..telemetry.unconfigured import NoTelemetry
+from .account_state import services_to_read, with_content
 from .accounts import for_alerts
 from .alert_signals import alert_signals, firing_at
 from .details import with_details
@@ -81,7 +82,7 @@ async def observe(
 ) -> tuple[Observations, Impact | None]:
     """Read all telemetry from `LOOKBACK` before `began_at` until `now`, but at most `LONGEST_WAVE` after `began_at`.
 
-    Clusters are always read in their current state, regardless of `now`.
+    Clusters and AWS resources are always read in their current state, regardless of `now`.
 
     Args:
         alerts: The incident's alerts. If an alert is firing at `now`, the signal that its rule monitors is read too.
@@ -126,7 +127,13 @@ async def observe(
     )
     alerts, changes = under_resource_names(alerts, topology), changes_for(alerts, changes)
     clusters = tuple(state for found in states for state in found)
-    signals = await read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ())
+    services = services_to_read(firing_at(alerts, now) or alerts, topology) if environment.accounts else []
+    signals, in_accounts = await asyncio.gather(
+        read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ()),
+        asyncio.gather(*(read(each.resources(services, window), ()) for each in environment.accounts if services)),
+    )
+    accounts = tuple(state for found in in_accounts for state in found)
+    changes = with_content(changes, accounts, window)
     kind = "simulated" if environment.clock.kind == "simulated" else "live"
     observations = Observations(
         window=window,
@@ -137,6 +144,7 @@ async def observe(
         changes=changes,
         topology=await asyncio.to_thread(with_logged_calls, topology, logs) if topology.is_partial else topology,
         clusters=clusters,
+        accounts=accounts,
         alerts=tuple(signals),
         gaps=tuple(sorted(dict.fromkeys(gaps), key=lambda gap: gap.signal)),
         provenance=Provenance(kind=kind, source="practice company" if kind == "simulated" else "local"),
@@ -147,6 +155,7 @@ async def observe(
             *_sources("changes", changes),
             *((("topology", ServiceName(""), topology.source),) if topology.source else ()),
             *(("cluster", ServiceName(""), state.source) for state in clusters if state.source),
+            *(("account", ServiceName(""), state.source) for state in accounts if state.source),
         ),
     )
     observations = await with_details(observations, environment.details)
@@ -172,6 +181,7 @@ def _sources(signal: Signal, read: Sequence[_Read]) -> tuple[tuple[Signal, Servi
 def inputs_read(observations: Observations) -> dict[str, int]:
     """Count the inputs that an agent received, for its run record."""
     objects = sum(len(of_kind) for state in observations.clusters for of_kind in state.objects.values())
+    resources = sum(len(state.resources) for state in observations.accounts)
     return {
         "metric series": len(observations.metrics),
         "metric points": sum(len(series.values) for series in observations.metrics),
@@ -180,4 +190,5 @@ def inputs_read(observations: Observations) -> dict[str, int]:
         "changes": len(observations.changes),
         "services": len(observations.topology.services),
         **({"Kubernetes objects": objects} if objects else {}),
+        **({"AWS resources": resources} if resources else {}),
     }

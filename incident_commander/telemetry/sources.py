@@ -34,6 +34,9 @@ if TYPE_CHECKING:
     from .aws import AwsSource
     from .kubernetes import KubernetesSource
 
+REFRESH_SECONDS = 240.0
+"""The pause between two readings of the AWS inventory. It is shorter than the time for which an inventory is valid."""
+
 
 @dataclass(frozen=True, slots=True)
 class Sources:
@@ -94,6 +97,7 @@ class Sources:
             # AWS recognises its own alarms exactly, so it comes before Prometheus, which goes by an alert's name.
             rules=tuple(source for source in reversed(self.every) if isinstance(source, AlertRulesPort)),
         )
+        environment = replace(environment, accounts=self.aws)
         knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)
         return under_main_names(environment, topology) if topology and knows_names else environment
 
@@ -115,6 +119,10 @@ class Sources:
     async def check(self) -> tuple[SourceState, ...]:
         """Query the state of each source."""
         return tuple(await asyncio.gather(*(source.check() for source in self.every)))
+
+    async def refresh(self) -> None:
+        """Read the inventory of each AWS account again."""
+        await asyncio.gather(*(source.refresh() for source in self.aws))
 
     async def close(self) -> None:
         """Close all connections."""

@@ -54,6 +54,16 @@ class TtlCache(Generic[K, T]):
                 del self._entries[next(iter(self._entries))]
         return await asyncio.shield(entry.task)
 
+    async def refresh(self, key: K, read: Callable[[], Awaitable[T]]) -> None:
+        """Replace the result for a key. Until `read` has finished, callers get the earlier result without waiting."""
+        if (entry := self._entries.get(key)) is None or not entry.task.done():
+            await self.get(key, read)
+            return
+        self._entries[key] = _Entry(entry.task, self._clock())
+        task = asyncio.ensure_future(_run(read))
+        await task
+        self._entries[key] = _Entry(task, self._clock())
+
     def close(self) -> None:
         """Cancel running reads and clear the cache."""
         for entry in self._entries.values():

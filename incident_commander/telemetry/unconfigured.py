@@ -157,5 +157,6 @@ def blindfolded(environment: Environment, signals: frozenset[Signal]) -> Environ
         changes=nothing if "changes" in signals else environment.changes,
         topology=nothing if "topology" in signals else environment.topology,
         clusters=(nothing,) if environment.clusters and "cluster" in signals else environment.clusters,
+        accounts=() if "account" in signals else environment.accounts,
         impact=nothing if "impact" in signals else environment.impact,
     )

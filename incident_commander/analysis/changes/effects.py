@@ -9,6 +9,7 @@ import math
 import re
 from functools import lru_cache
 
+from ...domain.account import ApiCall
 from ...domain.telemetry import Change
 from .code_effects import code_effects, is_name, texts_in
 from .code_features import features
@@ -43,6 +44,8 @@ def effects_of(change: Change) -> tuple[Effect, ...]:
     There is always at least one effect. Its kind is `inert` if the change does nothing, or `unseen` if there is no
     diff.
     """
+    if change.call is not None:
+        return (_of_call(change, change.call),)
     files = change.files
     if files and all(is_quiet(path) for path in files):
         return (Effect("inert", 1.0, f"changes no code that runs in production ({files[0]})"),)
@@ -88,6 +91,14 @@ def _by_message(change: Change) -> Effect:
     if change.kind == "commit":
         return Effect("unseen", 0.2, f"has no diff, and its message ({message[:70]!r}) mentions nothing related")
     return Effect("unseen", 0.5, "has no diff")
+
+
+def _of_call(change: Change, call: ApiCall) -> Effect:
+    """Return the effect of a change in an AWS account. If its resource was read, the account's checks judge it."""
+    if call.error:
+        return Effect("inert", 1.0, f"is a call of {call.name} that failed with {call.error.partition(':')[0]}")
+    force = 0.2 if call.resource and change.kind != "deploy" else 0.5
+    return Effect("unseen", force, f"is {change.summary}" if call.name or call.edits else f"means that {change.summary}")
 
 
 def _of_setting(setting: Setting) -> Effect | None:

@@ -146,7 +146,7 @@ def _why_blamed(change: Change, service: ServiceName, fault: FaultKind, onset: f
     if failed_at_start(change, onset):
         return change.failure
     # The words in the name of an object or an image, such as `test/docs:ci-7`, do not describe the change.
-    said = frozenset(re.findall(r"[a-z]+", "" if is_rollout(change) else change.summary.lower()))
+    said = frozenset(re.findall(r"[a-z]+", "" if is_rollout(change) or change.call else change.summary.lower()))
     if said & _HARMLESS:
         return ""
     after = f"the problem of {service} began {max(age, 0) / 60:.0f} min after it"

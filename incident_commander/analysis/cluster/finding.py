@@ -1,12 +1,15 @@
-"""Defines the findings that Kubernetes checks return."""
+"""Defines the findings that the checks of Kubernetes clusters and AWS accounts return."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
+from ...domain.account import Resource
 from ...domain.base import ServiceName
 from ...domain.cluster import Object, Template
-from ...domain.findings import FaultKind
+from ...domain.findings import Cure, FaultKind
+from ...domain.telemetry import Change
+from ..clues import Clue
 from .apps import App
 from .troubles import Trouble
 from .view import Cluster
@@ -49,6 +52,9 @@ class Finding:
         is_symptom: Whether a defect in one of the workload's dependencies could explain this finding.
         victims: Other services that fail because of the defect.
         is_global: Whether any service in the cluster may fail because of the defect.
+        resource: The AWS resource to correct.
+        change: The change in an AWS account that introduced the defect.
+        signs: The observations that show its impact.
     """
 
     app: App | None
@@ -67,6 +73,10 @@ class Finding:
     is_symptom: bool = False
     victims: tuple[ServiceName, ...] = ()
     is_global: bool = False
+    resource: Resource | None = None
+    change: Change | None = None
+    cures: tuple[Cure, ...] = ()
+    signs: tuple[Clue, ...] = ()
 
     @property
     def service(self) -> ServiceName:

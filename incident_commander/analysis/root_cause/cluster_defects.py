@@ -1,10 +1,15 @@
-"""Suggests Kubernetes defects as root causes, weighted by how well they explain the alerts. Each check is one rule."""
+"""Suggests the defects of clusters and AWS accounts as root causes, weighted by how well they explain the alerts.
+
+Each check is one rule.
+"""
 
 import re
 from collections.abc import Iterator
 from datetime import timedelta
 
+from ...domain.telemetry import Signal
 from ...domain.texts.wording import counted, listed
+from ..account.checks import CHECKS as ACCOUNT_CHECKS
 from ..clues import Clue, Lead
 from ..cluster.checks import CHECKS
 from ..cluster.defects import Cause
@@ -46,13 +51,13 @@ def _rule_of(check: str) -> LeadRule:
                 defect, onset = cause.defect, _onset(cause, reading)
                 is_guess = cause.explains_alert is False
                 effects = () if is_guess else _effects(cause, reading)
-                clues = (Clue("cluster", defect.what, strength, onset), *effects)
+                clues = (Clue("account" if defect.account else "cluster", defect.what, strength, onset), *effects)
                 yield Lead(defect.service, defect.fault, onset, clues, strength, defect=defect, is_guess=is_guess)
 
     return rule
 
 
-for _check in CHECKS:
+for _check in (*CHECKS, *ACCOUNT_CHECKS):
     LEAD_RULES[_check.__name__] = _rule_of(_check.__name__)
     FOR_ALL_AGENTS.add(_check.__name__)
 
@@ -87,6 +92,8 @@ def _onset(cause: Cause, reading: Reading) -> float:
 
 def _effects(cause: Cause, reading: Reading) -> Iterator[Clue]:
     service, app = cause.defect.service, cause.finding.app
+    signal: Signal = "account" if cause.defect.account else "cluster"
+    yield from cause.finding.signs[:_NAMED]
     if app is not None and app.counts[1] < app.counts[0]:
         wanted, ready = app.counts
         yield Clue("cluster", f"{app.name} has {ready} of {counted(wanted, 'replica')} ready.", _DETAIL)
@@ -95,13 +102,13 @@ def _effects(cause: Cause, reading: Reading) -> Iterator[Clue]:
         states = (state for each in pod.statuses if not each.ready for state in (each.state.waiting, each.ended))
         if reasons := [*dict.fromkeys(state.reason for state in states if state and state.reason)]:
             yield Clue("cluster", f"The status of pod {pod.name} shows {listed(reasons)}.", _DETAIL / 4)
-    if rollout := cause.defect.rollout:
+    if (rollout := cause.defect.rollout) and not cause.defect.account:
         change = next((each for each in reading.observations.changes if each.reference == rollout), None)
         what = f"The rollout {rollout} introduced the defect" + (f" ({change.summary})." if change else ".")
         yield Clue("changes", what, _DETAIL, change.at.timestamp() if change else None)
     if others := sorted(cause.affected - {service} - reading.alerted):
         more = [counted(len(others) - _NAMED, "other service")] if len(others) > _NAMED else []
-        yield Clue("cluster", f"The defect also affects {listed([*others[:_NAMED], *more])}.", _DETAIL / 2)
+        yield Clue(signal, f"The defect also affects {listed([*others[:_NAMED], *more])}.", _DETAIL / 2)
     callers = {name for each in cause.affected for name in reading.graph.dependents(each)}
     if alerting := cause.affected & reading.alerted:
         yield Clue("alerts", f"The defect affects {min(alerting)}, which has an alert.", _DETAIL)

@@ -107,7 +107,7 @@ def rank(
     for place, i in enumerate(order, 1):
         each, change = suspects[i], blamed.get(suspects[i].service)
         if each.defect is not None:
-            change = each.defect.rollout or None
+            change = each.defect.rollout or each.defect.change or None
         elif broke[change] != each.service:
             change = None
         evidence = (*_evidence(each, used, context.reading.observations), *told[causes[i]])

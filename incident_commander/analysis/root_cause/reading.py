@@ -6,9 +6,12 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
+from ...domain.account import AccountState
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
+from ..account import defects as of_accounts
+from ..account.view import Account
 from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..anomalies.shifts import Shift, is_background, shifts_at
@@ -62,10 +65,19 @@ class Reading:
 
     @cached_property
     def defects(self) -> tuple[Cause, ...]:
-        """The current defects in all clusters, whether or not they explain the alerts."""
+        """The current defects in all clusters and AWS accounts, whether or not they explain the alerts."""
         seen = self.observations
         views = (Cluster(state, seen.logs, self.graph.callees, self.alerted) for state in seen.clusters)
-        return tuple(cause for view in views for cause in causes_in(view))
+        accounts = (self._account(state) for state in seen.accounts)
+        return (
+            *(cause for view in views for cause in causes_in(view)),
+            *(cause for view in accounts for cause in of_accounts.causes_in(view)),
+        )
+
+    def _account(self, state: AccountState) -> Account:
+        seen, strained = self.observations, (d.series.service for d in self.bad if own_strength(d) >= _SATURATED)
+        abnormal = self.alerted.union(self.symptomatic, strained)
+        return Account(state, seen.logs, seen.changes, self.graph.callees, self.alerted, self.period.onset, abnormal)
 
     @cached_property
     def graph(self) -> CallGraph:

@@ -7,6 +7,7 @@ is because the diagnosis determines the kind of change from the words in the sum
 
 from collections.abc import Callable
 
+from ...domain.api_calls import change_of, health_change
 from ...domain.base import ServiceName
 from ...domain.change import ReportedChange
 from ...domain.telemetry import Change, ChangeKind
@@ -23,20 +24,35 @@ def change_kinds() -> tuple[str, ...]:
     return tuple(_READERS)
 
 
-def read_change(event: Event) -> ReportedChange:
-    """Convert an event into a change, using the event's ID as the key.
+def read_change(event: Event) -> ReportedChange | None:
+    """Convert an event into a change, using the event's ID as the key. Return None for a routine API call.
 
     Raises:
         BadAlert: A field of the event is missing or invalid.
     """
+    if (change := _READERS[event.kind](event)) is None:
+        return None
     return ReportedChange(
-        change=_READERS[event.kind](event),
+        change=change,
         source="eventbridge",
         key=event.id,
         account=event.account,
         region=event.region,
         received_at=event.received_at,
     )
+
+
+def _api_call(event: Event) -> Change | None:
+    event.text("eventName"), event.text("eventSource")  # both are required
+    return change_of(event.detail, event.at)
+
+
+def _health(event: Event) -> Change:
+    event.text("eventTypeCode")
+    descriptions = event.detail.get("eventDescription")
+    first = descriptions[0] if isinstance(descriptions, list) and descriptions else None
+    said = first.get("latestDescription") if isinstance(first, dict) else ""
+    return health_change(event.detail, said if isinstance(said, str) else "", event.at)
 
 
 def _codedeploy(event: Event) -> Change:
@@ -151,7 +167,9 @@ def _words(name: str) -> str:
     return name.replace("_", " ").lower()
 
 
-_READERS: dict[str, Callable[[Event], Change]] = {
+_READERS: dict[str, Callable[[Event], Change | None]] = {
+    "AWS API Call via CloudTrail": _api_call,
+    "AWS Health Event": _health,
     "CodeDeploy Deployment State-change Notification": _codedeploy,
     "EC2 Instance-launch Lifecycle Action": _instance,
     "EC2 Instance-terminate Lifecycle Action": _instance,

@@ -37,7 +37,7 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
         )
         return read_alarm_event(body, origin)
     if is_change(event):
-        return Parsed((), changes=(read_change(event),))
+        return Parsed((), changes=(change,) if (change := read_change(event)) else ())
     raise BadAlert(
         "detail-type",
         event.kind,
@@ -76,7 +76,10 @@ _EVENT: JsonValue = {
 ENDPOINT = Endpoint(
     path="/api/alerts/eventbridge",
     takes="EventBridge events",
-    about=("CloudWatch alarm state changes become alerts. Deployment, scaling and ECS events are stored as changes."),
+    about=(
+        "CloudWatch alarm state changes become alerts. Deployment, scaling, ECS, CloudTrail and AWS Health events are "
+        "stored as changes."
+    ),
     bodies={"application/json": _EVENT},
     read=lambda post: parse_eventbridge(post.body, post.received_at),
 )

@@ -5,12 +5,16 @@ The deployment services are read too because they report a change sooner than Cl
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from dataclasses import replace
 
 from ...aws import AwsError
+from ...domain.account import AccountState, Edit, Resource
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Change, Gap, Incomplete, Window
 from .deployments import codedeploy_changes, ecs_changes, lambda_changes
+from .estate import Inventory
+from .health import health_changes
 from .inventory import InventoryCache
 from .minutes import WindowReader
 from .place import Place
@@ -18,6 +22,8 @@ from .trail import Trail
 
 _SAME_SECONDS = 120.0
 """A Lambda function's modification and a CloudTrail event count as one change if they are at most this far apart."""
+_MOST_LOOKED_UP = 2
+"""The number of changes whose earlier values are looked up in CloudTrail. Each takes up to two calls."""
 
 
 class AwsChanges(WindowReader[tuple[Change, ...]]):
@@ -35,6 +41,28 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         """
         return await self._read_window(window)
 
+    async def with_earlier_values(self, state: AccountState, window: Window) -> tuple[AccountState, list[Gap]]:
+        """Return the state with the earlier values that CloudTrail has for the latest changes, and any gaps."""
+        try:
+            changes = await self.changes(window)
+        except SourceUnavailable:
+            return state, []  # whoever reads the changes reports this
+        found, left = {each.id: each for each in state.resources}, _MOST_LOOKED_UP
+        for change in sorted(changes, key=lambda each: each.at, reverse=True):
+            if not (resource := state.changed_by(change.call)) or not _unknown(change, found[resource.id]):
+                continue
+            earlier = sorted((each for each in changes if each.at < change.at), key=lambda c: c.at, reverse=True)
+            resource = _with_values(found[resource.id], change, earlier, state)
+            try:
+                for name in ("", resource.name) if left and _unknown(change, resource) else ():
+                    if _unknown(change, resource):
+                        resource = _with_values(resource, change, await self._trail.before(change, name), state)
+                    left -= not name
+            except AwsError as error:
+                return state, [self._place.gap("changes", error, "the earlier values of settings")]
+            found[resource.id] = resource
+        return replace(state, resources=tuple(found.values())), []
+
     async def _read(self, start: int, end: int) -> tuple[Change, ...]:
         inventory = await self._inventory.inventory()
         gaps: list[Gap] = []
@@ -50,24 +78,62 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             answered += 1
             return found
 
-        async def trail() -> list[Change]:
-            found, missing = await self._trail.changes(start, end, inventory.names)
+        async def trail(*, is_global: bool) -> list[Change]:
+            found, missing = await self._trail.changes(start, end, is_global=is_global)
             gaps.extend(missing)
-            return found
+            return [_named(each, inventory) for each in found]
+
+        async def health() -> list[Change]:
+            try:
+                return await health_changes(self._place, start, end)
+            except AwsError as error:  # only the checks of resources use these
+                gaps.append(self._place.gap("account", error, "the AWS Health events"))
+                return []
 
         async def functions() -> list[Change]:
             return lambda_changes(inventory, await self._place.source("lambda"), start, end)
 
-        by_call, ecs, codedeploy, of_functions = await asyncio.gather(
-            part(trail()),
+        by_call, everywhere, issues, ecs, codedeploy, of_functions = await asyncio.gather(
+            part(trail(is_global=False)),
+            part(trail(is_global=True)),
+            health(),
             part(ecs_changes(self._place, inventory, start, end)),
             part(codedeploy_changes(self._place, inventory.names, start, end)),
             part(functions()),
         )
         if not answered:
             raise SourceUnavailable(*dict.fromkeys(gaps))
-        found = _once((*ecs, *codedeploy, *by_call), of_functions)
-        return Incomplete(found, dict.fromkeys(gaps)) if gaps else tuple(found)
+        found = _once((*ecs, *codedeploy, *by_call, *everywhere, *issues), of_functions)
+        return Incomplete(found, {gap.remedy: gap for gap in reversed(gaps)}.values()) if gaps else tuple(found)
+
+
+def _named(change: Change, inventory: Inventory) -> Change:
+    """Return a change with the service of the resource that it changed."""
+    if resource := inventory.state.changed_by(change.call):
+        return change.updated({"service": resource.service})
+    return change.updated({"service": inventory.names.of(change.service)}) if change.service else change
+
+
+def _unknown(change: Change, resource: Resource) -> list[str]:
+    """Return the settings that a change gave their present values, and whose earlier values are unknown."""
+    edits = change.call.edits if change.call and not change.call.error else ()
+    current = ((resource.setting_called(each.setting), each.after) for each in edits)
+    named = (name for name, after in current if name and resource.settings[name] == after)
+    return [name for name in named if resource.previous(name) is None]
+
+
+def _with_values(resource: Resource, change: Change, earlier: Iterable[Change], state: AccountState) -> Resource:
+    """Return a resource with the values that the latest of some earlier calls gave to the settings of a change."""
+
+    def values() -> Iterator[tuple[str | None, str | None]]:
+        for call in (each.call for each in earlier if each.call and not each.call.error):
+            if (changed := state.changed_by(call)) and changed.id == resource.id:
+                yield from ((resource.setting_called(each.setting), each.after) for each in call.edits)
+
+    before = dict(reversed(list(values())))
+    known = (name for name in _unknown(change, resource) if before.get(name) is not None)
+    edits = (Edit(setting=name, before=before[name], after=resource.settings[name]) for name in known)
+    return resource.model_copy(update={"earlier": (*resource.earlier, *edits)})
 
 
 def _once(first: Iterable[Change], functions: Iterable[Change]) -> list[Change]:
@@ -77,7 +143,9 @@ def _once(first: Iterable[Change], functions: Iterable[Change]) -> list[Change]:
     """
     found: dict[tuple[str | None, str], Change] = {}
     for change in first:
-        found.setdefault((change.service, change.reference), change)
+        told = found.setdefault((change.service, change.reference), change)
+        if told is not change and change.call and change.call.name:  # CloudTrail adds who started a deployment
+            found[change.service, change.reference] = told.updated({"author": change.author, "call": change.call})
     known = list(found.values())
     for change in functions:
         same = (other for other in known if other.service == change.service)

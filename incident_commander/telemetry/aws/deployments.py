@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from ...aws import Camel, Denied
+from ...domain.account import ApiCall
 from ...domain.telemetry import Change, ReleaseStep, steps_from
 from .estate import Deployment, EcsService, Inventory
 from .names import Names
@@ -13,6 +14,9 @@ from .place import Place
 _DESCRIBED = 10
 _A_BATCH = 25
 MOST_DEPLOYMENTS = 100
+MOST_SERVICES = 50
+"""The number of ECS services that are asked for their deployments. For others, CloudTrail reports deployments later."""
+_MOST_WITH_STEPS = 5
 
 
 class _Services(Camel):
@@ -75,7 +79,7 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
     """
     source = await place.source("ecs")
     by_cluster: dict[str, list[str]] = {}
-    for service in inventory.services:
+    for service in sorted(inventory.services, key=_last_deployed, reverse=True)[:MOST_SERVICES]:
         by_cluster.setdefault(service.cluster_arn, []).append(service.service_name)
     asked = [
         {"cluster": cluster, "services": services[first : first + _DESCRIBED]}
@@ -90,7 +94,8 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
         for deployment in (*service.deployments, *service.task_sets)
         if deployment.created_at is not None and start <= deployment.created_at.timestamp() < end
     ]
-    steps = await asyncio.gather(*(_steps(place, service, deployment) for service, deployment, _ in recent))
+    recent.sort(key=lambda each: each[2], reverse=True)
+    steps = await asyncio.gather(*(_steps(place, service, each) for service, each, _ in recent[:_MOST_WITH_STEPS]))
     return [
         Change(
             at=at,
@@ -103,10 +108,14 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
             author="ECS",
             detail=_joined(deployment.task_definition.rpartition("/")[2], deployment.rollout_state_reason),
             source=source,
-            steps=own,
+            steps=steps[number] if number < len(steps) else (),
         )
-        for (service, deployment, at), own in zip(recent, steps, strict=True)
+        for number, (service, deployment, at) in enumerate(recent)
     ]
+
+
+def _last_deployed(service: EcsService) -> float:
+    return max((each.created_at.timestamp() for each in service.deployments if each.created_at), default=0.0)
 
 
 async def _steps(place: Place, service: EcsService, deployment: Deployment) -> tuple[ReleaseStep, ...]:
@@ -149,7 +158,8 @@ def lambda_changes(inventory: Inventory, source: str, start: int, end: int) -> l
             service=inventory.names.of(function.function_name),
             kind="deploy",
             reference=f"{function.function_name}@{function.last_modified:%Y%m%dT%H%M%SZ}",
-            summary="the function is changed",
+            summary="the function was modified",
+            call=ApiCall(mentions=(f"lambda:{function.function_name}",)),
             author="Lambda",
             source=source,
         )

@@ -7,8 +7,11 @@ from datetime import datetime
 from pydantic import BaseModel, Field
 
 from ...aws import Camel, Pascal
+from ...domain.account import AccountState
+from ...domain.base import utc_now
 from ...domain.telemetry import Gap
 from .names import Names
+from .state.survey import Survey
 
 
 class Deployment(Camel):
@@ -46,18 +49,6 @@ class Function(Pascal):
     function_name: str
     last_modified: datetime | None = None
     version: str = ""
-    environment: "_Variables" = Field(default_factory=lambda: _Variables())
-
-
-class _Variables(Pascal):
-    variables: dict[str, str] = {}
-
-
-class EventSource(Pascal):
-    """An event source that triggers a function."""
-
-    event_source_arn: str = ""
-    function_arn: str = ""
 
 
 class LoadBalancer(Pascal):
@@ -100,11 +91,6 @@ class CacheCluster(Pascal):
     replication_group_id: str = ""
 
 
-class _Setting(Camel):
-    name: str = ""
-    value: str = ""
-
-
 class _LogConfiguration(Camel):
     log_driver: str = ""
     options: dict[str, str] = {}
@@ -114,7 +100,6 @@ class Container(Camel):
     """A container of a task definition."""
 
     name: str = ""
-    environment: tuple[_Setting, ...] = ()
     log_configuration: _LogConfiguration = _LogConfiguration()
 
 
@@ -126,19 +111,24 @@ class Inventory:
         containers: The containers of each task definition, keyed by ARN.
         tagged: The tags of every tagged resource, keyed by ARN.
         gaps: What could not be read. These gaps are reported with the topology.
+        state: All resources as typed objects, with the references between them.
+        survey: The documents that `state` was made from, or None if the account could not be read.
+        state_gaps: What could not be read and matters only to the checks of resources.
     """
 
     names: Names = field(default_factory=Names)
     services: tuple[EcsService, ...] = ()
     containers: Mapping[str, tuple[Container, ...]] = field(default_factory=dict)
     functions: tuple[Function, ...] = ()
-    event_sources: tuple[EventSource, ...] = ()
     load_balancers: tuple[LoadBalancer, ...] = ()
     target_groups: tuple[TargetGroup, ...] = ()
     databases: tuple[DbInstance, ...] = ()
     caches: tuple[CacheCluster, ...] = ()
     tagged: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     gaps: tuple[Gap, ...] = ()
+    state: AccountState = field(default_factory=lambda: AccountState("", "", utc_now()))
+    survey: Survey | None = None
+    state_gaps: tuple[Gap, ...] = ()
 
     @property
     def allocated_bytes(self) -> dict[str, float]:

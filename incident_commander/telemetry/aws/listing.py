@@ -129,6 +129,10 @@ class Lister:
         """
         return await self._cache.get(None, self._read)
 
+    async def refresh(self) -> None:
+        """List the metrics again. Until that is done, `listing` returns the earlier list. Raises AwsError."""
+        await self._cache.refresh(None, self._read)
+
     async def having(self, dimension: Dimension) -> tuple[tuple[Metric, ...], bool]:
         """Search all namespaces for active metrics with a dimension. Return the first page, and whether more exist.
 

@@ -6,7 +6,7 @@ they are the most relevant to the incident.
 
 import asyncio
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 
 from pydantic import BaseModel, Field
@@ -16,8 +16,11 @@ from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from .. import log_words
 from ..log_line import read_line
+from ..ttl_cache import TtlCache
+from .inventory import KNOWN_SECONDS, InventoryCache
 from .log_groups import LogGroup, chosen
 from .minutes import WindowReader
+from .place import Place
 
 MOST_GROUPS = 150
 """The maximum number of log groups that are read. One Logs Insights query accepts up to 50."""
@@ -54,6 +57,22 @@ PATTERN = " ".join(
 class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
     """Reads the CloudWatch logs of one account and region. Implements `LogsPort`."""
 
+    def __init__(self, place: Place, inventory_cache: InventoryCache, now: Callable[[], float] = time.time) -> None:
+        super().__init__(place, inventory_cache, now)
+        self._groups = TtlCache[None, "_Groups"](KNOWN_SECONDS)
+
+    async def refresh(self) -> None:
+        """List the log groups again. Raises AwsError."""
+        await self._groups.refresh(None, self._listed)
+
+    def close(self) -> None:
+        """Cancel running reads."""
+        super().close()
+        self._groups.close()
+
+    async def _listed(self) -> "_Groups":
+        return await self._place.read_all(_Groups, "logs", "DescribeLogGroups", {"PaginationConfig": {"MaxItems": 3000}})
+
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the log lines in a window. If some are not read, the result is incomplete and lists the gaps.
 
@@ -65,8 +84,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
         try:
             source = await self._place.source("logs")
-            asked = {"PaginationConfig": {"MaxItems": 1000}}
-            listed = await self._place.read_all(_Groups, "logs", "DescribeLogGroups", asked)
+            listed = await self._groups.get(None, self._listed)
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("logs", error)) from error
         inventory = await self._inventory.inventory()

@@ -1,7 +1,7 @@
 """Calls AWS in one account and region, with limits on time and concurrency, and a circuit breaker for each service."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import TypeVar
 
 from pydantic import BaseModel
@@ -20,6 +20,7 @@ from ...aws import (
     Unreachable,
 )
 from ...domain.breaker import Breaker, BreakerOpen
+from ...domain.permission import Where
 from ...domain.telemetry import Gap, Signal
 
 A = TypeVar("A", bound=BaseModel)
@@ -46,6 +47,15 @@ _AT_ONCE_OF: Mapping[str, int] = {
 """The concurrency limits for operations with a low AWS quota. LookupEvents, for example, allows two calls a second."""
 _PERMISSIONS: Mapping[str, str] = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
 """Maps a service's name in the official AWS client to its IAM prefix, for services where the two differ."""
+_HOME_REGIONS: Mapping[str, str] = {"aws": "us-east-1", "aws-cn": "cn-northwest-1", "aws-us-gov": "us-gov-west-1"}
+"""The region of each partition's global services."""
+
+
+def iam_action(call: str) -> str:
+    """Return the IAM action that allows a read-only call, which is written as `service:Operation`."""
+    service, colon, operation = call.partition(":")
+    is_gateway = service.startswith("apigateway")
+    return "apigateway:GET" if is_gateway else f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
 
 
 class Place:
@@ -74,6 +84,14 @@ class Place:
         self._proving = asyncio.Lock()
         self._account = ""
         self._sources: dict[str, str] = {}
+        self._home: Place | None = None
+
+    def home(self) -> "Place":
+        """Return the same account in the region of its global services, such as IAM. That may be this place."""
+        region = _HOME_REGIONS.get(Where(region=self.region).partition, self.region)
+        if region != self.region and self._home is None:
+            self._home = Place(self._expected, region, self._aws.in_region(region), self._call_seconds)
+        return self._home or self
 
     @property
     def name(self) -> str:
@@ -91,13 +109,20 @@ class Place:
             service, operation, lambda: self._aws.read(answer, service, operation, parameters), self._call_seconds
         )
 
-    async def read_all(self, answer: type[A], service: str, operation: str, parameters: Mapping[str, object]) -> A:
+    async def read_all(
+        self,
+        answer: type[A],
+        service: str,
+        operation: str,
+        parameters: Mapping[str, object],
+        seconds: float = PAGES_SECONDS,
+    ) -> A:
         """Call a read-only operation and merge all pages. Pass `PaginationConfig` to limit the number of results.
 
         Raises:
             AwsError: The call failed, or it was skipped because the service's circuit breaker is open.
         """
-        seconds = self._call_seconds * (PAGES_SECONDS / CALL_SECONDS)
+        seconds *= self._call_seconds / CALL_SECONDS
         return await self._bounded(
             service, operation, lambda: self._aws.read_all(answer, service, operation, parameters), seconds
         )
@@ -141,11 +166,18 @@ class Place:
         reason = f"{what} of {self.name}: {error}" if what else f"{self.name}: {error}"
         return Gap(signal=signal, reason=reason[:600], remedy=self._remedy(error))
 
+    def denial(self, signal: Signal, errors: Iterable[Denied]) -> Gap:
+        """Return one gap that names the missing permissions of several calls."""
+        actions = ", ".join(sorted({iam_action(each.permission) for each in errors}))
+        return Gap(
+            signal=signal,
+            reason=f"{self.name}: the state of some resources was not read, because permissions are missing",
+            remedy=f"allow {actions} to these credentials; `incident-commander doctor --iam` prints the whole policy",
+        )
+
     def _remedy(self, error: AwsError) -> str:
         if isinstance(error, Denied):
-            service, colon, operation = error.permission.partition(":")
-            permission = f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
-            return f"allow {permission} to these credentials ({self.name})"
+            return f"allow {iam_action(error.permission)} to these credentials ({self.name})"
         if isinstance(error, NoCredentials):
             return "provide AWS credentials through the environment, a profile or a role"
         if isinstance(error, Throttled):
@@ -180,3 +212,5 @@ class Place:
     def close(self) -> None:
         """Stop the client's threads."""
         self._aws.close()
+        if self._home is not None:
+            self._home.close()

@@ -1,5 +1,6 @@
 """Provides all kinds of telemetry for one AWS account and region, and reports the health of that source."""
 
+import asyncio
 from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -9,6 +10,7 @@ from pydantic import BaseModel
 
 from ...aws import Account, Aws, AwsError, Handlers
 from ...aws.listed import Listed
+from ...domain.account import AccountState
 from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
@@ -40,9 +42,11 @@ from .logs import CloudWatchLogs
 from .named import with_names
 from .names import Names
 from .naming import Stated
+from .pacing import Pacer
 from .place import LIMITS, Place
 from .rds import RdsFindings
 from .readings import load_readings
+from .state.reading import AwsState
 from .topology import AwsTopology
 from .xray import ServiceGraph, XRayTraces
 
@@ -89,7 +93,7 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     places += [(None, region) for region in dict.fromkeys(at.regions) if region not in own]
     found, directory = [], Directory(Stated(at.services, at.listed, at.stated, at.labels))
     for account, region in places:
-        place = Place(account, region, Aws(region, LIMITS, account, at.handlers))
+        place = Place(account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **(at.handlers or {})}))
         inventory_cache, lister = InventoryCache(place, at.services, directory), Lister(place, readings)
         metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
         logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
@@ -121,11 +125,12 @@ class AwsSource:
         self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
         databases = RdsFindings(place, inventory_cache)
         self._logs = MergedLogs((logs, alarms, databases))
-        self._alarms = alarms
+        self._log_groups, self._alarms = logs, alarms
         self._rules = rules
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
+        self._state, self._lister = AwsState(place, inventory_cache, changes), lister
         self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
         self._missing: dict[Signal, Sequence[Gap]] = {}
@@ -162,6 +167,25 @@ class AwsSource:
         if self._named is None or self._named[0] is not topology or self._named[1] is not names:
             self._named = topology, names, with_names(topology, names)
         return self._named[2]
+
+    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+        """Return the state of the resources of some services and their neighbours, or of all if `services` is None."""
+        return await self._noted("account", self._state.resources(services, window))
+
+    async def refresh(self) -> None:
+        """Read the inventory, the topology and the lists of metrics and log groups, so that no incident waits for them.
+
+        A failure is shown as the state of this source.
+        """
+        await self._inventory.refresh()
+        try:
+            await asyncio.gather(self._topology.refresh(), self._lister.refresh(), self._log_groups.refresh())
+        except SourceUnavailable as error:
+            self._note("topology", error.gaps)
+        except AwsError as error:
+            self._note("topology", (self._place.gap("topology", error),))
+        else:
+            await self.topology()
 
     async def names(self) -> Names:
         """Return the service names of the resources."""
@@ -201,7 +225,7 @@ class AwsSource:
 
     async def close(self) -> None:
         """Cancel running reads and close the AWS client."""
-        for each in (self._discovery, *self._parts):
+        for each in (self._state, self._discovery, *self._parts):
             each.close()
         self._place.close()
 

@@ -1,32 +1,21 @@
-"""Builds the AWS service call graph from X-Ray, load balancers, event sources and environment variables."""
+"""Builds the AWS service call graph from the references between resources, and from X-Ray."""
 
-import re
 from collections.abc import Iterator
 
 from ...aws import AwsError
+from ...domain.account import AccountState, Resource
+from ...domain.account_fields import canonical
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Service, ServiceKind, Topology
+from ...domain.telemetry import Inference, Service, ServiceKind, Topology
 from ..ttl_cache import TtlCache
-from .estate import Inventory
 from .inventory import KNOWN_SECONDS, InventoryCache
-from .names import own_name
 from .place import Place
+from .state.kinds import kinds
 from .xray import ServiceGraph
 
-_QUEUE_URL = re.compile(r"https://(?:sqs\.[a-z0-9-]+|queue)\.amazonaws\.(?:com|com\.cn|eu)/\d{12}/([\w.-]+)")
-_ARN = re.compile(r"arn:aws[a-z-]*:(sqs|sns|dynamodb|kinesis|lambda|s3|states):[a-z0-9-]*:\d*:[\w./:-]+")
-_KIND_OF: dict[str, ServiceKind] = {
-    "sqs": "queue",
-    "sns": "queue",
-    "kinesis": "queue",
-    "dynamodb": "database",
-    "s3": "storage",
-    "lambda": "api",
-    "states": "worker",
-}
-
-Known = tuple[ServiceName, ServiceKind]
+_WITHOUT_SERVICES = ("event_rule", "bucket", "state_machine")
+"""The types of resources that count as services only if another service refers to them."""
 
 
 class AwsTopology:
@@ -46,21 +35,24 @@ class AwsTopology:
         """
         return await self._cache.get(None, self._read)
 
+    async def refresh(self) -> None:
+        """Read the call graph again. Until that is done, `topology` returns the earlier one. See `topology`."""
+        await self._cache.refresh(None, self._read)
+
     def close(self) -> None:
         """Cancel running reads."""
         self._cache.close()
 
     async def _read(self) -> Topology:
         inventory = await self._inventory.inventory()
-        gaps = list(inventory.gaps)
-        kinds: dict[ServiceName, ServiceKind] = {}
-        calls: dict[tuple[ServiceName, ServiceName], None] = {}
-        for (caller, of_caller), (callee, of_callee) in _calls(inventory):
-            kinds.setdefault(caller, of_caller)
-            kinds.setdefault(callee, of_callee)
-            calls[caller, callee] = None
-        for name, kind in _alone(inventory):
-            kinds.setdefault(name, kind)
+        state, gaps = inventory.state, list(inventory.gaps)
+        calls = dict.fromkeys(_calls(state))
+        connected = {name for call in calls for name in call}
+        roles: dict[ServiceName, ServiceKind] = {}
+        for each in sorted(state.resources, key=lambda each: kinds()[each.kind].role is None):
+            is_part = kinds()[each.kind].role is None or each.kind in _WITHOUT_SERVICES
+            if each.service and (each.service in connected or not is_part):
+                roles.setdefault(each.service, _role(each, state))
         asked = []
         try:
             asked.append(await self._place.source("xray"))
@@ -69,70 +61,52 @@ class AwsTopology:
             gaps.append(self._place.gap("topology", error))
         else:
             for service in services:
-                if kinds.get(service.name, "unknown") == "unknown":
-                    kinds[service.name] = service.kind
+                if roles.get(service.name, "unknown") == "unknown":
+                    roles[service.name] = service.kind
             calls |= dict.fromkeys(seen)
-        if not kinds and gaps:
+        if not roles and gaps:
             raise SourceUnavailable(*dict.fromkeys(gaps))
         if inventory.services or inventory.functions or inventory.load_balancers:
             asked.append(f"{self._place.name}: ECS, ELB, Lambda")
+        allowed = {(each.service, ServiceName(each.value)): each for each in _allowed(state)}
+        inferred = {call: why for call, why in allowed.items() if call not in calls and set(call) <= roles.keys()}
         return Topology(
-            services=tuple(Service(name=name, kind=kind) for name, kind in kinds.items()),
-            calls=tuple((caller, callee) for caller, callee in calls if caller != callee),
+            services=tuple(Service(name=name, kind=kind) for name, kind in roles.items()),
+            calls=tuple((caller, callee) for caller, callee in (*calls, *inferred) if caller != callee),
             gaps=tuple(dict.fromkeys(gaps)),
             source="; ".join(asked),
+            inferred=tuple(why for (caller, callee), why in inferred.items() if caller != callee),
         )
 
 
-def _alone(inventory: Inventory) -> Iterator[Known]:
-    """Yield every known service, including those that no other service calls."""
-    names = inventory.names
-    for service in inventory.services:
-        yield names.of(service.service_name, service.cluster_arn), "api" if service.load_balancers else "worker"
-    for function in inventory.functions:
-        yield names.of(function.function_name), "api"
-    for database in inventory.databases:
-        yield names.of(database.cluster or database.id), "database"
-    for cache in inventory.caches:
-        yield names.of(cache.cache_cluster_id), "cache"
+def _role(resource: Resource, state: AccountState) -> ServiceKind:
+    if state.linked(resource, "target_group"):
+        return "api"
+    return "worker" if state.linked(resource, "event_source_mapping") else kinds()[resource.kind].role or "api"
 
 
-def _calls(inventory: Inventory) -> Iterator[tuple[Known, Known]]:
-    names = inventory.names
-    balanced = {
-        own_name(balancer.target_group_arn): service.service_name
-        for service in inventory.services
-        for balancer in service.load_balancers
-    }
-    for group in inventory.target_groups:
-        behind = balanced.get(group.target_group_name)
-        if behind is not None:
-            for arn in group.load_balancer_arns:
-                yield (names.of(own_name(arn)), "edge"), (names.of(group.target_group_name), "api")
-    for each in inventory.event_sources:
-        if each.event_source_arn and each.function_arn:
-            # A worker counts as the caller of the queue that it consumes.
-            kind = _KIND_OF.get(each.event_source_arn.split(":")[2], "queue")
-            yield (names.of(own_name(each.function_arn)), "worker"), (names.of(each.event_source_arn), kind)
-    hosts = {database.endpoint.address.lower(): database for database in inventory.databases}
-    for caller, value in _settings(inventory):
-        for host, database in hosts.items():
-            if host and host in value.lower():
-                yield caller, (names.of(database.cluster or database.id), "database")
-        for queue in _QUEUE_URL.finditer(value):
-            yield caller, (names.of(queue[0] if "//sqs." in queue[0] else queue[1]), "queue")
-        for found in _ARN.finditer(value):
-            yield caller, (names.of(found[0]), _KIND_OF[found[1]])
+def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
+    """Yield the (caller, dependency) pairs. A consumer counts as a caller of its queue and of the dead-letter queue."""
+    for resource in state.resources:
+        for link in resource.links:
+            other = state.find(link.to)
+            if resource.service and other and other.service and link.kind not in ("part", "uses"):
+                consumers = state.referring(resource, "consumes") if link.kind == "dead_letters" else ()
+                for caller in [each.service for each in consumers if each.service] or [resource.service]:
+                    yield (other.service, caller) if link.kind == "delivers" else (caller, other.service)
 
 
-def _settings(inventory: Inventory) -> Iterator[tuple[Known, str]]:
-    """Yield the environment variable values of each service and function. The values show which resources it uses."""
-    names = inventory.names
-    for service in inventory.services:
-        kind: ServiceKind = "api" if service.load_balancers else "worker"
-        for container in inventory.containers.get(service.task_definition, ()):
-            for setting in container.environment:
-                yield (names.of(service.service_name, service.cluster_arn), kind), setting.value
-    for function in inventory.functions:
-        for value in function.environment.variables.values():
-            yield (names.of(function.function_name), "api"), value
+def _allowed(state: AccountState) -> Iterator[Inference]:
+    """Yield the calls that a policy or a security group allows to one service in particular."""
+    for each in state.of("role", "security_group"):
+        if len(users := state.users(each)) != 1:
+            continue
+        named = (name for grant in each.grants if grant.allows for name in grant.resources)
+        for other in filter(None, (state.find(canonical(name.removesuffix("*").removesuffix(":"))) for name in named)):
+            if other.service:
+                reason = f"The role {each.name} of {users[0]} allows actions on {other.name}."
+                yield Inference(service=users[0], about="call", value=other.service, reason=reason)
+        for peer in filter(None, (state.find(rule.peer) for rule in each.rules if rule.direction == "in")):
+            if len(callers := state.users(peer)) == 1:
+                reason = f"The security group of {users[0]} admits the one of {callers[0]}."
+                yield Inference(service=callers[0], about="call", value=users[0], reason=reason)

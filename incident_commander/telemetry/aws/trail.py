@@ -1,77 +1,94 @@
 """Reads changes from CloudTrail, which reports each AWS API call several minutes after it is made."""
 
 import json
-import re
-from collections.abc import Iterator, Mapping, Sequence
-from datetime import UTC, datetime
-from functools import cache
-from pathlib import Path
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
 
-from pydantic import Field, JsonValue
+from pydantic import JsonValue
 
 from ...aws import Pascal
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.telemetry import Change, ChangeKind, Gap
-from .names import Names, own_name
+from ...domain.api_calls import change_of, known_calls
+from ...domain.base import JsonObject
+from ...domain.telemetry import Change, Gap, from_epoch
 from .place import Place
 
-_FILE = Path(__file__).with_name("trail.toml")
 MOST_EVENTS = 500
 """The maximum number of events to read, newest first. CloudTrail returns 50 per call and allows two calls a second."""
-
-_SECRET = re.compile(r"passw|secret|token|credential|private|authorization|apikey|api_key", re.IGNORECASE)
-_MOST_CHARACTERS = 1500
-
-
-class TrailEvent(Value):
-    """An API call that changes something, as defined in `trail.toml`."""
-
-    source: str
-    name: str
-    kind: ChangeKind
-    summary: str
-    service: tuple[str, ...] = ()
-    reference: tuple[str, ...] = ()
-
-
-class _TrailEvents(Value):
-    events: tuple[TrailEvent, ...] = Field(min_length=1)
-
-
-@cache
-def trail_events() -> tuple[TrailEvent, ...]:
-    """Load and validate the event definitions in `trail.toml`."""
-    return load_toml(_FILE, _TrailEvents).events
+_A_PAGE, _MOST_GLOBAL_EVENTS = 50, 150
+_KEPT = timedelta(days=90)
 
 
 class Trail:
-    """Reads the CloudTrail events of one account and region."""
+    """Reads the CloudTrail events of one account and region, and those of its global services, such as IAM."""
 
     def __init__(self, place: Place) -> None:
         self._place = place
+        self._exact_names: dict[str, str] = {}
 
-    async def changes(self, start: int, end: int, names: Names) -> tuple[list[Change], list[Gap]]:
+    async def changes(self, start: int, end: int, *, is_global: bool = False) -> tuple[list[Change], list[Gap]]:
         """Return the changes between `start` and `end` (in Unix seconds), and any gaps.
+
+        If there are more events than can be read, the important calls in the rest of the period are looked up by name.
+
+        Args:
+            is_global: Whether to return only the changes of global services, from the region that records them.
 
         Raises:
             AwsError: The events cannot be read.
         """
-        source = await self._place.source("cloudtrail")
-        asked = {
-            "LookupAttributes": [{"AttributeKey": "ReadOnly", "AttributeValue": "false"}],
-            "StartTime": datetime.fromtimestamp(start, UTC),
-            "EndTime": datetime.fromtimestamp(end, UTC),
-            "PaginationConfig": {"MaxItems": MOST_EVENTS, "PageSize": 50},
-        }
-        found = await self._place.read_all(_Events, "cloudtrail", "LookupEvents", asked)
-        gaps = []
-        if found.next_token:
-            reason = f"{self._place.name}: only the newest {MOST_EVENTS} CloudTrail events of this period were read"
-            remedy = "send changes through EventBridge"
-            gaps.append(Gap(signal="changes", reason=reason, remedy=remedy))
-        changes = [change for event in found.events for change in _change(event, names, source)]
-        return [change for change in changes if start <= change.at.timestamp() < end], gaps
+        place, known = self._place.home() if is_global else self._place, known_calls()
+        if is_global and place is self._place:
+            return [], []
+        sources = known.sources if place is self._place else known.global_sources
+        first, most = from_epoch(start), _MOST_GLOBAL_EVENTS if is_global else MOST_EVENTS
+        found = await _look_up(place, "ReadOnly", "false", first, from_epoch(end), most)
+        events, gaps = list(found.events), []
+        if found.next_token and events:
+            oldest = min(each.event_time for each in events)
+            here = sources if place is place.home() else sources - known.global_sources
+            for source, _, name in (each.partition(":") for each in known.important):
+                if source in here:
+                    events += (await _look_up(place, "EventName", name, first, oldest, _A_PAGE)).events
+            reason = f"{place.name}: before {oldest:%H:%M} UTC, only the most important CloudTrail events were read"
+            gaps.append(Gap(signal="changes", reason=reason, remedy="send CloudTrail events through EventBridge"))
+        wanted = {id(each) if not each.event_id else each.event_id: each for each in events if each.source in sources}
+        changes = self._changes(wanted.values(), await self._place.source("cloudtrail"))
+        # A call that fails again and again counts once.
+        once = {(c.summary, c.author) if c.call and c.call.error else id(c): c for c in sorted(changes, key=_time)}
+        return [change for change in once.values() if start <= change.at.timestamp() < end], gaps
+
+    async def before(self, change: Change, resource_name: str = "") -> list[Change]:
+        """Return the latest earlier calls of the same operation or, if a name is given, on a resource. Newest first.
+
+        Raises:
+            AwsError: The events cannot be read.
+        """
+        name = change.call.name if change.call else ""
+        key, value = ("ResourceName", resource_name) if resource_name else ("EventName", self._exact_names.get(name))
+        if not value:
+            return []
+        found = await _look_up(self._place, key, value, change.at - _KEPT, change.at - timedelta(seconds=1), _A_PAGE)
+        return sorted(self._changes(found.events, ""), key=_time, reverse=True)
+
+    def _changes(self, events: Iterable["_Event"], source: str) -> Iterator[Change]:
+        for event in events:
+            if (change := change_of(event.record, event.event_time)) and change.call:
+                self._exact_names[change.call.name] = event.event_name
+                yield change.updated({"author": event.username or change.author, "source": source})
+
+
+async def _look_up(place: Place, key: str, value: str, start: datetime, end: datetime, most: int) -> "_Events":
+    asked = {
+        "LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}],
+        "StartTime": start,
+        "EndTime": end,
+        "PaginationConfig": {"MaxItems": most, "PageSize": _A_PAGE},
+    }
+    return await place.read_all(_Events, "cloudtrail", "LookupEvents", asked)
+
+
+def _time(change: Change) -> datetime:
+    return change.at
 
 
 class _Event(Pascal):
@@ -82,70 +99,22 @@ class _Event(Pascal):
     username: str = ""
     cloud_trail_event: str = ""
 
+    @property
+    def source(self) -> str:
+        """The API that was called, such as `lambda`."""
+        return self.event_source.removesuffix(".amazonaws.com")
+
+    @property
+    def record(self) -> JsonObject:
+        """The CloudTrail record. If it is not valid JSON, it has only the fields that the event repeats."""
+        try:
+            read: JsonValue = json.loads(self.cloud_trail_event or "{}")
+        except (ValueError, RecursionError):
+            read = {}
+        known: JsonObject = {"eventID": self.event_id, "eventName": self.event_name, "eventSource": self.event_source}
+        return (read if isinstance(read, dict) else {}) | known
+
 
 class _Events(Pascal):
     events: tuple[_Event, ...] = ()
     next_token: str = ""
-
-
-def _change(event: _Event, names: Names, source: str) -> Iterator[Change]:
-    kind = _known(event)
-    if kind is None:
-        return
-    try:
-        read: JsonValue = json.loads(event.cloud_trail_event or "{}")
-    except (ValueError, RecursionError):
-        read = {}
-    document = read if isinstance(read, dict) else {}
-    if document.get("errorCode"):
-        return  # the call failed, so nothing was changed
-    own = _first(document, kind.service)
-    yield Change(
-        at=event.event_time,
-        service=names.of(_owner(own)) if own else None,
-        kind=kind.kind,
-        reference=_first(document, kind.reference) or event.event_id or event.event_name,
-        summary=kind.summary,
-        author=event.username,
-        detail=_shown(document.get("requestParameters")),
-        source=source,
-    )
-
-
-def _known(event: _Event) -> TrailEvent | None:
-    source = event.event_source.removesuffix(".amazonaws.com")
-    return next((e for e in trail_events() if e.source == source and event.event_name.startswith(e.name)), None)
-
-
-def _owner(own: str) -> str:
-    """Return the name of a resource, such as `cart` for the Application Auto Scaling ID `service/prod/cart`."""
-    named = own_name(own)
-    return named.rpartition("/")[2] if named.startswith(("service/", "table/", "function:")) else named
-
-
-def _first(document: Mapping[str, JsonValue], paths: Sequence[str]) -> str:
-    for path in paths:
-        at: JsonValue = dict(document)
-        for part in path.split("."):
-            if isinstance(at, dict):
-                at = at.get(part)
-            elif isinstance(at, list) and part.isdigit() and int(part) < len(at):
-                at = at[int(part)]
-            else:
-                at = None
-        if isinstance(at, str | int) and not isinstance(at, bool) and str(at):
-            return str(at)
-    return ""
-
-
-def _shown(parameters: JsonValue) -> str:
-    """Return a request's parameters as JSON, with secrets masked."""
-    return "" if parameters is None else json.dumps(_masked(parameters), sort_keys=True)[:_MOST_CHARACTERS]
-
-
-def _masked(value: JsonValue) -> JsonValue:
-    if isinstance(value, dict):
-        return {name: "***" if _SECRET.search(name) else _masked(each) for name, each in value.items()}
-    if isinstance(value, list):
-        return [_masked(each) for each in value]
-    return value

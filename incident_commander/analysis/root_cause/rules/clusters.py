@@ -37,7 +37,7 @@ def victim_of_defect(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     hit = (lead for lead in context.leads.leads if lead.defect and candidate.service in lead.defect.affected)
     if best := max((lead for lead in hit if lead.service != candidate.service), key=lambda e: e.support, default=None):
         what = f"The problem in {candidate.service} is caused by {hypothesis_phrase(best)}."
-        yield Clue("cluster", what, best.strength)
+        yield Clue("account" if best.defect and best.defect.account else "cluster", what, best.strength)
 
 
 def _limit(candidate: Candidate, resource: str, context: CauseContext) -> float:

@@ -24,7 +24,9 @@ _REREAD = timedelta(minutes=15)
 """The age at which the inventory reads a resource's details again."""
 _REMEMBERED = timedelta(hours=24)
 """How long the earlier value of a setting is kept."""
-_AT_ONCE, _LISTING_SECONDS = 8, 100.0
+LISTING_SECONDS = 100.0
+"""The time limit for listing all resources of one type."""
+_AT_ONCE = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +45,7 @@ class Entry:
     Attributes:
         item: The resource as it was listed at the time `at`.
         edits: The changes between our readings, oldest first.
+        is_listed: Whether AWS listed it. If not, it is known only because another resource refers to it.
     """
 
     kind: Kind
@@ -50,6 +53,7 @@ class Entry:
     at: datetime
     parts: Mapping[str, Part] = field(default_factory=dict)
     edits: tuple[Edit, ...] = ()
+    is_listed: bool = False
     is_current: bool = False
     is_missing: bool = False
 
@@ -118,6 +122,16 @@ class Calls:
         new = replace(new, is_current=is_complete and not is_regular, is_missing=False)
         return with_edits(entry, new, self._expressions)
 
+    def due_since(self, entry: Entry, never: datetime) -> datetime | None:
+        """Return when the oldest detail that the inventory should read again was read, or None if none is due."""
+        now, times = utc_now(), []
+        for read in (each for each in entry.kind.reads if each.regular and each.call not in self.failed):
+            old = entry.parts.get(read.into)
+            if old is None or (read.lasting and old.asked != self._asked(read, entry.document)):
+                return never
+            times += [old.at] if not read.lasting and now - old.at >= _REREAD else []
+        return min(times, default=None)
+
     def gaps(self, signal: Signal) -> list[Gap]:
         """Return the failures as gaps. All missing permissions are named in one gap."""
         denied = [each for each in self.failed.values() if isinstance(each, Denied)]
@@ -147,7 +161,7 @@ class Calls:
             if read.paged:
                 sizes = {"MaxItems": MOST, **({"PageSize": read.page} if read.page else {})}
                 paged = {**asked, "PaginationConfig": sizes}
-                answer = await self._place.read_all(_Answer, service, operation, paged, _LISTING_SECONDS)
+                answer = await self._place.read_all(_Answer, service, operation, paged, LISTING_SECONDS)
             else:
                 answer = await self._place.read(_Answer, service, operation, asked)
         found: JsonObject = to_jsonable_python(answer.root, bytes_mode="base64")

@@ -12,6 +12,7 @@ from jmespath.exceptions import JMESPathTypeError
 from pydantic import JsonValue
 
 from ....domain.base import JsonObject, utc_now
+from ....domain.permission import Where
 from ..names import cache_group, own_name
 
 _RECENT = timedelta(hours=8)
@@ -29,7 +30,7 @@ class Expressions:
 
     def __init__(self, account: str, region: str) -> None:
         self.account, self.region = account, region
-        self.partition = "aws-cn" if region.startswith("cn-") else "aws-us-gov" if "-gov-" in region else "aws"
+        self.partition = Where(region=region).partition
         self._options = jmespath.Options(custom_functions=_Functions(self))
 
     def value(self, expression: str, document: JsonValue) -> JsonValue:

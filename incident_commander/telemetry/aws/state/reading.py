@@ -1,18 +1,16 @@
 """Reads the current state of some services' resources and of their neighbours, nearest first, within a budget."""
 
 import asyncio
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 
 from ....aws import AwsError
-from ....domain.account import AccountState, Link, Resource
+from ....domain.account import AccountState, Link, LinkKind, Resource
 from ....domain.base import ServiceName, utc_now
 from ....domain.ports import SourceUnavailable
 from ....domain.telemetry import Gap, Incomplete, Window
 from ...ttl_cache import TtlCache
 from ..changes import AwsChanges
-from ..estate import Inventory
 from ..inventory import InventoryCache
 from ..place import Place
 from .documents import Calls
@@ -36,7 +34,7 @@ class AwsState:
         self._place, self._inventory, self._changes = place, inventory, changes
         self._cache = TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountState, ...]](_FRESH_SECONDS)
 
-    async def account(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
         """Return the state of the resources of some services, or of all if `services` is None.
 
         Raises:
@@ -56,13 +54,14 @@ class AwsState:
             raise SourceUnavailable(self._place.gap("account", error)) from error
         inventory, now = await self._inventory.inventory(), utc_now()
         order = {name: place for place, name in reversed(list(enumerate(services or ())))}
-        own = [each for each in inventory.resources if each.service and (services is None or each.service in order)]
+        own = [each for each in inventory.state.resources if each.service and (services is None or each.service in order)]
         if inventory.survey is None or not (own or services is None):
             return ()
         survey = inventory.survey.copy()
         calls = Calls(self._place, survey.read, MOST_CALLS_FOR_ALL if services is None else MOST_CALLS)
         start = [each.id for each in sorted(own, key=lambda each: order.get(each.service or ServiceName(""), 0))]
-        links = await _walk(start, survey, calls, inventory, len(start) * 20 if services is None else _MOST_RESOURCES)
+        most = len(survey.entries) * 2 if services is None else _MOST_RESOURCES
+        links = await _walk(start, survey, calls, inventory.state, most)
         resources: Sequence[Resource] = await asyncio.to_thread(survey.resources, links, inventory.names)
         gaps = [*inventory.state_gaps, *calls.gaps("account")]
         if unread := [each for each in resources if each.id in start[:3] and not each.is_current and not gaps]:
@@ -82,17 +81,16 @@ class AwsState:
 
 
 async def _walk(
-    start: Sequence[str], survey: Survey, calls: Calls, inventory: Inventory, most: int
+    start: Sequence[str], survey: Survey, calls: Calls, known: AccountState, most: int
 ) -> dict[str, tuple[Link, ...]]:
     """Read the given resources and all that they need, and return the links of each.
 
-    What a service consists of is read before the services that it calls. Its callers are added from the inventory.
+    What a service consists of is read before the services that it calls. Its callers come last.
     """
-    inbound: defaultdict[str, list[tuple[str, Link]]] = defaultdict(list)
-    for each in inventory.resources:
-        for link in each.links:
-            inbound[link.to].append((each.id, link))
     found: dict[str, tuple[Link, ...]] = {}
+
+    def referring(ids: Iterable[str], *kinds: LinkKind) -> list[Resource]:
+        return [other for each in filter(None, map(known.find, ids)) for other in known.referring(each, *kinds)]
 
     async def read(ids: Iterable[str]) -> list[str]:
         new = [id for id in dict.fromkeys(ids) if id not in found][: most - len(found)]
@@ -109,12 +107,12 @@ async def _walk(
         level, ahead = await read(ahead[:size]), ahead[size:]
         while level:
             near = [link.to for id in level for link in found[id] if link.kind in ("part", "uses")]
-            near += [other for id in level for other, link in inbound[id] if link.kind == "part" and other[:4] == "arn:"]
+            near += [each.id for each in referring(level, "part") if each.service]
             ahead += [link.to for id in level for link in found[id] if link.kind not in ("part", "uses")]
-            ahead += [other for id in level for other, link in inbound[id] if link.kind not in ("calls", "uses", "part")]
+            ahead += [each.id for each in referring(level, "consumes", "delivers", "dead_letters")]
             level = await read(near)
-    for id in [id for id in found if survey.entries[id].kind.role or survey.entries[id].kind.key == "target_group"]:
-        for caller in [other for other, link in inbound[id] if link.kind == "calls"][:_MOST_CALLERS]:
-            if len(found) < 2 * most:
-                found.setdefault(caller, survey.links(caller))
+    callers = [each.id for id in found for each in referring([id], "calls")[:_MOST_CALLERS] if each.id not in found]
+    # The way from a caller depends on its security groups and subnets.
+    await read(callers[:_MOST_CALLERS])
+    await read([link.to for id in callers if id in found for link in found[id] if link.to.startswith("sg-")])
     return found

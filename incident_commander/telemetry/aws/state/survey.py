@@ -8,7 +8,7 @@ from itertools import chain
 
 from ....domain.account import Edit, Link, Report, Resource
 from ....domain.account_fields import canonical, settings_in, variables_in
-from ....domain.base import ServiceName, utc_now
+from ....domain.base import utc_now
 from ....domain.texts.secret_patterns import HIDDEN, without_secrets
 from ....domain.texts.variables import public_part
 from ....domain.texts.wording import one_line
@@ -63,6 +63,10 @@ class Survey:
                 self._inbound[canonical(origin)][Link(kind=reference.kind, to=id)] = None
         return id
 
+    def of(self, kind: str) -> list[Entry]:
+        """Return the listed resources of a type."""
+        return [each for each in self.entries.values() if each.kind.key == kind and each.is_listed]
+
     def find(self, identifier: str) -> str | None:
         """Return the ID of the known resource with an identifier."""
         return self._index.get(canonical(identifier))
@@ -103,7 +107,7 @@ class Survey:
             id=id,
             name=name,
             aliases=self._aliases(kind, id, entry),
-            service=ServiceName(names.of(own)) if own else None,
+            service=names.of(id if id in self.foreign else own, read.text("clusterArn", document)) if own else None,
             settings=settings_in(read.value(kind.settings, document)),
             status=settings_in(read.value(kind.status, document)),
             links=links,

@@ -1,0 +1,1 @@
+"""Finds the defects in an AWS account. The checks return the same findings as those of Kubernetes clusters."""

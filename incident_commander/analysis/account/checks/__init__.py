@@ -1,0 +1,22 @@
+"""Lists the checks of an AWS account. Of two equally certain findings in a service, that of the earlier check is used.
+
+Each check is also an evidence rule with the same name.
+"""
+
+from collections.abc import Callable, Iterable
+
+from ...cluster.finding import Finding
+from ..view import Account
+from .changes import changed_setting
+from .network import blocked_path
+from .permissions import denied_permission
+from .states import bad_state, reached_limit, stated_failure
+
+CHECKS: tuple[Callable[[Account], Iterable[Finding]], ...] = (
+    bad_state,
+    blocked_path,
+    denied_permission,
+    stated_failure,
+    reached_limit,
+    changed_setting,
+)

@@ -1,0 +1,147 @@
+"""Checks the permissions that errors report as denied, and those that AWS services need to invoke a resource."""
+
+import json
+import re
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+
+from ....domain.account import Grant, Resource
+from ....domain.base import ServiceName
+from ...clues import Clue
+from ...cluster.finding import CERTAIN, PROVEN, Finding
+from ...words import quoted
+from ..explaining import RECENT_SECONDS, blamed_for, finding_of
+from ..signatures import Signature
+from ..view import DETAIL, Account
+
+_DENIED = re.compile(
+    r"(?:(?:assumed-)?role/(?P<role>[\w+=,.@-]+)\S* )?is not authorized to perform:? (?P<action>[\w-]+:\w+)"
+    r"""(?: on resource:? \\?["']?(?P<resource>arn:[\w./:+=@-]+\w))?(?P<why>[^\n]{0,200})"""
+    r"|\((?:AccessDenied\w*|AuthorizationError|403)\) when calling the (?P<operation>\w+) operation(?!.*not authorized to perform)"
+)
+_ELSEWHERE = re.compile(
+    r"(?:explicit deny in an? |because no )(resource-based|service control|resource control|VPC endpoint|session"
+    r"|permissions boundary)"
+)
+_CHANGING = re.compile(r"Policy|PermissionsBoundary|Permission|RevokeGrant")
+_PRIVILEGED = ("iam:", "sts:", "organizations:", "sso", "account:")
+"""The actions that no suggested command grants. An error is untrusted input, and these would allow everything else."""
+_SIMULATE = "aws iam simulate-principal-policy --policy-source-arn {role} --action-names {action}"
+_INVOKERS = {"rest_api": "apigateway", "http_api": "apigateway", "event_rule": "events", "topic": "sns"}
+_FAILING = ("5XXError", "5xx", "FailedInvocations", "NumberOfNotificationsFailed")
+
+
+def denied_permission(account: Account) -> Iterator[Finding]:
+    """Report the actions that a service is no longer allowed to perform."""
+    for service, found, sign in {(each[0], each[1]["action"]): each for each in _denials(account)}.values():
+        if finding := _of_role(service, found, sign, account):
+            yield finding
+    for invoker in account.current(*_INVOKERS):
+        for target in account.state.linked(invoker, "lambda_function", "queue"):
+            if finding := _of_resource_policy(invoker, target, account):
+                yield finding
+
+
+def _denials(account: Account) -> Iterator[tuple[ServiceName, re.Match[str], Clue]]:
+    """Yield the denials in failed API calls, in AWS's reports and in new log lines. The clearest come last."""
+    state = account.state
+    for change in (each for each in account.changes if each.at.timestamp() >= account.onset - RECENT_SECONDS / 2):
+        if change.call and (found := _DENIED.search(change.call.error)) and (role := state.find(f"iam:{found['role']}")):
+            sign = Clue("changes", f"CloudTrail has the failed call {change.call.name}.", DETAIL, change.at.timestamp())
+            yield from ((name, found, sign) for name in state.users(role) if name in account.abnormal)
+    for resource in state.resources:
+        for report in sorted(resource.reports, key=lambda each: each.at or state.at, reverse=True):
+            at = report.at.timestamp() if report.at else account.onset
+            if resource.service and at >= account.onset - RECENT_SECONDS and (found := _DENIED.search(report.text)):
+                yield resource.service, found, Clue("account", f"AWS reports {quoted(report.text, 320)}.", DETAIL, at)
+    for logged in reversed(account.all_logged({each.service for each in state.resources if each.service}, _DENIED)):
+        yield logged.service, logged.found, logged.clue
+
+
+def _of_role(service: ServiceName, found: re.Match[str], sign: Clue, account: Account) -> Finding | None:
+    state = account.state
+    own = [each for each in state.resources if each.service == service]
+    roles = [role for each in own for role in state.linked(each, "role")]
+    role = next((each for each in roles if each.name == found["role"] or not found["role"]), None)
+    action, arn = found["action"] or found["operation"], found["resource"] or ""
+    since, named = sign.at or account.onset, state.find(re.sub(r"^(arn:[\w-]+:s3:::[^/]+)/.*", r"\1", arn))
+    called = [named] if named else [other for each in own for other in state.linked(each, "bucket", "queue", "topic", "key")]
+    signature = Signature(
+        fault="authentication_failure", what="{service} is not authorized to perform {action}{on}",
+        fix="If {service} should be able to do that, allow it in a policy of the role {role_name}.",
+        command=_SIMULATE, calls=_CHANGING, settings=re.compile("^Role$|RoleArn"), release=True,
+    )  # fmt: skip
+    blamed = blamed_for(signature, [*filter(None, [role]), *called, *own], since, account)
+    values = {"action": action, "on": f" on {named.name if named else arn}" if arn else ""}
+    values |= {"role": role.id if role and found["action"] else "", "role_name": role.name if role else found["role"] or ""}
+    denying = next((each for each in role.grants if not each.allows and _covers(each, action, arn)), None) if role else None
+    is_own = role is not None and bool(found["action"])
+    if where := _ELSEWHERE.search(found["why"] or ""):
+        kind = where[1] if where[1].endswith("boundary") else f"{where[1]} policy"
+        why, fix = f"a {kind} does not allow it", {"fix": f"Allow {{action}} for the role {{role_name}} in that {kind}."}
+    elif denying and role:
+        why = f"the policy {denying.policy} of the {role.label} denies it"
+        fix = {"fix": "Remove the statement that denies {action} from the policy {policy}."}
+        values["policy"] = denying.policy
+    elif is_own and role and not any(each.allows and _covers(each, action, arn) for each in role.grants):
+        why, fix = f"no policy of the {role.label} allows it", _granting(action, arn, blamed and blamed.change.call, values)
+    else:
+        why, fix = "AWS denies the permission", {}
+    reason = f"{why}, since {blamed.clause}" if blamed else why
+    if not own:
+        return None
+    return finding_of(
+        signature.updated(fix), role or own[0], service, account, since=since, signs=[sign], blamed=blamed,
+        certainty=PROVEN if blamed or service in account.abnormal or not account.alerting else CERTAIN, values=values, reason=reason,
+    )  # fmt: skip
+
+
+def _granting(action: str, arn: str, call: object, values: dict[str, str]) -> dict[str, str]:
+    """Return the command that gives a permission back, and add its values."""
+    policies = [each for each in getattr(call, "mentions", ()) if ":policy/" in each]
+    if getattr(call, "name", "") == "DetachRolePolicy" and policies:
+        values["policy"] = policies[0]
+        return {"command": "aws iam attach-role-policy --role-name {role_name} --policy-arn {policy}"}
+    if action.lower().startswith(_PRIVILEGED) or not arn:
+        return {}
+    statement = {"Effect": "Allow", "Action": action, "Resource": re.sub(r"^(arn:[\w-]+:s3:::[^/]+)/.*", r"\1/*", arn)}
+    values["document"] = json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
+    values["policy"] = f"allow-{action.replace(':', '-')}"
+    return {"command": "aws iam put-role-policy --role-name {role_name} --policy-name {policy} --policy-document {document}"}
+
+
+def _covers(grant: Grant, action: str, arn: str) -> bool:
+    is_action = any(fnmatchcase(action.lower(), each.lower()) for each in grant.actions)
+    return is_action and (not arn or any(fnmatchcase(arn, each) for each in grant.resources))
+
+
+def _of_resource_policy(invoker: Resource, target: Resource, account: Account) -> Finding | None:
+    """Return a finding if an AWS service fails to invoke a function or to send to a queue whose policy omits it."""
+    principal = f"{_INVOKERS[invoker.kind]}.amazonaws.com"
+    is_allowed = any(each.allows and not {principal, "*"}.isdisjoint(each.principals) for each in target.grants)
+    is_read = target.is_current and not target.is_missing and target.value("hasPolicy") == "true"
+    if is_allowed or not is_read or invoker.value("hasRole") == "true" or not target.service:
+        return None
+    is_function = target.kind == "lambda_function"
+    signature = Signature(
+        fault="authentication_failure", what="{invoker} has no permission to {verb} {service}",
+        fix="Allow {principal} to {verb} {name} in the resource policy of {name}.",
+        command="aws lambda add-permission --function-name {function} --statement-id {statement} --action lambda:InvokeFunction --principal {principal} --source-arn {source}"
+        if is_function else "aws sqs get-queue-attributes --queue-url {url} --attribute-names Policy",
+        calls=re.compile("RemovePermission|SetQueueAttributes"),
+    )  # fmt: skip
+    failing = next(filter(None, (account.rise(invoker, name) for name in _FAILING)), None)
+    idle = account.stop(target, "Invocations" if is_function else "NumberOfMessagesSent")
+    signs = [each for each in (failing, idle) if each]
+    since = min((each.at or account.onset for each in signs), default=account.onset)
+    blamed = blamed_for(signature, [target], since, account)
+    if not signs or not (blamed or (failing and idle and not account.rise(target, "Throttles"))):
+        return None
+    alias = next((f":{name.partition('.')[0]}" for name in target.settings if name.endswith(".FunctionVersion")), "")
+    state, api = account.state, invoker.value("apiId")
+    values = {"invoker": invoker.service or invoker.name, "verb": "invoke" if is_function else "send to"}
+    values |= {"principal": principal, "function": target.name + alias, "statement": f"allow-{_INVOKERS[invoker.kind]}"}
+    values["source"] = f"arn:{invoker.id.split(':')[1]}:execute-api:{state.region}:{state.account}:{api}/*" if api else invoker.id
+    why = f"the resource policy of the {target.label} does not allow {principal}"
+    reason = f"{why}, since {blamed.clause}" if blamed else why
+    return finding_of(signature, target, target.service, account, since=since, signs=signs, blamed=blamed, values=values, reason=reason)

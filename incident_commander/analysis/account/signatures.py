@@ -1,0 +1,64 @@
+"""Loads and validates `signatures.toml`, which explains each field."""
+
+import re
+from functools import cache
+from pathlib import Path
+from typing import Literal
+
+from ...domain.base import Value
+from ...domain.files.toml import load_toml
+from ...domain.findings import FaultKind
+
+
+class Reach(Value):
+    """A comparison of a metric or a status with a limit, which is a number or the name of a setting."""
+
+    used: str
+    limit: float | str
+    times: float = 1.0
+    share: float = 0.95
+    below: bool = False
+
+
+class Signature(Value):
+    """How a defect shows in one type of resource, and what to say about it."""
+
+    kinds: tuple[str, ...] = ()
+    fault: FaultKind
+    what: str
+    fix: str
+    command: str = ""
+    when: dict[str, re.Pattern[str]] = {}
+    says: re.Pattern[str] | None = None
+    least: int = 1
+    reaches: tuple[Reach, ...] = ()
+    logs: re.Pattern[str] | None = None
+    rises: tuple[str, ...] = ()
+    stops: tuple[str, ...] = ()
+    dated: str = ""
+    settings: re.Pattern[str] | None = None
+    calls: re.Pattern[str] | None = None
+    release: bool = False
+    raised: bool = False
+    needs: Literal["nothing", "impact", "change"] = "nothing"
+    parts: bool = False
+    logged_by: Literal["own", "callers", "direct callers"] = "own"
+    blames_caller: bool = False
+    is_symptom: bool = False
+    cures: tuple[Literal["restart", "scale_out", "grow_storage", "restore_setting"], ...] = ()
+    switch: tuple[str, str] | None = None
+
+
+class Signatures(Value):
+    """The signatures of each check, and the commands that set a setting, keyed by type of resource and setting."""
+
+    stated_failure: tuple[Signature, ...]
+    bad_state: tuple[Signature, ...]
+    reached_limit: tuple[Signature, ...]
+    setters: dict[str, dict[str, str]]
+
+
+@cache
+def signatures() -> Signatures:
+    """Load and validate `signatures.toml`."""
+    return load_toml(Path(__file__).with_name("signatures.toml"), Signatures)

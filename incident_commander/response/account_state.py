@@ -1,0 +1,97 @@
+"""Chooses the AWS resources whose state an incident reads, and gives each change its content and its services."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from ..analysis.call_graph import reached_from
+from ..domain.account import AccountState, ApiCall, Edit, Resource
+from ..domain.alert import Alert
+from ..domain.api_calls import HEALTH, summary_of
+from ..domain.base import ServiceName
+from ..domain.telemetry import Change, Topology, Window
+
+_SAME_SECONDS = 120.0
+"""A revision and an API call count as one change if they are at most this far apart."""
+_MOST_USERS = 10
+_SCALED = re.compile(r"desiredCount|DesiredCapacity|CapacityUnits")
+"""Matches the settings that autoscaling changes all the time. They count as a change only if somebody made a call."""
+
+
+def services_to_read(alerts: Sequence[Alert], topology: Topology) -> list[ServiceName]:
+    """Return the alerting services, the users of those that are queues, and all their dependencies, nearest first."""
+    own = [each.service for each in sorted(alerts, key=lambda each: each.starts_at) if each.service]
+    own += [name for each in own if topology.kind_of(each) == "queue" for name in topology.callers(each)]
+    callees = {name: frozenset(topology.callees(name)) for name in {caller for caller, _ in topology.calls}}
+    direct = [name for each in own for name in sorted(callees.get(each, ()))]
+    return list(dict.fromkeys((*own, *direct, *(name for each in own for name in reached_from(each, callees)))))
+
+
+def with_content(changes: Sequence[Change], states: Sequence[AccountState], window: Window) -> tuple[Change, ...]:
+    """Return the changes with the earlier values of their settings, once for each service that uses their resource.
+
+    A setting that differs from an earlier revision or reading is added as a change if no API call accounts for it.
+    """
+    found: list[Change] = []
+    on: dict[tuple[int, str], list[Change]] = {}
+    read = {each.reference for each in changes if each.call and not each.account}
+    # An event that was received and also read from CloudTrail counts once.
+    for change in (each for each in changes if not (each.call and each.account and each.reference in read)):
+        known = ((n, each) for n, state in enumerate(states) if (each := _resource_of(change, state)))
+        if (match := next(known, None)) is None:
+            found.append(change)
+        else:
+            on.setdefault((match[0], match[1].id), []).append(change)
+    for number, state in enumerate(states):
+        for resource in state.resources:
+            for change in _described(resource, on.get((number, resource.id), []), window, state.source):
+                users = state.users(resource)[:_MOST_USERS] or [change.service]
+                found += [change.updated({"service": name}) for name in users]
+    return tuple(sorted(found, key=lambda each: each.at)) if states else tuple(changes)
+
+
+def _resource_of(change: Change, state: AccountState) -> Resource | None:
+    if change.author == HEALTH or change.account not in ("", state.account):
+        return None
+    deployed = (each for each in state.of("ecs_service") if each.value("deployment") == change.reference)
+    return state.changed_by(change.call) or next(deployed, None)
+
+
+def _described(resource: Resource, changes: Sequence[Change], window: Window, source: str) -> Iterator[Change]:
+    unclaimed = list({each.setting: each for each in resource.earlier if each.at and each.at >= window.start}.values())
+    calls = [each.call or ApiCall() for each in changes]
+    named = {resource.setting_called(edit.setting) for call in calls if not call.error for edit in call.edits}
+    unclaimed = [each for each in unclaimed if each.setting not in named or each.setting.endswith("Version")]
+    for change, call in zip(changes, calls, strict=True):
+        edits = [_with_before(each, resource) for each in call.edits]
+        known = {each.setting for each in edits}
+        revised = [each for each in resource.earlier if each.setting not in known and _is_of(each, change, call)]
+        unclaimed = [each for each in unclaimed if each.setting not in {*known, *(edit.setting for edit in revised)}]
+        edits += {each.setting: each.updated({"at": None, "is_exact": True}) for each in revised}.values()
+        content = call.updated({"resource": resource.id, "edits": tuple(edits)})
+        summary = summary_of(content, resource.label) if call.name or edits else change.summary
+        yield change.updated({"call": content, "summary": summary})
+    for at in sorted({each.at for each in unclaimed if each.at and not _SCALED.search(each.setting)}):
+        own = [each for each in unclaimed if each.at == at and not _SCALED.search(each.setting)]
+        content = ApiCall(resource=resource.id, edits=tuple(each.updated({"at": None}) for each in own))
+        release = resource.value("deployment") if own[0].is_exact else ""
+        yield Change(
+            at=at, service=resource.service, kind="deploy" if release else "config", call=content, source=source,
+            reference=release or f"{resource.name}@{at:%Y%m%dT%H%M%SZ}", summary=summary_of(content, resource.label),
+        )  # fmt: skip
+
+
+def _with_before(edit: Edit, resource: Resource) -> Edit:
+    """Return an edit under the setting's own name, with its earlier value if it is the one that is still in effect."""
+    if (name := resource.setting_called(edit.setting)) is None:
+        return edit
+    before = resource.previous(name) if resource.settings[name] == edit.after else None
+    return edit.updated({"setting": name, "before": before})
+
+
+def _is_of(edit: Edit, change: Change, call: ApiCall) -> bool:
+    """Return whether a call made an edit that its request does not show, as with a task definition or a variable."""
+    if edit.at is None or call.error or _SCALED.search(edit.setting):
+        return False
+    if change.kind != "deploy" and call.name not in ("", "UpdateFunctionConfiguration"):
+        return False
+    return abs((change.at - edit.at).total_seconds()) <= _SAME_SECONDS or (not edit.is_exact and edit.at <= change.at)
