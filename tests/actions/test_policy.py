@@ -487,8 +487,9 @@ def test_whoever_may_answer_is_named_by_every_rule_that_names_anybody(
         assert set(answer.approvers) == set.intersection(*named) != set()
 
 
-def test_an_alias_of_a_service_restricts_actions_but_allows_none(tmp_path: Path) -> None:
-    topology = Topology(services=(Service(name=SEARCH, kind="api", aliases=("finder",)),))
+@pytest.mark.parametrize("names", ["aliases", "groups"])
+def test_an_alias_or_a_group_of_a_service_restricts_actions_but_allows_none(tmp_path: Path, names: str) -> None:
+    topology = Topology(services=(Service(name=SEARCH, kind="api", **{names: ("finder",)}),))
     rule = '[[rules]]\nid = "{0}"\ndecision = "{0}"\nactions = ["restart"]\nservices = ["{1}"]\n'.format
 
     def decision(*rules: str) -> str:
