@@ -74,6 +74,10 @@ def live_environment_of(
     if executor is None:
         return live, None
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
+    if settings.resources_file is not None:
+        from .actions.aws import load_resources
+
+        live = replace(live, listing=load_resources(settings.resources_file))
     return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 
 

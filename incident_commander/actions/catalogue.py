@@ -9,7 +9,7 @@ from pydantic import Field, StringConstraints, ValidationError, model_validator
 
 from ..domain.base import ServiceName, Value
 from ..domain.files.toml import TomlFile, explained
-from ..domain.findings import FaultKind, Remediation
+from ..domain.findings import Cure, FaultKind, Remediation
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import ServiceKind
 from ..domain.texts.wording import ACTIONS_FILE
@@ -29,7 +29,7 @@ Precondition = Literal["recent_deploy", "saturated", "own_trouble", "pool_exhaus
 ResourceType = Literal[
     "ecs_service", "auto_scaling_group", "scalable_target", "lambda_alias", "lambda_function", "rds_instance",
     "aurora_cluster", "elasticache_group", "dead_letter_queue", "event_rule", "waf_rule", "ssm_parameter",
-    "ssm_automation", "codedeploy_group", "ebs_volume", "secret",
+    "ssm_automation", "codedeploy_group", "ebs_volume", "secret", "load_balancer", "sqs_queue", "dynamodb_table",
 ]  # fmt: skip
 """The types of AWS resources that actions can change; webhooks are not AWS resources, so they are not listed."""
 ApiCall = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]+:[A-Z][A-Za-z0-9]+$")]
@@ -89,6 +89,7 @@ class TextArgument(Value):
     """
 
     type: Literal["text"]
+    min_length: int = Field(default=1, ge=0)
     max_length: int = Field(gt=0)
     describe: str
 
@@ -145,6 +146,7 @@ class ActionSpec(Value):
             choice.
         on: How the action is run on each type of AWS resource that supports it.
         approval_only: Whether it always needs approval, even though it can be undone.
+        cure_only: Whether it is proposed only as the cure for an AWS defect, so that nobody can choose its arguments.
         works_around: Whether the action only works around the fault, so that the target's own alerts may keep firing.
         patches: The Kubernetes resources that it patches.
         any_workload: Whether the action applies to every Kubernetes workload, even if its kind is not in
@@ -170,6 +172,7 @@ class ActionSpec(Value):
     risk: float = Field(ge=0, le=1)
     on: dict[ResourceType, Means] = {}
     approval_only: bool = False
+    cure_only: bool = False
     works_around: bool = False
     patches: tuple[str, ...] = ()
     any_workload: bool = False
@@ -221,8 +224,20 @@ class Catalogue(Value):
         """Create an action, filling in the defaults of its arguments.
 
         Raises:
-            OutOfBounds: an argument is missing, unknown or beyond its bounds.
+            OutOfBounds: an argument is missing, unknown or beyond its bounds, or the action can only come from a cure.
         """
+        if self.actions[name].cure_only:
+            raise OutOfBounds(
+                f"the arguments of {name} come from the diagnosis and cannot be chosen or changed; approve or run the "
+                "plan that the agents proposed"
+            )
+        return self._filled(name, target, arguments)
+
+    def restoring(self, target: ServiceName, cure: Cure) -> Action:
+        """Create the action that restores the setting of a cure. Raises OutOfBounds if a value is not allowed."""
+        return self._filled("restore_setting", target, cure.model_dump(include=set(self["restore_setting"].arguments)))
+
+    def _filled(self, name: ActionName, target: ServiceName, arguments: dict[str, Argument] | None) -> Action:
         given = dict(arguments or {})
         for key, spec in self.actions[name].arguments.items():
             if key not in given and not isinstance(spec, TextArgument) and spec.default is not None:
@@ -236,7 +251,7 @@ class Catalogue(Value):
         spec = self.actions[action.name]
         if not spec.reversible:
             return None
-        return self.action(
+        return self._filled(
             action.name,
             action.target,
             {key: _undone(argument, action.arguments[key]) for key, argument in spec.arguments.items()},
@@ -313,8 +328,8 @@ def _fault(spec: NumberArgument | ChoiceArgument | TextArgument, value: Argument
     elif isinstance(spec, ChoiceArgument):
         if value not in spec.choices:
             return f"is not one of {', '.join(spec.choices)}"
-    elif not isinstance(value, str) or not 0 < len(value) <= spec.max_length or not value.isprintable():
-        return f"is not a printable text of 1 to {spec.max_length} characters"
+    elif not isinstance(value, str) or not spec.min_length <= len(value) <= spec.max_length or not value.isprintable():
+        return f"is not a printable text of {spec.min_length} to {spec.max_length} characters"
     return ""
 
 

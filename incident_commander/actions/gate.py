@@ -202,7 +202,12 @@ class Gate:
     def _bounded(self, plan: Plan, action: Action, topology: Topology | None) -> None:
         kind: ServiceKind = "unknown" if topology is None else topology.kind_of(action.target)
         is_workload = self._catalogue[action.name].any_workload and any(check.workload for check in plan.checks)
-        self._catalogue.check(action, None if kind == "unknown" or is_workload else kind)
+        # A cure identifies its resource, so the kind of the service that the resource belongs to does not matter.
+        self._catalogue.check(action, None if kind == "unknown" or is_workload or plan.cure else kind)
+        if self._catalogue[action.name].cure_only and (
+            plan.cure is None or plan.action != self._catalogue.restoring(action.target, plan.cure)
+        ):
+            raise OutOfBounds(f"{action.name} runs only with the values that the diagnosis found")
 
     async def _decided(
         self,

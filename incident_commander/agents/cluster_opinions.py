@@ -1,100 +1,12 @@
-"""Scores fixes for Kubernetes defects on behalf of four agents, each of which asks a different question.
-
-The agents share the list of defects. They do not see the diagnosis, which ranks the defects against other causes.
-"""
-
-from collections.abc import Callable, Iterable
-from datetime import timedelta
+"""Holds the questions that four agents ask about the fix for a Kubernetes defect. Each has its own."""
 
 from ..analysis.call_graph import call_graph
-from ..domain.base import Digest, Value
 from ..domain.cluster import Autoscaler, LimitRange, Node, Service, quantity, quantity_text
-from ..domain.findings import Defect, Evidence
-from ..domain.plan import Action, Plan
+from ..domain.findings import Defect
 from ..domain.texts.wording import counted, listed
 from .case import Case
-from .cures import MORE_MEMORY, cure_for, cures, defects_seen
-from .workloads import Running, running
-
-SHOWN, PLAUSIBLE, DOUBTFUL = 0.9, 0.7, 0.3
-"""The scores for a fix that the cluster's state confirms, is consistent with, or contradicts, respectively."""
-_OLD = timedelta(days=1)
-"""A defect that began more than this long before an incident is not blamed for the alerts of other services."""
-_MOST_DEFECTS = 20
-"""The maximum number of defects to assess. Defects in alerting services and their dependencies come first."""
-
-Question = Callable[[Defect, Running, Case], tuple[float, str]]
-"""A function that returns the score of a defect's fix and a sentence that explains the score."""
-
-
-class Opinion(Value):
-    """An agent's score for the fix of a defect, in [0, 1], with the supporting evidence.
-
-    Attributes:
-        is_near: Whether the defect is in, or affects, an alerting service or one of its dependencies.
-    """
-
-    defect: Defect
-    score: float
-    evidence: Evidence
-    is_near: bool
-
-
-class Opinions(Value):
-    """An agent's scores for all fixable defects. `read` is true if the state of at least one cluster was read."""
-
-    read: bool = False
-    every: tuple[Opinion, ...] = ()
-
-    @property
-    def evidence(self) -> tuple[Evidence, ...]:
-        """The evidence for the scores, excluding services that are unrelated to the incident."""
-        return tuple(each.evidence for each in self.every if each.is_near)
-
-    @property
-    def confidence(self) -> float:
-        """The agent's confidence when the cluster's state is its only evidence."""
-        return SHOWN if self.every else 0.0
-
-    def on(self, action: Action) -> Opinion | None:
-        """Return the opinion about an action, or None if the action does not fix any defect."""
-        return next((each for each in self.every if cures(action, each.defect)), None)
-
-    def apply(self, plans: Iterable[Plan], scores: dict[Digest, float], why: dict[Digest, str]) -> None:
-        """Replace the score and reason of each plan that fixes a defect with the agent's opinion about that fix.
-
-        The opinion takes precedence, because the cluster's state is more direct evidence than metrics.
-        """
-        for plan in plans:
-            if plan.action is not None and (opinion := self.on(plan.action)):
-                scores[plan.digest], why[plan.digest] = opinion.score, opinion.evidence.what
-
-    def objection(self, plans: Iterable[Plan]) -> str:
-        """Return evidence against a proposed fix, to justify doing nothing. Return an empty string if there is none."""
-        found = (self.on(plan.action) for plan in plans if plan.action)
-        return next((each.evidence.what for each in found if each and each.score <= DOUBTFUL), "")
-
-
-def opinions(case: Case, question: Question) -> Opinions:
-    """Score each defect that an action can fix, using the given question."""
-    observations = case.observations
-    if not observations.clusters:
-        return Opinions()
-    graph, alerting = call_graph(observations), case.incident.services
-    near = {each for service in alerting for each in (service, *graph.dependencies(service))}
-    curable = sorted(filter(cure_for, defects_seen(observations)), key=lambda each: near.isdisjoint(_failing(each)))
-    found = []
-    for defect in curable[:_MOST_DEFECTS]:
-        if target := running(observations.clusters, defect.service):
-            score, what = question(defect, target, case)
-            evidence = Evidence(
-                signal="cluster", what=what, when=defect.since, service=defect.service, weight=4.0 * (score - 0.5),
-                provenance=observations.provenance_of("cluster", defect.service),
-            )  # fmt: skip
-            found.append(
-                Opinion(defect=defect, score=score, evidence=evidence, is_near=not near.isdisjoint(_failing(defect)))
-            )
-    return Opinions(read=True, every=tuple(found))
+from .cures import DOUBTFUL, MORE_MEMORY, OLD, PLAUSIBLE, SHOWN, cure_for
+from .workloads import Running
 
 
 def fails_now(defect: Defect, target: Running, case: Case) -> tuple[float, str]:
@@ -103,7 +15,7 @@ def fails_now(defect: Defect, target: Running, case: Case) -> tuple[float, str]:
     This is the detection agent's question.
     """
     name = defect.service
-    if name not in case.incident.services and case.incident.began_at - defect.since > _OLD:
+    if name not in case.incident.services and case.incident.began_at - defect.since > OLD:
         return DOUBTFUL, f"The problem in {name} began more than a day before this incident."
     if cure_for(defect) == "scale_out":
         return SHOWN, f"The autoscaler of {name} needs more than the current {counted(len(target.pods), 'pod')}."

@@ -17,10 +17,12 @@ from ..domain.plan import Action, Plan
 from ..domain.policy import Notice
 from ..domain.telemetry import Observations, Topology, from_epoch
 from ..domain.texts.wording import listed
+from .account_opinions import relieves_alerts
 from .case import Case
-from .cluster_opinions import Opinions, affects_customers, opinions
+from .cluster_opinions import affects_customers
 from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
 from .objections import Objection, nobody_notices, objections, overrule
+from .opinions import Opinions, opinions
 from .postmortem import postmortem
 from .preference import abstain, prefer
 from .signs import leads_to_act_on, support_for
@@ -104,7 +106,7 @@ def examine(case: Case) -> CommunicationFindings:
     leads = leads_to_act_on(replace(observations, changes=()))
     seen = share is not None or bool(observations.metrics)
     readable = (share is not None, bool(observations.metrics), paths.failing >= FEWEST_TRACES)
-    in_cluster = opinions(case, affects_customers)
+    in_cluster = opinions(case, affects_customers, relieves_alerts)
     return CommunicationFindings(
         suffering=suffering,
         soon=_leaking(leads) | _running_out(harmful),
@@ -153,12 +155,12 @@ def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement
         if plan.action.name == "revoke_credentials" and findings.exposed.get(target, 0.0) > score:
             score = findings.exposed[target]
             because = f"Customer data is at risk, because the credentials of {target} are being misused."
-        if (opinion := findings.in_cluster.on(plan.action)) and opinion.score > score:
+        if (opinion := findings.in_cluster.on(plan)) and opinion.score > score:
             score, because = opinion.score, opinion.evidence.what
         score *= 1.0 - 0.07 * spec.disturbs
         scores[plan.digest], why[plan.digest] = _held_back(plan.action, score, because, findings)
     overrule(
-        (plan for plan in plans if plan.action and not findings.in_cluster.on(plan.action)),
+        (plan for plan in plans if plan.action and not findings.in_cluster.on(plan)),
         findings.objections,
         scores,
         why,
@@ -189,7 +191,7 @@ def _why_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) -> str:
             return _noticed(notice)
         if notice.kind == "maintenance" and any(map(notice.concerns, findings.alerting)):
             return _noticed(notice)
-    if opinion := next(filter(None, map(findings.in_cluster.on, actions)), None):
+    if opinion := next(filter(None, map(findings.in_cluster.on, plans)), None):
         return opinion.evidence.what
     if findings.suffering < 0.5 and findings.seen:
         return "Customers are barely affected, so waiting is safer than acting."

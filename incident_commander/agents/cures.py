@@ -1,17 +1,23 @@
-"""Decides which action fixes a Kubernetes defect, and which actions cannot help while the defect exists."""
+"""Decides which action fixes a defect, and which actions cannot help while the defect exists."""
 
 import re
 from collections.abc import Sequence
+from datetime import timedelta
 
 from ..analysis.call_graph import CallGraph
 from ..analysis.cluster.finding import LATENT
 from ..analysis.root_cause.reading import Reading
+from ..domain.account import Resource
 from ..domain.base import ServiceName
 from ..domain.cluster import Autoscaler
-from ..domain.findings import Defect
-from ..domain.plan import Action, ActionName
+from ..domain.findings import Cure, Defect
+from ..domain.plan import ActionName, Plan
 from ..domain.telemetry import Observations
 
+SHOWN, PLAUSIBLE, DOUBTFUL = 0.9, 0.7, 0.3
+"""The scores for a fix that the current state confirms, is consistent with, or contradicts, respectively."""
+OLD = timedelta(days=1)
+"""A defect that began more than this long before an incident is not blamed for the alerts of other services."""
 MORE_MEMORY = 2.0
 """The factor by which a plan raises a memory limit.
 
@@ -23,7 +29,7 @@ _NEED_NEW_INSTANCES: frozenset[ActionName] = frozenset(("restart", "scale_out", 
 
 
 def defects_seen(observations: Observations) -> tuple[Defect, ...]:
-    """Return the defects that have an impact, from all clusters.
+    """Return the defects that have an impact, from all clusters and AWS accounts.
 
     Defects are attributed to services in the same way as in the diagnosis.
     """
@@ -32,6 +38,8 @@ def defects_seen(observations: Observations) -> tuple[Defect, ...]:
 
 def cure_for(defect: Defect) -> ActionName | None:
     """Return the action that fixes a defect, or None if a person has to fix it."""
+    if defect.account:
+        return defect.cures[0].action if defect.cures else None
     if defect.rollout:
         return "rollback"
     if defect.fault == "out_of_memory":
@@ -39,10 +47,25 @@ def cure_for(defect: Defect) -> ActionName | None:
     return "scale_out" if defect.fault == "overload" and defect.object.startswith(f"{Autoscaler.kind} ") else None
 
 
-def cures(action: Action, defect: Defect) -> bool:
-    """Return whether an action fixes a defect."""
-    is_same_rollout = action.arguments.get("reference", "") == defect.rollout
-    return (action.name, action.target) == (cure_for(defect), defect.service) and is_same_rollout
+def cures(plan: Plan, defect: Defect) -> bool:
+    """Return whether a plan fixes a defect."""
+    action = plan.action
+    if action is None or (action.name == "rollback" and action.arguments.get("reference") != defect.rollout):
+        return False
+    if defect.account:
+        return plan.cure in defect.cures
+    return (action.name, action.target) == (cure_for(defect), defect.service)
+
+
+def resource_of(cure: Cure, observations: Observations) -> Resource | None:
+    """Return the AWS resource that a cure acts on, or None if it was not read."""
+    return next(filter(None, (state.find(cure.resource) for state in observations.accounts)), None)
+
+
+def target_of(cure: Cure, defect: Defect, observations: Observations) -> ServiceName:
+    """Return the service that a cure acts on. It is not always the service that has the defect."""
+    resource = resource_of(cure, observations)
+    return resource.service if resource is not None and resource.service else defect.service
 
 
 def identity(defect: Defect | None) -> tuple[str, ...]:
@@ -50,7 +73,10 @@ def identity(defect: Defect | None) -> tuple[str, ...]:
 
     The description is excluded, because its counts, pod names and output change over time.
     """
-    return (defect.check, defect.object, defect.rollout, _VARYING.sub("#", defect.fix)) if defect else ()
+    if defect is None:
+        return ()
+    values = (f"{each.current} {each.previous}" for each in defect.cures if each.action == "restore_setting")
+    return defect.check, defect.object, defect.rollout, _VARYING.sub("#", defect.fix), *values
 
 
 def why_useless(name: ActionName, target: ServiceName, defects: Sequence[Defect], graph: CallGraph) -> str:

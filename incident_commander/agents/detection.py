@@ -14,10 +14,12 @@ from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import Anomaly, Evidence, FaultKind
 from ..domain.plan import Plan
 from ..domain.telemetry import Observations, from_epoch
+from .account_opinions import is_still_failing
 from .case import Case
-from .cluster_opinions import Opinions, fails_now, opinions
+from .cluster_opinions import fails_now
 from .coverage import coverage
 from .objections import Objection, objections, overrule, starts_elsewhere
+from .opinions import Opinions, opinions
 from .preference import abstain, prefer
 from .signs import OF_THE_PROCESS, leads_to_act_on
 
@@ -103,7 +105,7 @@ def examine(case: Case) -> DetectionFindings:
     first = min((onset for strength, onset in strengths.values() if strength >= _CLEAR * most), default=0.0)
     harm = max(harm_now(found, case.impact), max((lead.concern for _, lead in pointed), default=0.0))
     firing = 1.0 if not case.alerts or any(alert.status == "firing" for alert in case.alerts) else 0.5
-    in_cluster = opinions(case, fails_now)
+    in_cluster = opinions(case, fails_now, is_still_failing)
     return DetectionFindings(
         anomalies=tuple(deviation.anomaly() for deviation in found[:_REPORTED]),
         troubles=tuple(

@@ -211,11 +211,12 @@ def conclude(
         headline=misleading or (headline(lead, gathered.context) if lead and is_worth_saying else ""),
     )
     cited = (*lead.evidence, *lead.against) if lead else ()
+    has_data = observations.metrics or observations.clusters or observations.accounts
     return DiagnosisFindings(
         diagnosis=diagnosis,
         nothing=ranking.nothing,
         evidence=cited,
-        confidence=max(sure, ranking.nothing * blind) if observations.metrics or observations.clusters else 0.0,
+        confidence=max(sure, ranking.nothing * blind) if has_data else 0.0,
         remediation=_remediation(lead, observations) if lead else None,
         rows=gathered.rows,
         reviews=_reviewed(ranking, lead.defect if lead else None),
@@ -369,7 +370,7 @@ def _fix_chance(plan: Plan, hypothesis: Hypothesis, addresses: tuple[str, ...]) 
     if plan.action is None:
         return 0.0
     if hypothesis.defect is not None:
-        return 0.95 if cures(plan.action, hypothesis.defect) else 0.0
+        return 0.95 if cures(plan, hypothesis.defect) else 0.0
     if plan.action.name == "raise_memory" and hypothesis.fault == "memory_leak":
         return _DELAYS if plan.action.target == hypothesis.service else 0.0
     undone = plan.action.arguments.get("reference") if plan.action.name == "rollback" else None

@@ -14,11 +14,13 @@ def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
     if plan.addresses is None:
         return text.as_sentence(plan.rationale)
     does, target = load_catalogue()[plan.action.name].description, plan.action.target
-    if plan.addresses == "unknown":
+    if plan.cure is not None:
+        does += f" The resource is {plan.cure.resource}."
+    if plan.addresses == "unknown" and plan.cure is None:
         return f"{does} {target} shows symptoms, but the cause is unknown."
     causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
-    # An attack is blocked at the edge, so there the target is not the attacked service.
-    elsewhere = causes[0] if causes and plan.action.name == "block_sources" else None
+    # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
+    elsewhere = causes[0] if causes and (plan.action.name == "block_sources" or plan.cure) else None
     cause = next((each for each in causes if each.service == target), elsewhere)
     if cause is None:
         return f"{does} The suspected cause is {cause_phrase(plan.addresses, target)}."

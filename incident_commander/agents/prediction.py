@@ -30,11 +30,13 @@ from ..domain.findings import Evidence, FaultKind, Prediction
 from ..domain.plan import Action, Plan
 from ..domain.telemetry import MetricSeries, Topology, from_epoch
 from ..domain.texts.wording import duration, metric_of
+from .account_opinions import would_help
 from .case import Case
-from .cluster_opinions import Opinions, opinions, would_recover
+from .cluster_opinions import would_recover
 from .coverage import coverage
 from .error_budget import budget_told
 from .objections import Objection, adds_load, objections, overrule
+from .opinions import Opinions, opinions
 from .preference import abstain, prefer
 from .signs import OF_THE_PROCESS, RUNS_AWAY, leads_to_act_on, stopped_since, support_for
 
@@ -175,7 +177,7 @@ def examine(case: Case) -> PredictionFindings:
     began = stopped_since(leads) | {service: onset_of(tuple(own)) for service, own in troubled.items()}
     graph, release = call_graph(observations), blamed_release(observations)
     harm = max(harm, release.certainty if release else 0.0)
-    in_cluster = opinions(case, would_recover)
+    in_cluster = opinions(case, would_recover, would_help)
     return PredictionFindings(
         predictions=tuple(predictions[:_REPORTED]),
         loads=tuple(sorted(loads, key=lambda load: (-load.fills, load.service, load.resource))),

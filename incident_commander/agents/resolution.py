@@ -18,11 +18,14 @@ from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import Observations, Signal, from_epoch
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..domain.texts.wording import full_stop
+from .account_opinions import takes_effect
+from .account_plans import plans_for
 from .case import Case
-from .cluster_opinions import Opinions, can_be_applied, opinions
+from .cluster_opinions import can_be_applied
 from .coverage import coverage
 from .cures import MORE_MEMORY, cure_for, defects_seen, why_useless
 from .objections import Objection, cannot_cure, objections, overrule
+from .opinions import Opinions, opinions
 from .preference import abstain, prefer
 from .signs import RUNS_AWAY, Signs, read_signs
 from .verification import checks_for
@@ -136,7 +139,7 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
     """Propose plans for the most likely causes, within the limits of the action catalogue.
 
     Every plan meets its preconditions, includes its rollback, and has a check that can verify it. If the cause is a
-    Kubernetes defect, only the fix for that defect is proposed.
+    defect in a cluster or an AWS account, only the fixes for that defect are proposed.
     """
     observations = case.observations
     signs = read_signs(observations)
@@ -158,6 +161,10 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
             _add(plans, ruled_out, _plan(name, target, hypothesis, signs, observations, catalogue))
 
     for hypothesis in causes:
+        if hypothesis.defect is not None and hypothesis.defect.account:
+            for outcome in plans_for(hypothesis.defect, hypothesis.fault, case, catalogue):
+                _add(plans, ruled_out, outcome)
+            continue
         if hypothesis.defect is not None:
             _add(plans, ruled_out, _cure(hypothesis.defect, hypothesis, observations, catalogue))
             continue
@@ -168,7 +175,7 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
             for target in _targets(name, hypothesis, observations):
                 consider(name, target, hypothesis)
         for defect in defects if hypothesis.fault == "memory_leak" and hypothesis.change is None else ():
-            if (defect.service, defect.fault) == (hypothesis.service, "out_of_memory"):
+            if (defect.service, defect.fault) == (hypothesis.service, "out_of_memory") and not defect.account:
                 _add(plans, ruled_out, _cure(defect, hypothesis, observations, catalogue))
     if not plans and observations.metrics and not any(cause.defect for cause in causes):
         # Nothing fits a cause. Propose what is possible where the trouble shows, so that the voters have something to
@@ -227,7 +234,7 @@ def examine(case: Case) -> ResolutionFindings:
         for each in signs.values()
         if each.deviations or each.deploys or each.leads
     )
-    in_cluster = opinions(case, can_be_applied)
+    in_cluster = opinions(case, can_be_applied, takes_effect)
     supported = (max(p.fits.values(), default=0.0) * p.supported for p in prospects)
     return ResolutionFindings(
         prospects=prospects,
@@ -375,7 +382,7 @@ def _where_it_shows(signs: dict[ServiceName, Signs]) -> list[Hypothesis]:
 def _add(plans: list[Plan], ruled_out: list[str], outcome: Plan | str) -> None:
     if isinstance(outcome, str):
         ruled_out.append(outcome)
-    elif all(plan.action != outcome.action for plan in plans):
+    elif all(plan.action != outcome.action or outcome.cure not in (None, plan.cure) for plan in plans):
         plans.append(outcome)
 
 

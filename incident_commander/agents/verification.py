@@ -5,13 +5,14 @@ It does not vote.
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
+from itertools import islice
 from typing import Literal
 
 import numpy as np
 
 from ..actions.catalogue import ActionSpec
 from ..actions.catalogue import MetricKind as CatalogueKind
-from ..analysis.anomalies.deviations import Deviation, clean
+from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.anomalies.metric_kinds import MetricKind, meaning_of
 from ..analysis.root_cause.stopped_services import stop_of
 from ..analysis.words import amount
@@ -76,6 +77,46 @@ def checks_for(
             for a safety check, the pods are also used for that. The result is empty if the action's success or side
             effects could not be measured. Such an action must not be proposed.
     """
+    checks, guards = _promises(target, spec, deviations, observations, relieves), _guards(target, observations)
+    if workload := running(observations.clusters, target) if spec.patches else None:
+        # Healthy pods prove no fix, and a pod that fails for another reason must not fail a fix that metrics prove.
+        if defect or workload.is_complete == bool(checks):
+            checks.append(workload_promise(target, workload, defect, spec, RECOVERY_SECONDS))
+        guards = guards or (workload_guard(target, workload, GUARD_SECONDS, HOLD_SECONDS),)
+    return (*checks, *guards) if checks and guards else ()
+
+
+def checks_for_cure(
+    target: ServiceName, spec: ActionSpec, observations: Observations, relieves: tuple[ServiceName, ...]
+) -> tuple[Check, ...]:
+    """Define the checks for the cure of an AWS defect, whose target may have no metrics of its own.
+
+    The cure removes the cause, so any symptom in the services that it `relieves` can verify it, including traffic that
+    has stopped. An action that always needs approval may run without a safety check if no service has a suitable
+    metric. The result is empty if the cure cannot be verified. The cure is then only recommended.
+    """
+    services, now = tuple(dict.fromkeys((target, *relieves))), observations.window.end
+    deviations = [each for each in deviations_seen(observations) if value_now(each.series, now) is not None]
+    symptoms = (
+        _promise(each, spec)
+        for each in deviations
+        if each.series.service in services and each.ongoing and not _counts_work(each)
+        and (each.harmful or (each.meaning.kind, each.excursion.direction) == ("traffic", "down"))
+    )  # fmt: skip
+    checks = _promises(target, spec, deviations, observations, relieves) or list(islice(symptoms, 1))
+    nearby = (guard for service in services for guard in _guards_of(service, observations))
+    guards = _guards(target, observations) or tuple(islice(nearby, _GUARDS))
+    return (*checks, *guards) if checks and (guards or spec.approval_only or not spec.reversible) else ()
+
+
+def _promises(
+    target: ServiceName,
+    spec: ActionSpec,
+    deviations: Sequence[Deviation],
+    observations: Observations,
+    relieves: tuple[ServiceName, ...],
+) -> list[Check]:
+    """Return the checks of the metrics that an action must improve."""
     kinds = {shown for kind, direction in spec.effects if direction == "down" for shown in _SHOWN_BY.get(kind, (kind,))}
     moved = [
         deviation
@@ -95,13 +136,7 @@ def checks_for(
         checks = [*_running_again(target, spec, observations), *checks][:_PROMISES]
     if first := alert_check((target, *relieves), spec, observations, RECOVERY_SECONDS, HOLD_SECONDS):
         checks = [first, *checks]
-    guards = _guards(target, observations)
-    if workload := running(observations.clusters, target) if spec.patches else None:
-        # Healthy pods prove no fix, and a pod that fails for another reason must not fail a fix that metrics prove.
-        if defect or workload.is_complete == bool(checks):
-            checks.append(workload_promise(target, workload, defect, spec, RECOVERY_SECONDS))
-        guards = guards or (workload_guard(target, workload, GUARD_SECONDS, HOLD_SECONDS),)
-    return (*checks, *guards) if checks and guards else ()
+    return checks
 
 
 def _kind_of(deviation: Deviation) -> MetricKind:

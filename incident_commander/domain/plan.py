@@ -5,13 +5,13 @@ from typing import Literal, Self
 from pydantic import Field, model_validator
 
 from .base import Digest, ServiceName, UtcDatetime, Value
-from .findings import FaultKind
+from .findings import Cure, FaultKind
 from .provenance import Provenance
 
 ActionName = Literal[
     "rollback", "restart", "scale_out", "failover", "raise_pool", "rate_limit",
     "block_sources", "free_storage", "grow_storage", "revoke_credentials", "redrive", "pause", "runbook",
-    "cordon", "raise_memory",
+    "cordon", "raise_memory", "restore_setting",
 ]  # fmt: skip
 Argument = int | float | str
 TrustLevel = Literal["observe", "advise", "approve", "auto"]
@@ -121,6 +121,7 @@ class Plan(Value):
         undo: The action that rolls the plan back. None if a rollback is impossible or unnecessary.
         checks: The checks that verify the result. They are registered before the action runs, and every action has at
             least one.
+        cure: The cure for an AWS defect that the action carries out, if any.
     """
 
     action: Action | None
@@ -129,6 +130,7 @@ class Plan(Value):
     reversible: bool
     checks: tuple[Check, ...]
     rationale: str
+    cure: Cure | None = Field(default=None, exclude_if=lambda cure: cure is None)
 
     @property
     def digest(self) -> Digest:

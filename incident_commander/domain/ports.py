@@ -18,7 +18,7 @@ from .base import RunId, ServiceName
 from .cluster import ClusterState
 from .event import Update
 from .fault import VoterFault
-from .findings import Impact, Prediction, PredictionOutcome
+from .findings import Cure, Impact, Prediction, PredictionOutcome
 from .incident import ClockKind, Incident
 from .memory import Remembered, Similar
 from .plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
@@ -317,6 +317,18 @@ async def _never() -> bool:
     return False
 
 
+class Listing(Protocol):
+    """The AWS resources that actions may change."""
+
+    def types_of(self, service: ServiceName) -> frozenset[str]:
+        """Return the types of a service's resources."""
+        ...
+
+    def would_miss(self, action: Action, cure: Cure) -> bool:
+        """Return whether the action would change a different resource than the one that the cure is for."""
+        ...
+
+
 @dataclass(frozen=True, slots=True)
 class Environment:
     """The environment of an incident, which is either the live environment or a practice run.
@@ -333,6 +345,7 @@ class Environment:
         details: The sources that can list all series of a service.
         clusters: The Kubernetes clusters.
         accounts: The AWS accounts, one for each region.
+        listing: The contents of the resources file, or None if there is no such file.
         queries: The sources that evaluate PromQL, in order of preference.
         traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
             environment.
@@ -368,6 +381,7 @@ class Environment:
     plugins: PluginChoice | None = None
     accounts: tuple[AccountPort, ...] = ()
     with_accounts: "Callable[[Environment, frozenset[str]], Environment] | None" = None
+    listing: Listing | None = None
 
 
 class UnknownPracticeRun(Exception):

@@ -62,6 +62,8 @@ async def policy_decisions(
     incident, circumstances = _example(service, now), Circumstances(now, topology)
     decided: defaultdict[str, list[ActionName]] = defaultdict(list)
     for name, spec in catalogue.actions.items():
+        if spec.cure_only:
+            continue  # It has no arguments without a diagnosis.
         texts = (key for key, argument in spec.arguments.items() if argument.type == "text")
         action = catalogue.action(name, service, dict.fromkeys(texts, "example"))
         undo = catalogue.undo(action)

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import get_args
 
 from ..actions.catalogue import ActionSpec, ArgumentSpec, ChoiceArgument, NumberArgument, Precondition, load_catalogue
+from ..actions.settings import setting_groups
 from ..domain.files.toml import read_toml
 from ..domain.findings import FaultKind
 from ..domain.texts.wording import listed
@@ -17,12 +18,18 @@ _PRECONDITIONS: dict[Precondition, str] = {
     "pool_exhausted": "One of the service's connection pools is near its limit.",
     "carries_traffic": "The service has a request rate metric.",
 }
+_CURE_ONLY = "A changed setting that the diagnosis found to be the cause. Nobody can choose or edit the arguments."
 
 
 def overview() -> str:
     """Return a table with one row for each action."""
     rows = (
-        (_link(name, ""), spec.description, "Yes" if spec.reversible else "No", "Yes" if spec.addresses else "No")
+        (
+            _link(name, ""),
+            spec.description,
+            "Yes" if spec.reversible else "No",
+            "Yes" if spec.addresses or spec.cure_only else "No",
+        )
         for name, spec in load_catalogue().actions.items()
     )
     return table(("Action", "What it does", "Can be undone", "Proposed by the agents"), rows)
@@ -55,7 +62,8 @@ def _link(action: str, page: str) -> str:
 def _section(name: str, spec: ActionSpec) -> str:
     others = " With a person's approval, it can run on any other Kubernetes workload." if spec.any_workload else ""
     facts = {
-        "Can fix": names(spec.addresses) or "None. The action runs only when a person orders it.",
+        "Can fix": names(spec.addresses)
+        or (_CURE_ONLY if spec.cure_only else "None. The action runs only when a person orders it."),
         "Kinds of service": f"{names(spec.target_kinds)}.{others}",
         "Proposed only if": " ".join(_PRECONDITIONS[each] for each in spec.preconditions),
         "Approval": "Always required." if spec.approval_only or not spec.reversible else "",
@@ -75,7 +83,17 @@ def _section(name: str, spec: ActionSpec) -> str:
             for kind, means in spec.on.items()
         )
         parts.append(table(("AWS resource type", "Call", "Can be undone", "IAM permissions"), calls))
+    if name == "restore_setting":
+        parts.append(_settings())
     return "\n\n".join(parts)
+
+
+def _settings() -> str:
+    rows = (
+        (group.title, names(group.settings), names(group.listed), names(group.means.permissions))
+        for group in setting_groups().values()
+    )
+    return table(("Resource", "Settings", "Listed in the resources file as", "IAM permissions"), rows)
 
 
 def _expected_effect(spec: ActionSpec) -> str:

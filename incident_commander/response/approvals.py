@@ -32,6 +32,8 @@ def bound(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogu
     if answer.answer != "approved":
         return answer.model_copy(update={"answered_at": now, "plan": plan.digest, "action": name})
     wanted = edited(plan, answer, catalogue)
+    if name is not None and catalogue[name].cure_only:
+        answer = answer.updated({"scope": "plan"})  # a person must see each setting and value
     return answer.model_copy(
         update={"answered_at": now, "plan": wanted.digest, "action": name, "expires_at": now + APPROVAL_LIFE}
     )
@@ -43,7 +45,7 @@ def edited(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -> Plan:
     Raises:
         OutOfBounds: The catalogue does not allow these arguments.
     """
-    if plan.action is None or not answer.arguments:
+    if plan.action is None or not answer.arguments or answer.arguments.items() <= plan.action.arguments.items():
         return plan
     action = catalogue.action(plan.action.name, plan.action.target, {**plan.action.arguments, **answer.arguments})
     if action == plan.action:

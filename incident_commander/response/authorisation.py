@@ -23,6 +23,8 @@ def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
         return "The agents decided to take no action and to notify a person."
     if not diagnosis.justifies(found, plan):
         return "No action was taken, because the root cause is uncertain."
+    if plan.cure is not None and not plan.checks:
+        return f"Recommended action: {text.plan_text(plan)}. It was not run, because no metric could verify the result."
     for answer in record.approvals:
         if answer.answer == "denied" and is_about(record, answer, plan):
             return text.full_stop(f"{answer.by} already denied this action for this incident: {answer.reason}")
@@ -54,7 +56,8 @@ def policy_refusal(decided: Authorisation, plan: Plan) -> str:
     """Return why the policy or trust level blocks a plan and what to do, or an empty string if the plan may run."""
     if decided.decision != "deny":
         return ""
-    if decided.rule == TRUST_RULE and decided.trust == "advise":
+    is_unmentioned = plan.cure is not None and decided.rule in ("default", "no-policy")
+    if is_unmentioned or (decided.rule == TRUST_RULE and decided.trust == "advise"):
         return f"Recommended action: {text.plan_text(plan)}. {decided.reason}"
     if decided.rule == TRUST_RULE and decided.trust == "observe":
         return f"The agents would have run this action: {text.plan_text(plan)}. {decided.reason}"
@@ -62,10 +65,13 @@ def policy_refusal(decided: Authorisation, plan: Plan) -> str:
 
 
 def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:
-    """Return whether an answer was about the same action and target as the plan, ignoring the arguments."""
+    """Return whether an answer was about the same action, target and setting as the plan, whatever the values."""
     asked = record.plan(answer.plan) if answer.plan else None
     return asked is not None and _is_same_step(asked.action, plan.action)
 
 
 def _is_same_step(one: Action | None, other: Action | None) -> bool:
-    return one is not None and other is not None and (one.name, one.target) == (other.name, other.target)
+    if one is None or other is None:
+        return False
+    is_same_setting = all(one.arguments.get(key) == other.arguments.get(key) for key in ("resource", "setting"))
+    return (one.name, one.target) == (other.name, other.target) and is_same_setting

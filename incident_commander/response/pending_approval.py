@@ -103,7 +103,7 @@ def pending_approval(
 
 def _fields(plan: Plan, catalogue: Catalogue) -> tuple[ArgumentField, ...]:
     action = plan.action
-    if action is None:
+    if action is None or catalogue[action.name].cure_only:
         return ()
     return tuple(_field(name, spec, action.arguments[name]) for name, spec in catalogue[action.name].arguments.items())
 

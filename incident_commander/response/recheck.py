@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from ..agents import diagnosis, panel, prediction, resolution
 from ..agents.case import Case
 from ..agents.cures import identity
+from ..agents.supported import candidates
 from ..domain.base import IncidentId
 from ..domain.event import INSTALLATION, Event, EventKind
 from ..domain.findings import Diagnosis
@@ -86,7 +87,7 @@ class Recheck:
         if change := await self._in_predictions(last, found, case):
             return change
         proposal = (await stages.analysts.examine(resolution.propose, case, found, stages.catalogue)).value
-        plans = resolution.doable(proposal.plans, environment.offers)
+        plans = candidates(proposal.plans, case.observations, environment)
         justified = {_step(plan) for plan in plans if diagnosis.justifies(found, plan)}
         if justified != {_step(plan) for plan in last.plans if diagnosis.justifies(then, plan)}:
             return "The possible fixes have changed."

@@ -11,6 +11,7 @@ from ..actions.gate import Gate
 from ..agents import communication, detection, diagnosis, prediction, resolution
 from ..agents.case import Case
 from ..agents.cures import identity
+from ..agents.supported import candidates
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
 from ..domain.ballot import Certificate, QuorumRule, Round
@@ -175,7 +176,9 @@ class Stages:
         done = await ask(
             context, "resolution", case, self.analysts.examine(resolution.propose, case, found, self.catalogue)
         )
-        plans = resolution.doable(done.plans, context.environment.offers) if done else (resolution.tell_a_person(),)
+        plans = candidates(
+            done.plans if done else (resolution.tell_a_person(),), case.observations, context.environment
+        )
         await context.note("plans.proposed", "resolution", {"plans": list(plans)})
         seen = context.findings.detection_evidence
         await self._ask_ai(context, lambda advisor: advisor.on_remedies(case, found, seen))

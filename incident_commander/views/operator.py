@@ -51,6 +51,7 @@ class ApprovalRow(Value):
     rationale: str
     undo: str
     irreversible: bool
+    may_cover_class: bool = True
     arguments: tuple[ArgumentRow, ...]
     checks: tuple[str, ...]
     blast_radius: str
@@ -132,6 +133,7 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         rationale=asked.rationale,
         undo=asked.undo,
         irreversible=asked.irreversible,
+        may_cover_class=asked.action != "restore_setting",
         arguments=tuple(_argument(field) for field in asked.arguments),
         checks=asked.checks,
         blast_radius=asked.blast_radius or "Unknown",

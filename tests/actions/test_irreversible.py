@@ -124,7 +124,7 @@ def test_what_the_file_does_not_name_is_refused(policy: PersonForIrreversible) -
     assert "has no resource of 'search'" in decided.reason
 
 
-@pytest.mark.parametrize("name", CATALOGUE.actions)
+@pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if not spec.cure_only])
 def test_in_every_world_what_the_catalogue_cannot_take_back_asks_a_person(name: ActionName) -> None:
     decided = decide(PersonForIrreversible(EVERYTHING, CATALOGUE), plan(name))
     assert decided.decision == ("allow" if CATALOGUE[name].reversible else "needs_approval")

@@ -16,6 +16,7 @@ from ...store import Database
 from ..catalogue import Catalogue
 from ..journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared
 from .operation import Impossible, Task
+from .operations.settings import RestoreSetting
 from .resources import AnyResource
 from .resources_file import Resources
 from .tasks import NoSecret, aws_task, webhook_task
@@ -56,7 +57,7 @@ class AwsExecutor(JournalExecutor):
 
     def offers(self, action: Action) -> bool:
         """Return whether the resources file names a resource for the action."""
-        return self._resources.find(action.target, action.name) is not None
+        return bool(self._resources.for_action(action))
 
     def owns(self, resource: str) -> bool:
         """See JournalExecutor."""
@@ -71,7 +72,7 @@ class AwsExecutor(JournalExecutor):
             ActionFailed: The resources file has no resource for the action.
         """
         try:
-            return not self._task(self._resource(action), action.name).reversible
+            return not self._task(self._listed(action)[0], action).reversible
         except NoSecret as error:
             raise ActionFailed(str(error)) from error
 
@@ -81,12 +82,22 @@ class AwsExecutor(JournalExecutor):
         await self._http.aclose()
 
     def _lock_name(self, action: Action, known: Execution | None) -> str:
-        return known.resource if known is not None else self._resource(action).id
+        return known.resource if known is not None else self._listed(action)[0].id
 
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
+        refusals: list[Impossible] = []
+        for resource in self._listed(action) if undone is None else (self._same_resource(undone),):
+            try:
+                return await self._prepare_on(resource, action, token, undone)
+            except Impossible as refusal:
+                refusals.append(refusal)
+        raise Impossible("; ".join(map(str, refusals))) from refusals[0]
+
+    async def _prepare_on(
+        self, resource: AnyResource, action: Action, token: str, undone: Execution | None
+    ) -> Prepared:
         try:
-            resource = self._resource(action) if undone is None else self._same_resource(undone)
-            task = self._task(resource, action.name)
+            task = self._task(resource, action)
             if not isinstance(resource, Webhook):
                 await self._accounts.prove(self._resources.account_of(resource))
             start = await task.observed(token, None if undone is None else task.aimed_back(undone.start))
@@ -105,14 +116,14 @@ class AwsExecutor(JournalExecutor):
         )
         return Prepared(resource.id, task, start, goal, "" if self._live(action.name) else said)
 
-    def _resource(self, action: Action) -> AnyResource:
-        resource = self._resources.find(action.target, action.name)
-        if resource is None:
+    def _listed(self, action: Action) -> tuple[AnyResource, ...]:
+        resources = self._resources.for_action(action)
+        if not resources:
             raise Impossible(
                 f"the resources file has no resource of {action.target!r} for {action.name}; add one, or choose "
                 "another action"
             )
-        return resource
+        return resources
 
     def _same_resource(self, undone: Execution) -> AnyResource:
         resource = self._resources.named(undone.resource, undone.action.target)
@@ -120,11 +131,13 @@ class AwsExecutor(JournalExecutor):
             raise Impossible(f"{undone.resource} is no longer in the resources file; add it again to undo this")
         return resource
 
-    def _task(self, resource: AnyResource, action: ActionName) -> Task:
+    def _task(self, resource: AnyResource, action: Action) -> Task:
         if isinstance(resource, Webhook):
             return webhook_task(resource, self._http, self._secrets)
-        means = self._catalogue[action].on[resource.type]
-        return aws_task(resource, action, means, self._accounts.of(self._resources.account_of(resource)))
+        aws = self._accounts.of(self._resources.account_of(resource))
+        if action.name == "restore_setting":
+            return RestoreSetting(aws, resource, action)
+        return aws_task(resource, action.name, self._catalogue[action.name].on[resource.type], aws)
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""
@@ -135,6 +148,6 @@ class AwsExecutor(JournalExecutor):
                 "file; add it again, so that the outcome can be read"
             )
         try:
-            return self._task(resource, execution.action.name)
+            return self._task(resource, execution.action)
         except NoSecret as error:
             raise OutcomeUnknown(f"{execution.resource} was being changed by {execution.key!r}: {error}") from error

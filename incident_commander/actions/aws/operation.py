@@ -6,6 +6,7 @@ the goal, not merely because the call succeeded. An undo works the same way, wit
 goal.
 """
 
+import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar
@@ -14,11 +15,13 @@ from pydantic import StringConstraints, model_validator
 
 from ...aws import Aws, NotFound
 from ...domain.base import JsonObject, ServiceName, Value
+from ...domain.findings import Cure
 from ...domain.plan import Action, ActionName, Argument
 from ..catalogue import Means
 from ..journal import Impossible as Impossible
 from ..journal import Progress as Progress
 from ..journal import Running
+from ..settings import permission_for, setting_groups
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
 
@@ -33,7 +36,7 @@ class Call(Value):
     @property
     def permission(self) -> str:
         """The IAM permission that the call needs."""
-        return f"{self.service}:{self.operation}"
+        return permission_for(f"{self.service}:{self.operation}")
 
 
 class Task(Running, Protocol):
@@ -63,10 +66,11 @@ class Resource(Value):
         account: The name of the resource's account in the resources file. It is optional if the file has only one
             account.
         actions: The actions to use on this resource, or None for all supported actions. Two resources of the same
-            service must not share an action.
+            service must not share an action, except `restore_setting`, which identifies its resource.
     """
 
     service: ServiceName
+    type: str
     account: str | None = None
     actions: tuple[ActionName, ...] | None = None
 
@@ -82,26 +86,41 @@ class Resource(Value):
 
     @classmethod
     def operations(cls) -> Operations:
-        """Return the operation for each action that the type supports."""
-        raise NotImplementedError
+        """Return the operation for each action that the type supports, except `restore_setting`."""
+        return {}
+
+    @property
+    def names(self) -> dict[str, str]:
+        """The values for the placeholders in `settings.toml`. An ARN is reduced to the name at its end."""
+        given = {key: str(value) for key, value in self.model_dump().items()}
+        return {key: re.split("[:/]", value)[-1] if value.startswith("arn:") else value for key, value in given.items()}
+
+    def may_be(self, cure: Cure) -> bool:
+        """Return whether this can be the resource of a cure. That is true of anything that only supports a service."""
+        return not self.aws_name or re.split("[:/]", self.aws_name)[-1] in re.split("[:/]", cure.resource)
+
+    @property
+    def supports(self) -> tuple[ActionName, ...]:
+        """The actions that the type supports."""
+        has_settings = any(self.type in group.listed for group in setting_groups().values())
+        return (*self.operations(), "restore_setting") if has_settings else tuple(self.operations())
 
     @property
     def does(self) -> tuple[ActionName, ...]:
         """The actions that are used on this resource."""
-        return tuple(self.operations()) if self.actions is None else self.actions
+        return self.supports if self.actions is None else self.actions
 
     @model_validator(mode="after")
     def _able(self) -> Self:
-        wrong = [name for name in self.actions or () if name not in self.operations()]
+        wrong = [name for name in self.actions or () if name not in self.supports]
         if wrong:
-            raise ValueError(f"{wrong[0]!r} is not supported by this type; it supports {', '.join(self.operations())}")
+            raise ValueError(f"{wrong[0]!r} is not supported by this type; it supports {', '.join(self.supports)}")
         return self
 
 
 class WholeService(Resource):
     """The base class for resources that represent a whole service and have a single name in AWS."""
 
-    type: str
     name: Name
 
     @property

@@ -7,9 +7,11 @@ from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.permission import Permission, Statement, Where, merged
 from ...domain.plan import ActionName
-from ..catalogue import Catalogue
+from ..catalogue import Catalogue, Means
+from ..settings import SettingGroup, setting_groups
 from .operation import Resource
 from .operations.auto_scaling import ScalableTarget
+from .resources import AnyResource
 from .resources_file import Resources
 from .webhook import Webhook
 
@@ -31,13 +33,14 @@ class _Scaling(Value):
     alarms: tuple[Permission, ...]
     targets: dict[str, tuple[Permission, ...]]
 
-    def statements(self, target: ScalableTarget, where: Where) -> Iterator[Statement]:
+    def statements(self, target: Resource, where: Where) -> Iterator[Statement]:
         alarms = where.fill("arn:{partition}:cloudwatch:{region}:{account}:alarm:*")
         yield Statement(sid="AlarmsOfScalableTargets", actions=self.alarms, resources=(alarms,))
-        if actions := self.targets.get(target.namespace):
-            names = {"service": target.namespace, "id": target.resource_id.partition("/index/")[0]}
+        namespace = target.names["namespace"]
+        if actions := self.targets.get(namespace):
+            names = {"service": namespace, "id": target.names["resource_id"].partition("/index/")[0]}
             arn = where.fill("arn:{partition}:{service}:{region}:{account}:{id}", names)
-            yield Statement(sid=_purpose("scale_out", f"{target.namespace}_target"), actions=actions, resources=(arn,))
+            yield Statement(sid=_purpose("scale_out", f"{namespace}_target"), actions=actions, resources=(arn,))
 
 
 class _File(Value):
@@ -53,7 +56,8 @@ def permissions_in(resources: Resources, account: str, catalogue: Catalogue) -> 
         for resource in resources.in_account(account)
         if not isinstance(resource, Webhook)
         for action in resource.does
-        for permission in catalogue[action].on[resource.type].permissions
+        for means in _means(action, resource, catalogue)
+        for permission in means.permissions
     }
     return tuple(sorted(needed))
 
@@ -71,12 +75,12 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
     for resource in resources.in_account(account):
         if isinstance(resource, Webhook):
             continue
-        arns = _on(file.on[resource.type], resource, where)
         for action in resource.does:
-            means = catalogue[action].on[resource.type]
-            found.append(Statement(sid="SeeWhatMayBeActedOn", actions=means.reads))
-            if action not in resources.live:
+            needed = _means(action, resource, catalogue)
+            found += (Statement(sid="SeeWhatMayBeActedOn", actions=each.reads) for each in needed)
+            if action not in resources.live or action == "restore_setting":
                 continue
+            (means,) = needed
             if isinstance(resource, ScalableTarget):
                 found += file.scaling.statements(resource, where)
             changes = (means.call, *means.back, *means.also)
@@ -90,10 +94,46 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
                 Statement(
                     sid=_purpose(action, resource.type),
                     actions=tuple(change for change in changes if change not in elsewhere),
-                    resources=arns,
+                    resources=_on(file.on[resource.type], resource, where),
                 )
             )
+    if "restore_setting" in resources.live:
+        found += _for_settings(resources.in_account(account), file.scaling, where)
     return merged(found)
+
+
+def _means(action: ActionName, resource: AnyResource, catalogue: Catalogue) -> list[Means]:
+    if action == "restore_setting":
+        return [group.means for group in setting_groups().values() if _has(resource, group)]
+    return [] if isinstance(resource, Webhook) else [catalogue[action].on[resource.type]]
+
+
+def _has(resource: AnyResource, group: SettingGroup) -> bool:
+    """Return whether `restore_setting` may change a group of settings on a resource."""
+    if isinstance(resource, Webhook) or resource.type not in group.listed or "restore_setting" not in resource.does:
+        return False
+    return bool(group.only.get(resource.type, "*").format_map(resource.names))
+
+
+def _for_settings(listed: tuple[AnyResource, ...], scaling: _Scaling, where: Where) -> Iterator[Statement]:
+    """Yield the statements that allow changing settings, with one statement for each group of settings."""
+    for name, group in setting_groups().items():
+        own = [each for each in listed if _has(each, group)]
+        if not own:
+            continue
+        if group.means.call.startswith("application-autoscaling:"):
+            yield from (statement for each in own for statement in scaling.statements(each, where))
+        arns = (where.fill(arn, each.names) for each in own for arn in group.on or set(group.listed.values()))
+        values = {
+            key: tuple(where.fill(pattern, each.names) for each in own for pattern in patterns)
+            for key, patterns in group.condition.items()
+        }
+        yield Statement(
+            sid=_purpose("restore_setting", name),
+            actions=group.means.back,
+            resources=tuple(arns),
+            condition={"ArnLike": values} if values else {},
+        )
 
 
 def _purpose(action: ActionName, type: str) -> str:

@@ -13,6 +13,7 @@ from .operations.firewall import WafRule
 from .operations.functions import LambdaAlias, LambdaFunction
 from .operations.messages import DeadLetterQueue, EventRule
 from .operations.secrets import Secret
+from .operations.settings import LoadBalancer, Queue, Table
 from .operations.systems import Automation, Parameter
 from .operations.volumes import Volume
 from .webhook import Webhook
@@ -34,6 +35,9 @@ AnyResource = Annotated[
     | DeploymentGroup
     | Volume
     | Secret
+    | LoadBalancer
+    | Queue
+    | Table
     | Webhook,
     Field(discriminator="type"),
 ]

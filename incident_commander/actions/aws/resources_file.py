@@ -5,6 +5,8 @@ policy. Only the listed resources are changed, and only within their bounds.
 """
 
 import re
+from fnmatch import fnmatchcase
+from glob import escape
 from pathlib import Path
 from typing import Self
 
@@ -14,7 +16,10 @@ from ...aws import Account
 from ...aws.listed import Listed
 from ...domain.base import ServiceName, Value
 from ...domain.files.toml import TomlFile
-from ...domain.plan import ActionName
+from ...domain.findings import Cure
+from ...domain.permission import Where
+from ...domain.plan import Action, ActionName
+from ..settings import setting_named
 from .operation import Resource
 from .operations.firewall import WafRule
 from .resources import AnyResource
@@ -29,7 +34,7 @@ class ResourcesError(ValueError):
 
 
 class Resources(Value):
-    """The contents of the resources file.
+    """The contents of the resources file. It implements the Listing port.
 
     Attributes:
         live: The classes of actions that are enabled; all others are dry runs.
@@ -49,7 +54,7 @@ class Resources(Value):
                 self.account_of(resource)
             for action in resource.does:
                 other = claimed.setdefault((resource.service, action), resource.id)
-                if other != resource.id:
+                if other != resource.id and action != "restore_setting":
                     raise ValueError(
                         f"{action} of {resource.service!r} matches {other} and {resource.id}; "
                         "use 'actions' to choose one of them"
@@ -84,6 +89,37 @@ class Resources(Value):
     def find(self, service: ServiceName, action: ActionName) -> "AnyResource | None":
         """Return the resource to change when the action runs on the service."""
         return next((each for each in self.resources if each.service == service and action in each.does), None)
+
+    def for_action(self, action: Action) -> tuple[AnyResource, ...]:
+        """Return the resources that an action may be about.
+
+        Only `restore_setting` can have several, because the ID of a part does not show which resource it belongs to.
+        """
+        own = (each for each in self.resources if each.service == action.target and action.name in each.does)
+        return tuple(each for each in own if action.name != "restore_setting" or self._has_setting(each, action))
+
+    def types_of(self, service: ServiceName) -> frozenset[str]:
+        """See the Listing port."""
+        return frozenset(each.type for each in self.resources if each.service == service)
+
+    def would_miss(self, action: Action, cure: Cure) -> bool:
+        """See the Listing port."""
+        resource = None if action.name == "restore_setting" else self.find(action.target, action.name)
+        if resource is None or isinstance(resource, Webhook):
+            return False
+        account = self.account_of(resource)
+        is_elsewhere = cure.resource.startswith("arn:") and f":{account.region}:{account.id}:" not in cure.resource
+        return is_elsewhere or not resource.may_be(cure)
+
+    def _has_setting(self, resource: AnyResource, action: Action) -> bool:
+        written = str(action.arguments.get("setting", ""))
+        setting = setting_named(written)
+        if setting is None or isinstance(resource, Webhook) or resource.type not in setting.group.listed:
+            return False
+        account, names = self.account_of(resource), {key: escape(value) for key, value in resource.names.items()}
+        where, group = Where(region=account.region, account=account.id), setting.group
+        is_named = fnmatchcase(str(action.arguments.get("resource")), where.fill(group.listed[resource.type], names))
+        return is_named and fnmatchcase(written, where.fill(group.only.get(resource.type, "*"), names))
 
     def named(self, resource_id: str, service: ServiceName) -> "AnyResource | None":
         """Return the service's resource with the given id, or None if there is none."""

@@ -53,7 +53,7 @@ class Webhook(Resource):
 
     @classmethod
     def operations(cls) -> Operations:
-        return dict.fromkeys(get_args(ActionName), RunWebhook)
+        return {name: RunWebhook for name in get_args(ActionName) if name != "restore_setting"}
 
 
 class BadSignature(ValueError):

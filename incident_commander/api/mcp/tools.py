@@ -82,7 +82,8 @@ class Tools:
     async def list_actions(self) -> dict[str, JsonObject]:
         """List the actions that can be proposed, with their arguments and the faults that they fix."""
         shown = {"summary", "addresses", "target_kinds", "arguments", "reversible"}
-        return {name: spec.model_dump(mode="json", include=shown) for name, spec in load_catalogue().actions.items()}
+        specs = load_catalogue().actions.items()
+        return {name: spec.model_dump(mode="json", include=shown) for name, spec in specs if not spec.cure_only}
 
     async def propose_action(
         self,

@@ -219,11 +219,21 @@ def action_text(action: Action | None) -> str:
     if action is None:
         return "Take no action and notify a person"
     arguments = dict(action.arguments)
+    if action.name == "restore_setting" and arguments:
+        previous, current = (setting_value(str(arguments[name])) for name in ("previous", "current"))
+        if arguments["mode"] == "revert":
+            return f"Change {arguments['setting']} of {action.target} back from {previous} to {current}"
+        return f"Restore {arguments['setting']} of {action.target} from {current} to {previous}"
     verb = _ACTION_VERBS[action.name]
     for name in ("direction", "mode"):
         verb = _REVERSE_VERBS.get(str(arguments.pop(name, "")), verb)
     given = ", ".join(_argument_text(name, value) for name, value in sorted(arguments.items()))
     return f"{verb} {action.target}" + (f" ({given})" if given else "")
+
+
+def setting_value(value: str) -> str:
+    """Format the value of a setting of an AWS resource. An empty value means that the setting is not set."""
+    return value or "unset"
 
 
 def _argument_text(name: str, value: object) -> str:

@@ -28,6 +28,7 @@ from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)
 """How long an order stays valid. After a longer delay, such as a slow restart, the situation may have changed."""
+_UNVERIFIABLE = "the action was not run, because no metric or cluster state would show whether it helped"
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +68,8 @@ class Orders:
         if environment.executor is None or not environment.offers(action):
             files = "IC_RESOURCES_FILE and IC_KUBERNETES_FILE"
             raise NotPossible(f"nothing is set up to run this: {text.action_text(action)}; see {files}")
+        if proposed is not None and proposed.cure is not None and not proposed.checks:
+            raise NotPossible(_UNVERIFIABLE)
         plan = proposed or await self._plan(record.incident, action, f"Ordered by {by}: {asked.reason}", environment)
         order = Order(
             incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE
@@ -88,7 +91,7 @@ class Orders:
         spec = self.catalogue[action.name]
         checks = await asyncio.to_thread(_checks, action, spec, seen, incident)
         if not checks:
-            raise NotPossible("the action was not run, because no metric or cluster state would show whether it helped")
+            raise NotPossible(_UNVERIFIABLE)
         undo = self.catalogue.undo(action)
         return Plan(
             action=action, addresses=None, undo=undo, reversible=spec.reversible, checks=checks, rationale=rationale

@@ -89,10 +89,13 @@ def _approve(row: ApprovalRow) -> rx.Component:
                 rx.foreach(row.arguments, _argument),
                 reason("Reason (optional)", required=False),
             ),
-            rx.el.label(
-                rx.el.input(type="checkbox", name="class"),
-                rx.el.span("Also approve later plans with the action ", row.action, " for this incident"),
-                class_name="tick wide",
+            rx.cond(
+                row.may_cover_class,
+                rx.el.label(
+                    rx.el.input(type="checkbox", name="class"),
+                    rx.el.span("Also approve later plans with the action ", row.action, " for this incident"),
+                    class_name="tick wide",
+                ),
             ),
             problem(APPROVALS),
             for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),

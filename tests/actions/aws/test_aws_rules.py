@@ -112,7 +112,7 @@ def test_a_live_scalable_target_needs_permissions_on_the_target_and_on_alarms(tm
         (file := tmp_path / "resources.toml").write_text(
             f'live = {live}\naccounts.shop = {{ id = "111122223333", region = "eu-west-1" }}\n[[resources]]\n'
             f'service = "cart"\ntype = "scalable_target"\nnamespace = "{namespace}"\nresource_id = "{target}"\n'
-            'dimension = "any"\nmax_count = 9'
+            'dimension = "any"\nmax_count = 9\nactions = ["scale_out"]'
         )
         statements = statements_in(load_resources(file), "shop", CATALOGUE)
         return {action: each.resources for each in statements for action in each.actions}

@@ -58,6 +58,7 @@ def test_an_action_on_a_service_finds_its_resource(tmp_path: Path) -> None:
         "restart": "ecs_service prod/checkout",
         "scale_out": "ecs_service prod/checkout",
         "raise_pool": "ssm_parameter /checkout/pool",
+        "restore_setting": "ecs_service prod/checkout",
     }
     assert resources.live == ("scale_out",)
     assert resources.find(ServiceName("search"), "restart") is None
@@ -118,6 +119,9 @@ EXAMPLES: dict[str, dict[str, object]] = {
     "lambda_function": {"name": "f", "usual_concurrency": 10, "max_concurrency": 20},
     "rds_instance": {"name": "n", "max_gib": 100},
     "aurora_cluster": {"name": "n"},
+    "load_balancer": {"name": "n"},
+    "sqs_queue": {"name": "n"},
+    "dynamodb_table": {"name": "n", "max_count": 4},
     "elasticache_group": {"name": "n"},
     "dead_letter_queue": {"arn": "arn:aws:sqs:eu-west-1:111122223333:orders-dlq"},
     "event_rule": {"name": "n"},
@@ -146,7 +150,7 @@ def example(kind: type[Resource]) -> AnyResource:
 @pytest.mark.parametrize("kind", types(), ids=lambda kind: kind.__name__)
 def test_every_type_does_all_that_it_says_it_can(kind: type[Resource]) -> None:
     resource = example(kind)
-    assert resource.operations()
+    assert resource.supports
     assert resource.id.startswith(f"{resource.type} ")
     if isinstance(resource, Webhook):
         return
@@ -174,4 +178,5 @@ def test_the_catalogue_and_the_types_name_the_same_actions() -> None:
     in_data = {(kind, name) for name, spec in CATALOGUE.actions.items() for kind in spec.on}
     assert in_code == in_data
     assert {type_of(kind) for kind in types() if kind is not Webhook} == set(get_args(ResourceType))
-    assert {name for _, name in in_data} == set(get_args(ActionName)) - {"cordon", "raise_memory"}  # Kubernetes' own
+    elsewhere = {"cordon", "raise_memory", "restore_setting"}  # Kubernetes' own, and that of settings.toml
+    assert {name for _, name in in_data} == set(get_args(ActionName)) - elsewhere

@@ -19,12 +19,12 @@ def test_every_action_on_every_type_of_resource_has_a_case() -> None:
     assert {(case.type, case.action) for case in CASES} == {
         (kind, name) for name, spec in CATALOGUE.actions.items() for kind in spec.on
     }
-    assert set(Webhook.operations()) == set(CATALOGUE.actions)
+    assert set(Webhook.operations()) == set(CATALOGUE.actions) - {"restore_setting"}
 
 
-@pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if spec.on or not spec.patches])
+@pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if spec.on])
 def test_every_class_of_actions_was_undone_somewhere_or_is_marked_irreversible(name: ActionName) -> None:
-    """Those that only Kubernetes has are undone in tests/loopback/kubernetes."""
+    """Those that only Kubernetes has are undone in tests/loopback/kubernetes, and settings in test_settings."""
     undone = [case.name for case in CASES if case.action == name and case.reversible]
     assert bool(undone) is CATALOGUE[name].reversible
 

@@ -14,6 +14,7 @@ from incident_commander.response.people.orders import ORDER_LIFE, Orders, order_
 from incident_commander.response.people.requests import OrderAsked
 from incident_commander.store.manual_changes import NotPossible, append
 from tests.actions.sites import says
+from tests.actions.test_restore_setting import restoring
 from tests.consensus.ballot_box import INCIDENT
 from tests.response.scripted import CATALOGUE, SCALED, plan, scripted_incident
 from tests.ui.story import alert
@@ -67,6 +68,24 @@ async def test_an_order_that_does_not_help_is_rolled_back_and_costs_the_agents_n
     record = await to_the_end(at)
     assert (record.actions_taken, record.incident.status) == ((SCALED, plan().undo), "escalated")
     assert await at.trusted("scale_out") == before
+
+
+async def test_a_setting_is_restored_only_by_ordering_the_proposed_plan(tmp_path):
+    proposed = restoring().updated({"checks": plan().checks})
+    async with scripted_incident(tmp_path, proposed) as at:
+        chosen = proposed.action.arguments | {"previous": "900"}
+        with pytest.raises(OutOfBounds, match="come from the diagnosis"):
+            await give(at, OrderAsked(action="restore_setting", target="orders", arguments=chosen, reason="slow"))
+        await give(at, ASKED.updated({"plan": proposed.digest}))
+        record = await to_the_end(at)
+    assert (record.actions_taken, record.incident.status) == ((proposed.action,), "resolved")
+
+
+async def test_a_cure_that_no_metric_can_verify_cannot_be_ordered(tmp_path):
+    proposed = restoring().updated({"checks": ()})
+    async with scripted_incident(tmp_path, proposed) as at:
+        with pytest.raises(NotPossible, match="would show whether it helped"):
+            await give(at, ASKED.updated({"plan": proposed.digest}))
 
 
 async def test_an_action_of_the_catalogue_needs_its_bounds_and_a_metric_that_would_prove_it(at):

@@ -1,6 +1,7 @@
 """Operations on EC2 Auto Scaling groups and Application Auto Scaling targets: raise capacity, replace instances."""
 
 import math
+import re
 from datetime import datetime
 from typing import Literal
 
@@ -8,6 +9,7 @@ from pydantic import Field
 
 from ....aws import Pascal
 from ....domain.base import Value
+from ....domain.findings import Cure
 from ....domain.plan import Action
 from ..operation import (
     Call,
@@ -171,6 +173,18 @@ class ScalableTarget(Resource):
     @property
     def id(self) -> str:
         return f"{self.type} {self.namespace}/{self.resource_id}/{self.dimension}"
+
+    @property
+    def names(self) -> dict[str, str]:
+        """Also has the `name` of what is scaled and, for DynamoDB, the setting that holds its `capacity`."""
+        scaled, _, index = self.resource_id.partition("/index/")
+        name = scaled.split(":")[1] if scaled.startswith("function:") else re.split("[:/]", scaled)[-1]
+        capacity = f"{index}.{self.dimension.rpartition(':')[2]}".removeprefix(".")
+        return super().names | {"name": name, "capacity": capacity if self.namespace == "dynamodb" else ""}
+
+    def may_be(self, cure: Cure) -> bool:
+        is_other_capacity = cure.setting.endswith("CapacityUnits") and cure.setting != self.names["capacity"]
+        return self.names["name"] in re.split("[:/]", cure.resource) and not is_other_capacity
 
     @classmethod
     def operations(cls) -> Operations:

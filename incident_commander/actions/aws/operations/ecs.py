@@ -42,6 +42,12 @@ class EcsService(Resource):
     def aws_name(self) -> str:
         return self.name
 
+    @property
+    def names(self) -> dict[str, str]:
+        own = super().names
+        target = f"service/{own['cluster']}/{own['name']}"
+        return own | {"namespace": "ecs", "resource_id": target, "dimension": "ecs:service:DesiredCount"}
+
     @classmethod
     def operations(cls) -> Operations:
         return {"rollback": PreviousDefinition, "restart": ForceNewDeployment, "scale_out": ScaleTasks}

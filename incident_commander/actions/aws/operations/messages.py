@@ -109,6 +109,11 @@ class EventRule(Resource):
     def id(self) -> str:
         return f"{self.type} {self.bus}/{self.name}"
 
+    @property
+    def names(self) -> dict[str, str]:
+        own = super().names
+        return own | {"path": f"{own['bus']}/{own['name']}".removeprefix("default/")}
+
     @classmethod
     def operations(cls) -> Operations:
         return {"pause": PauseRule}

@@ -1,0 +1,137 @@
+"""The operation that restores a setting, and the types of resources that support no other operation."""
+
+import json
+from string import Template
+from typing import Literal
+
+import jmespath
+from pydantic import Field, JsonValue, RootModel
+
+from ....aws import Aws
+from ....domain.base import Value
+from ....domain.plan import Action
+from ....domain.texts.wording import setting_value
+from ...settings import setting_named
+from ..operation import Call, Impossible, Operation, Progress, Resource, WholeService, from_mode, unknown
+
+
+class LoadBalancer(WholeService):
+    """An Application Load Balancer."""
+
+    type: Literal["load_balancer"]
+
+
+class Queue(WholeService):
+    """An SQS queue."""
+
+    type: Literal["sqs_queue"]
+
+
+class Table(WholeService):
+    """A DynamoDB table with provisioned capacity, including its indexes. `max_count` is in capacity units."""
+
+    type: Literal["dynamodb_table"]
+    max_count: int = Field(ge=1)
+
+
+class SettingState(Value):
+    """The state of a setting. `settings.toml` describes the attributes."""
+
+    value: str
+    busy: bool = False
+    failure: str = ""
+    kept: JsonValue = None
+
+
+class RestoreSetting(Operation[Resource, SettingState, SettingState]):
+    """Returns one setting of a listed resource, or of one of its parts, to its previous value.
+
+    Raises:
+        Impossible: The action's setting may not be restored.
+    """
+
+    state_type = SettingState
+    goal_type = SettingState
+
+    def __init__(self, aws: Aws, resource: Resource, action: Action) -> None:
+        self._identifier, written = str(action.arguments["resource"]), str(action.arguments["setting"])
+        setting = setting_named(written)
+        if setting is None:
+            raise Impossible(f"{written!r} is not one of the settings that can be restored")
+        super().__init__(aws, resource, setting.group.means)
+        self._setting, self._group, self._written = setting, setting.group, written
+
+    async def read(self, token: str, goal: SettingState | None) -> SettingState:
+        group = self._group
+        read: list[object] = []
+        for call, parameters in group.reads:
+            service, _, operation = call.partition(":")
+            asked = _Document.model_validate(self._evaluate(parameters, read=read)).root
+            read.append((await self.aws.read(_Document, service, operation, asked)).root)
+        if not self._evaluate(group.owned, read=read):
+            raise Impossible(f"{self._identifier} is not a part of {self.resource.id}, so it is not changed")
+        value = self._evaluate(group.value, read=read)
+        if value is None and not self._setting.accepts(""):
+            raise unknown(self.means.reads[0], self.resource)
+        return SettingState(
+            value="" if value is None else value if isinstance(value, str) else json.dumps(value),
+            busy=bool(self._evaluate(group.busy, read=read)),
+            failure=str(self._evaluate(group.failure, read=read) or ""),
+            kept=self._evaluate(group.kept, read=read),
+        )
+
+    def aim(self, start: SettingState, action: Action) -> SettingState:
+        from_mode(action, "restore")
+        previous, current = str(action.arguments["previous"]), str(action.arguments["current"])
+        what = f"{self._written} of {self._identifier}"
+        if start.value != current:
+            raise Impossible(
+                f"{what} is now {setting_value(start.value)}, but it was {setting_value(current)} when the cause was "
+                "found, so it was left as it is"
+            )
+        if previous == current or not (self._setting.accepts(previous) and self._setting.accepts(current)):
+            raise Impossible(f"{what} cannot be changed from {current!r} to {previous!r}")
+        if start.busy:
+            raise Impossible(f"AWS is still applying another change to {self._identifier}; wait until it is done")
+        lowest, highest = (self.resource.names.get(key, "") for key in self._group.bounds)
+        if previous and highest and not int(lowest or 0) <= int(previous) <= int(highest):
+            raise Impossible(
+                f"{what} would go from {setting_value(current)} to {previous}, but its bounds in the resources file "
+                f"are {lowest or 0} to {highest}"
+            )
+        return SettingState(value=previous)
+
+    def way_back(self, start: SettingState) -> SettingState:
+        return SettingState(value=start.value)
+
+    def call(self, now: SettingState, goal: SettingState, token: str) -> Call:
+        call, expression = self._group.write_for.get(goal.value, self._group.write)
+        service, _, operation = call.partition(":")
+        parameters = self._evaluate(expression, value=goal.value, kept=now.kept)
+        return Call.model_validate({"service": service, "operation": operation, "parameters": parameters})
+
+    def judge(self, start: SettingState, goal: SettingState, now: SettingState) -> Progress:
+        seen = f"{self._written} is {setting_value(now.value)}"
+        if now.busy:
+            return Progress(state="working", detail=f"{seen}, and AWS is still applying a change")
+        if now.failure and now.failure != start.failure:
+            return Progress(state="failed", detail=f"{seen}: {now.failure}")
+        if now.value == goal.value:
+            return Progress(state="done", detail=seen)
+        return Progress(state="untouched" if now.value == start.value else "drifted", detail=seen)
+
+    def source(self) -> str:
+        return self.aws.source(self._group.write[0].partition(":")[0])
+
+    def _evaluate(self, expression: str, **known: object) -> JsonValue:
+        filled = Template(expression).substitute(setting=self._setting.name, part=self._setting.part)
+        try:
+            found: JsonValue = jmespath.search(
+                filled, {"resource": self._identifier, "listed": self.resource.names, **known}
+            )
+        except jmespath.exceptions.JMESPathTypeError as error:
+            raise Impossible(f"AWS's description of {self._identifier} is incomplete: {error}") from error
+        return found
+
+
+_Document = RootModel[dict[str, object]]

@@ -1,0 +1,51 @@
+"""Chooses which of the proposed plans go to the vote, according to what the resources and the installation support."""
+
+from functools import cache
+from pathlib import Path
+
+from pydantic import RootModel
+
+from ..domain.files.toml import load_toml
+from ..domain.findings import FaultKind
+from ..domain.plan import Action, ActionName, Plan
+from ..domain.ports import Environment
+from ..domain.telemetry import Observations
+from .resolution import doable
+from .workloads import running
+
+
+def candidates(plans: tuple[Plan, ...], observations: Observations, environment: Environment) -> tuple[Plan, ...]:
+    """Return the plans to vote on.
+
+    A plan is dropped if its target cannot support the action. Of the cures for an AWS defect, only the first that the
+    installation can run is kept. If the installation can run no plan, the plans are kept as recommendations.
+    """
+    possible = tuple(plan for plan in plans if _is_possible(plan, observations, environment))
+    found = doable(possible, environment.offers)
+    first: dict[FaultKind | None, Plan] = {plan.addresses: plan for plan in reversed(found) if plan.cure}
+    return tuple(plan for plan in found if plan.cure is None or first[plan.addresses] is plan)
+
+
+def _is_possible(plan: Plan, observations: Observations, environment: Environment) -> bool:
+    action, listing = plan.action, environment.listing
+    if action is None:
+        return True
+    if plan.cure is not None:
+        return listing is None or not listing.would_miss(action, plan.cure)
+    if environment.executor is not None and environment.offers(action):
+        return True
+    return _is_supported(action, listing.types_of(action.target) if listing else frozenset(), observations)
+
+
+def _is_supported(action: Action, listed: frozenset[str], observations: Observations) -> bool:
+    """Return whether a service's resources can support an action, or True if its resources are unknown."""
+    supported = _supported()
+    seen = {each.kind for state in observations.accounts for each in state.resources if each.service == action.target}
+    kinds = (listed & supported.keys()) or (seen & supported.keys())
+    is_workload = running(observations.clusters, action.target) is not None
+    return not kinds or is_workload or any(action.name in supported[kind] for kind in kinds)
+
+
+@cache
+def _supported() -> dict[str, tuple[ActionName, ...]]:
+    return load_toml(Path(__file__).with_name("supported.toml"), RootModel[dict[str, tuple[ActionName, ...]]]).root
