@@ -87,9 +87,9 @@ def relieves_alerts(defect: Defect, cure: Cure, case: Case) -> tuple[float, str]
 def _stays_restored(cure: Cure, value: str, name: str, case: Case) -> tuple[float, str]:
     if value != cure.current:
         return 0.0, f"{cure.setting} of {name} has been changed again, and is now {setting_value(value)}."
-    scaled = cure.resource.rpartition(":")[2] if cure.setting == "desiredCount" else ""
+    scaled = cure.resource.rpartition(":")[2] if cure.setting == "desiredCount" and cure.previous.isdecimal() else ""
     for target in (each for state in case.observations.accounts for each in state.of("scalable_target")):
         most = target.value("MaxCapacity")
-        if scaled in target.identifiers and most.isdecimal() and int(most) < int(cure.previous):
+        if scaled == target.name and most.isdecimal() and int(most) < int(cure.previous):
             return DOUBTFUL, f"Auto scaling would reduce {name} to its maximum of {most} tasks again."
     return SHOWN, f"{cure.setting} of {name} is still {setting_value(value)}, and restoring it can be undone."

@@ -222,6 +222,18 @@ def test_a_cure_that_no_metric_can_verify_is_recommended_instead_of_waiting_for_
     assert said.startswith("Recommended action: Restore ReservedConcurrentExecutions of cart from 3 to 100.")
 
 
+def test_a_desired_count_is_not_restored_above_the_maximum_of_auto_scaling(incident):
+    target = Resource(
+        kind="scalable_target", id="service/prod/web ecs:service:DesiredCount", name="service/prod/web", service="web",
+        settings={"MaxCapacity": "4"}, is_current=True,
+    )  # fmt: skip
+    count = Cure(action="restore_setting", resource=WEB, setting="desiredCount", previous="8", current="4")
+    limit = count.updated({"resource": target.name, "setting": "MaxCapacity"})
+    case, plans = incident(defect("db", count, limit), "web", errors("web"), resources=(*RESOURCES, target))
+    assert steps(plans) == ["restore_setting web"] * 2
+    assert panel.vote("resolution", case, plans).judgement.choice == plans[1].digest
+
+
 def test_a_restored_setting_is_described_with_its_values_and_its_resource(incident):
     _, (restore, _) = incident(defect("cart", RESTORE.updated({"previous": ""})), "api", errors("api"))
     assert action_text(restore.action) == "Restore ReservedConcurrentExecutions of cart from 3 to unset"

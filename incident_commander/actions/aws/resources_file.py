@@ -118,7 +118,9 @@ class Resources(Value):
             return False
         account, names = self.account_of(resource), {key: escape(value) for key, value in resource.names.items()}
         where, group = Where(region=account.region, account=account.id), setting.group
-        is_named = fnmatchcase(str(action.arguments.get("resource")), where.fill(group.listed[resource.type], names))
+        # The ID of a scalable target may be followed by its dimension.
+        identifier = str(action.arguments.get("resource")).removesuffix(f" {resource.names.get('dimension')}")
+        is_named = fnmatchcase(identifier, where.fill(group.listed[resource.type], names))
         return is_named and fnmatchcase(written, where.fill(group.only.get(resource.type, "*"), names))
 
     def named(self, resource_id: str, service: ServiceName) -> "AnyResource | None":

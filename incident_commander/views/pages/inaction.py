@@ -104,9 +104,7 @@ def _no_cause(data: IncidentData) -> Obstacle:
 def _no_fix(data: IncidentData, decided: IncidentRecord) -> Obstacle:
     if not any(plan.action for plan in decided.plans):
         defect = decided.diagnosis.defect if decided.diagnosis else None
-        if defect and (
-            defect.account or (not defect.rollout and defect.fault not in ("out_of_memory", "node_failure"))
-        ):
+        if defect and (defect.account or not (defect.rollout or defect.fault in ("out_of_memory", "node_failure"))):
             return Obstacle(reason="The agents have no action for this kind of cause, so a person has to fix it.")
         unavailable = Obstacle(reason="None of the available actions would fix this cause.")
         return unavailable.updated({"link": "Set up more actions", "href": ACTIONS}) if data.live else unavailable

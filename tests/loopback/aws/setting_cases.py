@@ -123,7 +123,7 @@ def target(world, setting, value):
 
 def target_of_service(world, setting, value):
     made = target(world, setting, value)
-    return Changed(listed_service(world), made.resource, made.look, made.writes)
+    return Changed(listed_service(world), f"{made.resource} ecs:service:DesiredCount", made.look, made.writes)
 
 
 def health_check(world, setting, value):
