@@ -22,7 +22,6 @@ Request = tuple[ApiCall, str]
 class SettingGroup(Value):
     """Settings that are read and written with the same calls. `settings.toml` describes the attributes."""
 
-    title: str
     settings: dict[str, str]
     of_part: bool = False
     listed: dict[ResourceType, str]

@@ -59,13 +59,12 @@ def cures(plan: Plan, defect: Defect) -> bool:
 
 def resource_of(cure: Cure, observations: Observations) -> Resource | None:
     """Return the AWS resource that a cure acts on, or None if it was not read."""
-    found = filter(None, (state.find(cure.resource) for state in observations.accounts))
     scaled = (each for state in observations.accounts for each in state.of("scalable_target"))
     if cure.setting in ("MinCapacity", "MaxCapacity"):
         # A resource ID alone is also an alias of what is scaled, and a table has a target for each dimension.
         own = [each for each in scaled if cure.resource in (each.id, each.name)]
         return max(own, key=lambda each: each.value(cure.setting) == cure.current, default=None)
-    return next(found, None)
+    return next(filter(None, (state.find(cure.resource) for state in observations.accounts)), None)
 
 
 def target_of(cure: Cure, defect: Defect, observations: Observations) -> ServiceName:

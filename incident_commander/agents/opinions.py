@@ -79,9 +79,7 @@ def opinions(case: Case, of_cluster: Question, of_account: AccountQuestion) -> O
         return Opinions()
     graph, alerting = call_graph(observations), case.incident.services
     near = {each for service in alerting for each in (service, *graph.dependencies(service))}
-
-    def is_far(defect: Defect) -> bool:
-        return near.isdisjoint((defect.service, *defect.affected))
+    is_far = {each: near.isdisjoint((each.service, *each.affected)) for each in defects_seen(observations)}
 
     def opinion(defect: Defect, cure: Cure | None, score: float, what: str) -> Opinion:
         signal: Signal = "account" if cure else "cluster"
@@ -89,10 +87,10 @@ def opinions(case: Case, of_cluster: Question, of_account: AccountQuestion) -> O
             signal=signal, what=what, when=defect.since, service=defect.service, weight=4.0 * (score - 0.5),
             provenance=observations.provenance_of(signal, defect.service),
         )  # fmt: skip
-        return Opinion(defect=defect, cure=cure, score=score, evidence=evidence, is_near=not is_far(defect))
+        return Opinion(defect=defect, cure=cure, score=score, evidence=evidence, is_near=not is_far[defect])
 
     found: list[Opinion] = []
-    for defect in sorted(filter(cure_for, defects_seen(observations)), key=is_far)[:_MOST_DEFECTS]:
+    for defect in sorted(filter(cure_for, is_far), key=lambda each: is_far[each])[:_MOST_DEFECTS]:
         if defect.account:
             found += (opinion(defect, cure, *of_account(defect, cure, case)) for cure in defect.cures)
         elif target := running(observations.clusters, defect.service):

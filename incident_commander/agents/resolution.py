@@ -4,6 +4,7 @@ from collections.abc import Callable
 from datetime import datetime
 
 from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalogue
+from ..actions.settings import setting_named
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.call_graph import call_graph
 from ..analysis.root_cause.reading import Reading
@@ -12,23 +13,22 @@ from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
-from ..domain.findings import Defect, Diagnosis, Evidence, FaultKind, Hypothesis
+from ..domain.findings import Cure, Defect, Diagnosis, Evidence, FaultKind, Hypothesis
 from ..domain.memory import Experience, Tried
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import Observations, Signal, from_epoch
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..domain.texts.wording import full_stop
 from .account_opinions import takes_effect
-from .account_plans import plans_for
 from .case import Case
 from .cluster_opinions import can_be_applied
 from .coverage import coverage
-from .cures import MORE_MEMORY, cure_for, defects_seen, why_useless
+from .cures import MORE_MEMORY, cure_for, defects_seen, target_of, why_useless
 from .objections import Objection, cannot_cure, objections, overrule
 from .opinions import Opinions, opinions
 from .preference import abstain, prefer
 from .signs import RUNS_AWAY, Signs, read_signs
-from .verification import checks_for
+from .verification import checks_for, checks_for_cure
 from .workloads import running
 
 NAME = "resolution"
@@ -161,12 +161,10 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
             _add(plans, ruled_out, _plan(name, target, hypothesis, signs, observations, catalogue))
 
     for hypothesis in causes:
-        if hypothesis.defect is not None and hypothesis.defect.account:
-            for outcome in plans_for(hypothesis.defect, hypothesis.fault, case, catalogue):
+        if (found := hypothesis.defect) is not None:
+            outcomes = [_aws_cure(cure, found, hypothesis.fault, case, catalogue) for cure in found.cures]
+            for outcome in outcomes or [_cure(found, hypothesis, observations, catalogue)]:
                 _add(plans, ruled_out, outcome)
-            continue
-        if hypothesis.defect is not None:
-            _add(plans, ruled_out, _cure(hypothesis.defect, hypothesis, observations, catalogue))
             continue
         for name in _promising(hypothesis, signs.get(hypothesis.service), observations, catalogue):
             if name == "restart" and (futile := _why_no_restart(hypothesis, diagnosis, signs, observations)):
@@ -455,6 +453,34 @@ def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, ca
         reversible=spec.reversible,
         checks=checks_for(defect.service, spec, deviations_seen(observations), observations, defect=defect),
         rationale=f"{spec.verb} {defect.service} ({spec.summary}). {defect.what}",
+    )
+
+
+def _aws_cure(cure: Cure, defect: Defect, fault: FaultKind, case: Case, catalogue: Catalogue) -> Plan | str:
+    """Return the plan for one cure of an AWS defect, or a sentence that explains why it was ruled out."""
+    observations, spec = case.observations, catalogue[cure.action]
+    target = target_of(cure, defect, observations)
+    if cure.action == "rollback" and all(each.reference != defect.rollout for each in observations.changes):
+        return f"{spec.noun} was ruled out. No deployment of {target} is known."
+    arguments: dict[str, Argument] = {"reference": defect.rollout} if cure.action == "rollback" else {}
+    try:
+        if cure.action == "restore_setting":
+            setting = setting_named(cure.setting)
+            if setting is None or not (setting.accepts(cure.previous) and setting.accepts(cure.current)):
+                return f"{spec.noun} was ruled out. A person has to change {cure.setting} of {target}."
+            action = catalogue.restoring(target, cure)
+        else:
+            action = catalogue.action(cure.action, target, arguments)
+    except OutOfBounds as error:
+        return str(error)
+    return Plan(
+        action=action,
+        addresses=fault,
+        undo=catalogue.undo(action),
+        reversible=spec.reversible,
+        checks=checks_for_cure(target, spec, observations, (defect.service, *defect.affected, *case.incident.services)),
+        rationale=f"{spec.verb} {target} ({spec.summary}). {defect.what}",
+        cure=cure,
     )
 
 

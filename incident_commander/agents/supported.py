@@ -48,4 +48,5 @@ def _is_supported(action: Action, listed: frozenset[str], observations: Observat
 
 @cache
 def _supported() -> dict[str, tuple[ActionName, ...]]:
-    return load_toml(Path(__file__).with_name("supported.toml"), RootModel[dict[str, tuple[ActionName, ...]]]).root
+    file = load_toml(Path(__file__).with_name("supported.toml"), RootModel[dict[str, tuple[ActionName, ...]]])
+    return {kind: actions for kinds, actions in file.root.items() for kind in kinds.split()}

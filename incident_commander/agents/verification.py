@@ -77,7 +77,7 @@ def checks_for(
             for a safety check, the pods are also used for that. The result is empty if the action's success or side
             effects could not be measured. Such an action must not be proposed.
     """
-    checks, guards = _promises(target, spec, deviations, observations, relieves), _guards(target, observations)
+    checks, guards = _promises((target, *relieves), spec, deviations, observations), _guards(target, observations)
     if workload := running(observations.clusters, target) if spec.patches else None:
         # Healthy pods prove no fix, and a pod that fails for another reason must not fail a fix that metrics prove.
         if defect or workload.is_complete == bool(checks):
@@ -103,25 +103,21 @@ def checks_for_cure(
         if each.series.service in services and each.ongoing and not _counts_work(each)
         and (each.harmful or (each.meaning.kind, each.excursion.direction) == ("traffic", "down"))
     )  # fmt: skip
-    checks = _promises(target, spec, deviations, observations, relieves) or list(islice(symptoms, 1))
+    checks = _promises(services, spec, deviations, observations) or list(islice(symptoms, 1))
     nearby = (guard for service in services for guard in _guards_of(service, observations))
     guards = _guards(target, observations) or tuple(islice(nearby, _GUARDS))
     return (*checks, *guards) if checks and (guards or spec.approval_only or not spec.reversible) else ()
 
 
 def _promises(
-    target: ServiceName,
-    spec: ActionSpec,
-    deviations: Sequence[Deviation],
-    observations: Observations,
-    relieves: tuple[ServiceName, ...],
+    services: tuple[ServiceName, ...], spec: ActionSpec, deviations: Sequence[Deviation], observations: Observations
 ) -> list[Check]:
-    """Return the checks of the metrics that an action must improve."""
+    """Return the checks of the metrics that an action must improve. The first of the services is its target."""
     kinds = {shown for kind, direction in spec.effects if direction == "down" for shown in _SHOWN_BY.get(kind, (kind,))}
     moved = [
         deviation
         for deviation in deviations
-        if deviation.series.service in (target, *relieves) and deviation.harmful and deviation.ongoing
+        if deviation.series.service in services and deviation.harmful and deviation.ongoing
         and _kind_of(deviation) in kinds and not _counts_work(deviation)
     ]  # fmt: skip
     # One check of the target's symptoms and one of its used-up resource. Queue metrics come last since they drain
@@ -133,8 +129,8 @@ def _promises(
             promised.append(deviation)
     checks = [_promise(deviation, spec) for deviation in promised[:_PROMISES]]
     if ("availability", "up") in spec.effects:
-        checks = [*_running_again(target, spec, observations), *checks][:_PROMISES]
-    if first := alert_check((target, *relieves), spec, observations, RECOVERY_SECONDS, HOLD_SECONDS):
+        checks = [*_running_again(services[0], spec, observations), *checks][:_PROMISES]
+    if first := alert_check(services, spec, observations, RECOVERY_SECONDS, HOLD_SECONDS):
         checks = [first, *checks]
     return checks
 

@@ -322,11 +322,9 @@ class Listing(Protocol):
 
     def types_of(self, service: ServiceName) -> frozenset[str]:
         """Return the types of a service's resources."""
-        ...
 
     def would_miss(self, action: Action, cure: Cure) -> bool:
         """Return whether the action would change a different resource than the one that the cure is for."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

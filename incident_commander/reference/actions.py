@@ -18,18 +18,14 @@ _PRECONDITIONS: dict[Precondition, str] = {
     "pool_exhausted": "One of the service's connection pools is near its limit.",
     "carries_traffic": "The service has a request rate metric.",
 }
+_YES = {True: "Yes", False: "No"}
 _CURE_ONLY = "A changed setting that the diagnosis found to be the cause. Nobody can choose or edit the arguments."
 
 
 def overview() -> str:
     """Return a table with one row for each action."""
     rows = (
-        (
-            _link(name, ""),
-            spec.description,
-            "Yes" if spec.reversible else "No",
-            "Yes" if spec.addresses or spec.cure_only else "No",
-        )
+        (_link(name, ""), spec.description, _YES[spec.reversible], _YES[bool(spec.addresses) or spec.cure_only])
         for name, spec in load_catalogue().actions.items()
     )
     return table(("Action", "What it does", "Can be undone", "Proposed by the agents"), rows)
@@ -90,10 +86,10 @@ def _section(name: str, spec: ActionSpec) -> str:
 
 def _settings() -> str:
     rows = (
-        (group.title, names(group.settings), names(group.listed), names(group.means.permissions))
-        for group in setting_groups().values()
+        (names("INDEX." * of.of_part + name for name in of.settings), names(of.listed), names(of.means.permissions))
+        for of in setting_groups().values()
     )
-    return table(("Resource", "Settings", "Listed in the resources file as", "IAM permissions"), rows)
+    return table(("Settings", "Types in the resources file", "IAM permissions"), rows)
 
 
 def _expected_effect(spec: ActionSpec) -> str:

@@ -88,14 +88,12 @@ class AwsExecutor(JournalExecutor):
         refusals: list[Impossible] = []
         for resource in self._listed(action) if undone is None else (self._same_resource(undone),):
             try:
-                return await self._prepare_on(resource, action, token, undone)
+                return await self._read(resource, action, token, undone)
             except Impossible as refusal:
                 refusals.append(refusal)
         raise Impossible("; ".join(map(str, refusals))) from refusals[0]
 
-    async def _prepare_on(
-        self, resource: AnyResource, action: Action, token: str, undone: Execution | None
-    ) -> Prepared:
+    async def _read(self, resource: AnyResource, action: Action, token: str, undone: Execution | None) -> Prepared:
         try:
             task = self._task(resource, action)
             if not isinstance(resource, Webhook):
@@ -117,8 +115,7 @@ class AwsExecutor(JournalExecutor):
         return Prepared(resource.id, task, start, goal, "" if self._live(action.name) else said)
 
     def _listed(self, action: Action) -> tuple[AnyResource, ...]:
-        resources = self._resources.for_action(action)
-        if not resources:
+        if not (resources := self._resources.for_action(action)):
             raise Impossible(
                 f"the resources file has no resource of {action.target!r} for {action.name}; add one, or choose "
                 "another action"

@@ -128,12 +128,8 @@ def _for_settings(listed: tuple[AnyResource, ...], scaling: _Scaling, where: Whe
             key: tuple(where.fill(pattern, each.names) for each in own for pattern in patterns)
             for key, patterns in group.condition.items()
         }
-        yield Statement(
-            sid=_purpose("restore_setting", name),
-            actions=group.means.back,
-            resources=tuple(arns),
-            condition={"ArnLike": values} if values else {},
-        )
+        sid, condition = _purpose("restore_setting", name), {"ArnLike": values} if values else {}
+        yield Statement(sid=sid, actions=group.means.back, resources=tuple(arns), condition=condition)
 
 
 def _purpose(action: ActionName, type: str) -> str:

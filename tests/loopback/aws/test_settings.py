@@ -20,8 +20,8 @@ EACH_GROUP = pytest.mark.parametrize("case", ONE_OF_EACH_GROUP.values(), ids=lam
 
 
 def test_every_setting_has_a_case():
-    tested = {(each.group.title, each.name) for each in (setting_named(case.setting) for case in SETTING_CASES)}
-    assert tested == {(group.title, name) for group in setting_groups().values() for name in group.settings}
+    tested = {(each.group.value, each.name) for each in (setting_named(case.setting) for case in SETTING_CASES)}
+    assert tested == {(group.value, name) for group in setting_groups().values() for name in group.settings}
 
 
 @EVERY

@@ -44,11 +44,7 @@ class SettingState(Value):
 
 
 class RestoreSetting(Operation[Resource, SettingState, SettingState]):
-    """Returns one setting of a listed resource, or of one of its parts, to its previous value.
-
-    Raises:
-        Impossible: The action's setting may not be restored.
-    """
+    """Returns one setting of a listed resource, or of one of its parts, to its previous value."""
 
     state_type = SettingState
     goal_type = SettingState
@@ -125,10 +121,9 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
 
     def _evaluate(self, expression: str, **known: object) -> JsonValue:
         filled = Template(expression).substitute(setting=self._setting.name, part=self._setting.part)
+        known |= {"resource": self._identifier, "listed": self.resource.names}
         try:
-            found: JsonValue = jmespath.search(
-                filled, {"resource": self._identifier, "listed": self.resource.names, **known}
-            )
+            found: JsonValue = jmespath.search(filled, known)
         except jmespath.exceptions.JMESPathTypeError as error:
             raise Impossible(f"AWS's description of {self._identifier} is incomplete: {error}") from error
         return found
