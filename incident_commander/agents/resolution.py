@@ -4,6 +4,7 @@ from collections.abc import Callable
 from datetime import datetime
 
 from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalogue
+from ..actions.settings import setting_named
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.call_graph import call_graph
 from ..analysis.root_cause.reading import Reading
@@ -12,20 +13,22 @@ from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value
-from ..domain.findings import Defect, Diagnosis, Evidence, FaultKind, Hypothesis
+from ..domain.findings import Cure, Defect, Diagnosis, Evidence, FaultKind, Hypothesis
 from ..domain.memory import Experience, Tried
 from ..domain.plan import Action, ActionName, Argument, Plan
 from ..domain.telemetry import Observations, Signal, from_epoch
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..domain.texts.wording import full_stop
+from .account_opinions import takes_effect
 from .case import Case
-from .cluster_opinions import Opinions, can_be_applied, opinions
+from .cluster_opinions import can_be_applied
 from .coverage import coverage
-from .cures import MORE_MEMORY, cure_for, defects_seen, why_useless
+from .cures import MORE_MEMORY, cure_for, defects_seen, target_of, why_useless
 from .objections import Objection, cannot_cure, objections, overrule
+from .opinions import Opinions, opinions
 from .preference import abstain, prefer
 from .signs import RUNS_AWAY, Signs, read_signs
-from .verification import checks_for
+from .verification import checks_for, checks_for_cure
 from .workloads import running
 
 NAME = "resolution"
@@ -136,7 +139,7 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
     """Propose plans for the most likely causes, within the limits of the action catalogue.
 
     Every plan meets its preconditions, includes its rollback, and has a check that can verify it. If the cause is a
-    Kubernetes defect, only the fix for that defect is proposed.
+    defect in a cluster or an AWS account, only the fixes for that defect are proposed.
     """
     observations = case.observations
     signs = read_signs(observations)
@@ -158,8 +161,10 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
             _add(plans, ruled_out, _plan(name, target, hypothesis, signs, observations, catalogue))
 
     for hypothesis in causes:
-        if hypothesis.defect is not None:
-            _add(plans, ruled_out, _cure(hypothesis.defect, hypothesis, observations, catalogue))
+        if (found := hypothesis.defect) is not None:
+            outcomes = [_aws_cure(cure, found, hypothesis.fault, case, catalogue) for cure in found.cures]
+            for outcome in outcomes or [_cure(found, hypothesis, observations, catalogue)]:
+                _add(plans, ruled_out, outcome)
             continue
         for name in _promising(hypothesis, signs.get(hypothesis.service), observations, catalogue):
             if name == "restart" and (futile := _why_no_restart(hypothesis, diagnosis, signs, observations)):
@@ -168,7 +173,7 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
             for target in _targets(name, hypothesis, observations):
                 consider(name, target, hypothesis)
         for defect in defects if hypothesis.fault == "memory_leak" and hypothesis.change is None else ():
-            if (defect.service, defect.fault) == (hypothesis.service, "out_of_memory"):
+            if (defect.service, defect.fault) == (hypothesis.service, "out_of_memory") and not defect.account:
                 _add(plans, ruled_out, _cure(defect, hypothesis, observations, catalogue))
     if not plans and observations.metrics and not any(cause.defect for cause in causes):
         # Nothing fits a cause. Propose what is possible where the trouble shows, so that the voters have something to
@@ -227,7 +232,7 @@ def examine(case: Case) -> ResolutionFindings:
         for each in signs.values()
         if each.deviations or each.deploys or each.leads
     )
-    in_cluster = opinions(case, can_be_applied)
+    in_cluster = opinions(case, can_be_applied, takes_effect)
     supported = (max(p.fits.values(), default=0.0) * p.supported for p in prospects)
     return ResolutionFindings(
         prospects=prospects,
@@ -375,7 +380,7 @@ def _where_it_shows(signs: dict[ServiceName, Signs]) -> list[Hypothesis]:
 def _add(plans: list[Plan], ruled_out: list[str], outcome: Plan | str) -> None:
     if isinstance(outcome, str):
         ruled_out.append(outcome)
-    elif all(plan.action != outcome.action for plan in plans):
+    elif all(plan.action != outcome.action or outcome.cure not in (None, plan.cure) for plan in plans):
         plans.append(outcome)
 
 
@@ -448,6 +453,34 @@ def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, ca
         reversible=spec.reversible,
         checks=checks_for(defect.service, spec, deviations_seen(observations), observations, defect=defect),
         rationale=f"{spec.verb} {defect.service} ({spec.summary}). {defect.what}",
+    )
+
+
+def _aws_cure(cure: Cure, defect: Defect, fault: FaultKind, case: Case, catalogue: Catalogue) -> Plan | str:
+    """Return the plan for one cure of an AWS defect, or a sentence that explains why it was ruled out."""
+    observations, spec = case.observations, catalogue[cure.action]
+    target = target_of(cure, defect, observations)
+    if cure.action == "rollback" and all(each.reference != defect.rollout for each in observations.changes):
+        return f"{spec.noun} was ruled out. No deployment of {target} is known."
+    arguments: dict[str, Argument] = {"reference": defect.rollout} if cure.action == "rollback" else {}
+    try:
+        if cure.action == "restore_setting":
+            setting = setting_named(cure.setting)
+            if setting is None or not (setting.accepts(cure.previous) and setting.accepts(cure.current)):
+                return f"{spec.noun} was ruled out. A person has to change {cure.setting} of {target}."
+            action = catalogue.restoring(target, cure)
+        else:
+            action = catalogue.action(cure.action, target, arguments)
+    except OutOfBounds as error:
+        return str(error)
+    return Plan(
+        action=action,
+        addresses=fault,
+        undo=catalogue.undo(action),
+        reversible=spec.reversible,
+        checks=checks_for_cure(target, spec, observations, (defect.service, *defect.affected, *case.incident.services)),
+        rationale=f"{spec.verb} {target} ({spec.summary}). {defect.what}",
+        cure=cure,
     )
 
 
