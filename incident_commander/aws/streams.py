@@ -35,7 +35,8 @@ class Operation(Protocol):
 class Service(Protocol):
     """The attributes of a botocore service model that this module uses."""
 
-    protocols: list[str]
+    protocol: str
+    metadata: dict[str, list[str]]
 
 
 def refuse_part(http_response: HttpResponse, model: Operation, **of_the_call: object) -> None:
@@ -53,9 +54,8 @@ def refuse_part(http_response: HttpResponse, model: Operation, **of_the_call: ob
     length = http_response.headers.get("content-length")
     if length is not None and length.isdigit() and int(length) != len(content):
         raise IncompleteReadError(actual_bytes=len(content), expected_bytes=int(length))
-    of_json = {"json", "rest-json"} & set(model.service_model.protocols) and "cbor" not in http_response.headers.get(
-        "content-type", ""
-    )
+    protocols = model.service_model.metadata.get("protocols") or [model.service_model.protocol]
+    of_json = {"json", "rest-json"} & set(protocols) and "cbor" not in http_response.headers.get("content-type", "")
     text = content.strip()
     if http_response.status_code >= 300:
         return

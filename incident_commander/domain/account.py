@@ -102,11 +102,14 @@ class Edit(Value):
     @property
     def text(self) -> str:
         """The edit as a phrase, such as `Timeout from 10 to 3`."""
-        if self.before and self.after and self.before != self.after:
-            return f"{self.setting} from {self.before} to {self.after}"
+        before, after = self.before or "", self.after or ""
+        if before.rpartition("/")[0] == after.rpartition("/")[0] and "." in after.partition("/")[0]:
+            before, after = before.rpartition("/")[2], after.rpartition("/")[2]  # images in the same registry
+        if before and after and before != after:
+            return f"{self.setting} from {before} to {after}"
         if self.after == "":
             return f"{self.setting} (removed)"
-        return f"{self.setting} to {self.after}" if self.after and self.after != HIDDEN else self.setting
+        return f"{self.setting} to {after}" if after and after != HIDDEN else self.setting
 
 
 class ApiCall(Value):

@@ -113,7 +113,7 @@ class Cure(Value):
         current: The value that the setting has now.
     """
 
-    action: Literal["rollback", "restart", "scale_out", "grow_storage", "restore_setting"]
+    action: Literal["rollback", "restart", "scale_out", "grow_storage", "rate_limit", "restore_setting"]
     resource: str
     setting: str = ""
     previous: str = ""

@@ -66,6 +66,7 @@ def _described(resource: Resource, changes: Sequence[Change], window: Window, so
         known = {each.setting for each in edits}
         revised = [each for each in resource.earlier if each.setting not in known and _is_of(each, change, call)]
         unclaimed = [each for each in unclaimed if each.setting not in {*known, *(edit.setting for edit in revised)}]
+        edits = [each for each in edits if each.setting != "taskDefinition" or not revised]
         edits += {each.setting: each.updated({"at": None, "is_exact": True}) for each in revised}.values()
         content = call.updated({"resource": resource.id, "edits": tuple(edits)})
         summary = summary_of(content, resource.label) if call.name or edits else change.summary

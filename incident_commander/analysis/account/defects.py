@@ -6,7 +6,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import Defect
 from ..clues import Clue
 from ..cluster.defects import MOST_AFFECTED, Cause
-from ..cluster.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
+from ..cluster.finding import CERTAIN, LATENT, PROBABLE, Finding
 from .checks import CHECKS, changed_setting
 from .view import DETAIL, Account
 
@@ -40,7 +40,7 @@ def _rank(found: _Found) -> tuple[bool, float, bool]:
 def _without_mere_changes(found: list[_Found], account: Account) -> list[_Found]:
     """Leave out the changes that another finding describes, and those that are suspected only for want of a defect."""
     others = [finding for check, finding in found if check != _ONLY_A_CHANGE]
-    described = {each.change.reference for each in others if each.change and not each.is_symptom}
+    described = {each.change.reference for each in others if each.change and not (each.rollout and each.is_symptom)}
     near = [each for each in others if each.service in account.near and each.certainty >= CERTAIN]
     is_explained = any(not each.is_symptom for each in near)
 
@@ -69,10 +69,11 @@ def _merged(cause: Finding, effect: Finding) -> Finding:
     merged = replace(cause, victims=(*cause.victims, effect.service, *effect.victims), signs=(*cause.signs, sign))
     if cause.service != effect.service:
         return merged
-    if cause.change is None and effect.cures[:1] and effect.cures[0].action == "rollback":
+    if cause.change is None and effect.rollout:
         fix = f"{effect.fix.partition(' Alternatively,')[0]} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
-        return replace(merged, change=effect.change, cures=effect.cures[:1], fix=fix, command=effect.command)
-    return replace(merged, certainty=max(cause.certainty, PROBABLE)) if cause.certainty >= POSSIBLE else merged
+        return replace(merged, change=effect.change, rollout=effect.rollout, cures=effect.cures[:1], fix=fix, command=effect.command)
+    # A suspicious change and a failure that AWS reports in the same service support each other.
+    return replace(merged, certainty=max(cause.certainty, PROBABLE)) if cause.change else merged
 
 
 def _cause(check: str, finding: Finding, account: Account) -> Cause:
@@ -84,12 +85,11 @@ def _cause(check: str, finding: Finding, account: Account) -> Cause:
     affected: frozenset[ServiceName] = direct
     if finding.certainty >= PROBABLE:
         affected |= {name for name in account.abnormal if not direct.isdisjoint(account.needs(name))}
-    rollback = next((each for each in finding.cures if each.action == "rollback"), None)
     defect = Defect(
         service=service, fault=finding.fault, check=check, account=account.state.name,
         object=finding.resource.label if finding.resource else service, what=finding.what, fix=finding.fix,
         command=finding.command, since=finding.since, affected=tuple(sorted(affected)[:MOST_AFFECTED]),
-        rollout=rollback.previous if rollback else "", change=finding.change.reference if finding.change else "",
+        rollout=finding.rollout, change=finding.change.reference if finding.change else "",
         cures=finding.cures,
     )  # fmt: skip
     is_near = not account.near.isdisjoint(direct)

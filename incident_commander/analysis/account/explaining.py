@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from string import Formatter
 
 from ...domain.account import Edit, Resource
-from ...domain.api_calls import REMOVING, edits_text
+from ...domain.api_calls import edits_text
 from ...domain.base import ServiceName
 from ...domain.findings import Cure
 from ...domain.telemetry import Change, from_epoch
 from ...domain.texts.secret_patterns import HIDDEN
 from ...domain.texts.wording import full_stop
 from ..clues import Clue
-from ..cluster.finding import PROBABLE, PROVEN, Finding
+from ..cluster.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding
 from .signatures import Signature, signatures
 from .view import DETAIL, Account
 
@@ -22,6 +22,8 @@ RECENT_SECONDS = 600.0
 """How long before a problem a change is blamed if only its timing connects the two."""
 _RELEASE_SECONDS = 900.0
 """The same for a release, which takes some minutes to replace all instances."""
+_BURDENS = re.compile(r"(?i)batch|delay|window|^HealthyThreshold")
+"""Matches the settings that leave less room when they are raised."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,12 +51,10 @@ class Blamed:
         call, where = self.change.call, f"the {self.resource.label} {self.when}"
         if self.edit:
             return f"{self.who} changed {self.edit.text} in {where}"
-        content = f" ({edits_text(call.edits, call.name)})" if call and call.edits else ""
         if self.change.kind == "deploy":
-            return f"{self.who} deployed {where}{content}"
-        if call and REMOVING.match(call.name) and content:
-            content = f" (removed: {content[2:]}"
-        return f"{self.who} called {call.name} on {where}{content}" if call and call.name else f"{self.who} changed {where}"
+            known = [each for each in call.edits if each.before is not None and each.setting != "CodeSha256"] if call else []
+            return f"{self.who} deployed {where}" + (f", which changed {edits_text(known)}" if known else "")
+        return f"{self.who} called {call.name} on {where}" if call and call.name else f"{self.who} changed {where}"
 
 
 def blamed_for(signature: Signature, resources: Sequence[Resource], since: float, account: Account) -> Blamed | None:
@@ -80,9 +80,9 @@ def release_of(resources: Sequence[Resource], since: float, account: Account) ->
 
 
 def growth_of(edit: Edit) -> float | None:
-    """Return how much a number grew, or None if it is no number or its earlier value is unknown."""
+    """Return how much more room a number leaves, or None if it is no number or its earlier value is unknown."""
     try:
-        return float(edit.after or "") - float(edit.before or "")
+        return (float(edit.after or "") - float(edit.before or "")) * (-1 if _BURDENS.search(edit.setting) else 1)
     except ValueError:
         return None
 
@@ -113,25 +113,36 @@ def finding_of(
     what = names.text(signature.what)
     what = full_stop(f"{what}{'; ' if ':' in signature.what else ': '}{reason}" if reason else what)
     fix, command, cures = names.text(signature.fix), names.command(signature.command), list[Cure]()
-    is_symptom = signature.is_symptom and (blamed is None or blamed.change.kind == "deploy" and not blamed.edit)
-    fault = signature.fault
+    command = command or names.command(signatures().inspectors.get(resource.kind, ""))
+    is_symptom = signature.is_symptom and (blamed is None or (blamed.change.kind == "deploy" and not blamed.edit))
+    if signature.needs == "change":  # timing is its main evidence
+        is_symptom, certainty = True, min(certainty, CERTAIN)
+    elif is_symptom and not blamed:
+        certainty = min(certainty, POSSIBLE if signature.is_vague else PROBABLE)
     if undo := _undoing(blamed, since, account) or _switching(signature, resource, account, certainty):
         cure, undoing, command = undo[0], undo[1], undo[2] or command
         fix = f"{undoing} Alternatively, {fix[0].lower()}{fix[1:]}" if fix and not signature.switch else undoing
-        cures += [cure] if (blamed.resource if blamed else resource).service == service else []
-    if blamed and signature.is_symptom and signature.release:
-        fault = "bad_deploy" if cures and cures[0].action == "rollback" else fault
-    owner = next((each for each in account.state.using(resource) if each.service == service), resource)
-    others = [Cure(action=name, resource=owner.id) for name in signature.cures if name != "restore_setting"]
+        cures.append(cure)
+    release = blamed and (blamed if blamed.change.kind == "deploy" else release_of([blamed.resource], since, account))
+    rollout = release.change.reference if release and cures and cures[0].action == "rollback" else ""
+    fault = "bad_deploy" if rollout and signature.fault == "service_down" else signature.fault
+    owners = (*account.state.using(resource), *account.state.of("ecs_service"))
+    owner = next((each for each in owners if each.service == service and each.kind != "scalable_target"), resource)
+    scaled = ".".join(filter(None, ((values or {}).get("part"), (values or {}).get("setting"))))
+    others = [
+        Cure(action=name, resource=owner.id, setting=scaled if resource.kind == "table" else "")
+        for name in signature.cures
+        if name != "restore_setting"
+    ]
     is_last = "restore_setting" in signature.cures and all(each.action != "rollback" for each in cures)
     if blamed and (made := blamed.clause) != reason:
         signs = (*signs, Clue("changes", full_stop(made), DETAIL, blamed.change.at.timestamp()))
     return Finding(
         None, fault, what, fix, command, from_epoch(since),
-        min(certainty, PROBABLE) if is_symptom and not blamed else certainty,
+        certainty,
         name=service, is_symptom=is_symptom, victims=tuple(account.state.users(resource)) if not resource.service else (),
         resource=blamed.resource if blamed else resource, change=blamed.change if blamed else None,
-        cures=(*others, *cures) if is_last else (*cures, *others), signs=tuple(signs),
+        rollout=rollout, cures=(*others, *cures) if is_last else (*cures, *others), signs=tuple(signs),
     )  # fmt: skip
 
 
@@ -150,8 +161,7 @@ def _undoing(blamed: Blamed | None, since: float, account: Account) -> tuple[Cur
             setter = "FunctionVersion"
         command = _Values(resource, account, values).command(_setter(resource, setter)) if values["value"] else ""
         to = f" to {'version ' * bool(aliases)}{values['value']}" if values["value"] else ""
-        cure = Cure(action="rollback", resource=resource.id, previous=(release or blamed).change.reference)
-        return cure, f"Roll back {resource.service}{to}.", command
+        return Cure(action="rollback", resource=resource.id), f"Roll back {resource.service}{to}.", command
     previous = resource.previous(edit.setting) if edit else None
     return _restoring(resource, edit.setting, previous, account) if edit and previous is not None else None
 
@@ -167,10 +177,8 @@ def _restoring(resource: Resource, setting: str, previous: str, account: Account
     if not template or previous == HIDDEN:
         return None
     values = {"part": part} | {name: previous, "value": previous}
-    # The ID of a scaling target also has its dimension, which is not part of its name in AWS's API.
-    target = resource.name if resource.kind == "scalable_target" else resource.id
     current = resource.settings.get(setting, "")
-    cure = Cure(action="restore_setting", resource=target, setting=setting, previous=previous, current=current)
+    cure = Cure(action="restore_setting", resource=resource.id, setting=setting, previous=previous, current=current)
     said = f"Set {setting} back to {previous}." if previous else f"Remove the setting {setting} again."
     return cure, said, _Values(resource, account, values).command(template)
 

@@ -2,10 +2,12 @@
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from ...domain.account import Resource
 from ...domain.base import ServiceName
+from ...domain.findings import Cure
 from ..clues import Clue
 from ..cluster.finding import LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..words import amount, quoted
@@ -16,6 +18,8 @@ from .view import DETAIL, LAG_SECONDS, LEAD_SECONDS, Account, Logged
 ANY_ERROR = re.compile(r"\w*(?:Error|Exception)\b|(?i:fatal|panic|failed|error)")
 _LONGEST_QUOTE = 320
 _GROWN = 1.5
+_RECONNECTS_SECONDS = 120.0
+"""A client that still fails this long after a failover is not going to reconnect by itself."""
 
 
 def matches(every: Iterable[Signature], account: Account) -> Iterator[Finding]:
@@ -64,28 +68,34 @@ def _match(signature: Signature, resource: Resource, part: str, account: Account
     is_prompt = blamed is not None and abs(account.onset - blamed.change.at.timestamp()) <= RECENT_SECONDS
     has_signs = bool(signature.logs or signature.rises or signature.stops)
     has_impact = bool(impact) or (not is_bare and (not has_signs or is_prompt or (dated or 0) in times))
-    needs_impact = is_bare or signature.needs != "nothing"
     service = logged.service if logged and signature.blames_caller else blamed_service(resource, logged, account)
-    if not service or (needs_impact and not has_impact) or (signature.needs == "change" and not blamed):
+    if not service or ((is_bare or signature.needs != "nothing") and has_signs and not impact):
+        return None
+    if signature.needs == "change" and not (blamed and since - blamed.change.at.timestamp() <= RECENT_SECONDS):
+        return None
+    last_said = max((each.at.timestamp() for each in resource.reports if each.at), default=0.0)
+    if signature.blames_caller and logged and logged.until < last_said + _RECONNECTS_SECONDS:
         return None
     certainty = PROVEN if has_impact else LATENT
     if has_impact and account.began is not None and since < account.onset - LEAD_SECONDS and not blamed:
         # It was like this long before the problem.
         certainty, since = (PROBABLE, account.onset) if service in account.alerting else (LATENT, since)
-    elif said and said.strength < 1 and not blamed:
+    elif said and not blamed and (said.strength < 1 or (signature.is_symptom and since > account.onset + 2 * LAG_SECONDS)):
         certainty = min(certainty, POSSIBLE if service in account.abnormal else LATENT)
     values = {"part": part, "said": said.what if said else "", "caller": logged.service if logged else "its callers"}
     values |= {name: value for each in reached[:1] if each for name, value in each[1].items()}
     if signature.is_symptom and not logged and (error := account.logged([service], ANY_ERROR)):
         impact.append(error.clue)
-    if signature.logged_by != "own" and signature.raised:
-        levels += _grown(nearby, account)
+    grown = list(_grown(nearby, account)) if signature.fault == "connection_pool_exhaustion" else []
     if signature.blames_caller and not any(each.service == service for each in account.state.of("ecs_service")):
         signature = signature.updated({"cures": ()})
-    signs = (*impact, *levels)
-    return finding_of(
-        signature, resource, service, account, since=since, signs=signs, blamed=blamed, certainty=certainty, values=values
-    )
+    signs, reason = (*impact, *levels), "" if blamed or not grown else grown[0][1]
+    found = finding_of(
+        signature, resource, service, account,
+        since=since, signs=signs, blamed=blamed, certainty=certainty, values=values, reason=reason,
+    )  # fmt: skip
+    limits = (Cure(action="rate_limit", resource=each.id) for each, _ in grown[:1] if each.kind == "lambda_function")
+    return replace(found, cures=(*found.cures, *limits))
 
 
 def _logged(signature: Signature, resource: Resource, account: Account) -> Logged | None:
@@ -133,17 +143,17 @@ def _reached(reach: Reach, resource: Resource, part: str, account: Account) -> t
     used = amount((min(recent) if reach.below else max(recent)) * reach.times, "")
     what = f"{reach.used} of {part or resource.service or resource.name} is {amount(recent[-1], '')}."
     at = since if since < account.now - LAG_SECONDS else None
-    return Clue("metrics", what, DETAIL, at), {"used": used, "limit": amount(limit, "")}
+    return Clue("metrics", what, DETAIL, at), {"used": used, "limit": amount(limit, ""), "setting": str(reach.limit)}
 
 
-def _grown(resources: Iterable[Resource], account: Account) -> Iterator[Clue]:
-    """Yield a clue for each caller that runs many more instances than before."""
+def _grown(resources: Iterable[Resource], account: Account) -> Iterator[tuple[Resource, str]]:
+    """Yield each caller that runs many more instances than before, with a clause that says so."""
     for each in resources:
         for measure in (m for m in each.measures if m.name in ("ConcurrentExecutions", "RunningTaskCount")):
             earlier = [value for at, value in measure.points if at < account.onset - RECENT_SECONDS]
             if earlier and (now := max(account.recent(measure.points), default=0.0)) > _GROWN * max(earlier):
                 grew = f"from {amount(max(earlier), '')} to {amount(now, '')}"
-                yield Clue("metrics", f"{measure.name} of {each.service} grew {grew}.", DETAIL)
+                yield each, f"{measure.name} of {each.service} grew {grew}"
 
 
 def _number(text: str) -> float | None:

@@ -45,16 +45,18 @@ class Signature(Value):
     logged_by: Literal["own", "callers", "direct callers"] = "own"
     blames_caller: bool = False
     is_symptom: bool = False
+    is_vague: bool = False
     cures: tuple[Literal["restart", "scale_out", "grow_storage", "restore_setting"], ...] = ()
     switch: tuple[str, str] | None = None
 
 
 class Signatures(Value):
-    """The signatures of each check, and the commands that set a setting, keyed by type of resource and setting."""
+    """The signatures of each check, and the commands that show a type of resource or set one of its settings."""
 
     stated_failure: tuple[Signature, ...]
     bad_state: tuple[Signature, ...]
     reached_limit: tuple[Signature, ...]
+    inspectors: dict[str, str]
     setters: dict[str, dict[str, str]]
 
 

@@ -24,15 +24,17 @@ _CURRENT_SECONDS = 300.0
 """The age up to which a metric's value or a log line describes the present. CloudWatch is about two minutes behind."""
 _WITHOUT_ALERT_SECONDS, _BASELINE_SECONDS = 600.0, 1800.0
 _RISEN, _FEWEST_LINES = 3.0, 2
+_ID = re.compile(r"(?i)id$|time")
 _NUMBERS = re.compile(r"[0-9a-f]{8,}|\d+")
 
 
 @dataclass(frozen=True, slots=True)
 class Logged:
-    """An error that has become frequent. `text` is its latest line, and `since` is in seconds since the epoch."""
+    """An error that has become frequent. `text` is its latest line, and the times are seconds since the epoch."""
 
     service: ServiceName
     since: float
+    until: float
     text: str
     found: re.Match[str]
 
@@ -123,8 +125,7 @@ class Account:
     def all_logged(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> list[Logged]:
         """Return all new errors of some services that match a pattern, the most frequent first."""
         errors = (each for each in self._errors if each[0] in services)
-        found = ((service, since, text, pattern.search(text)) for service, since, text in errors)
-        return [Logged(service, since, text, match) for service, since, text, match in found if match]
+        return [Logged(*each, found) for each in errors if (found := pattern.search(each[-1]))]
 
     def value(self, resource: Resource, name: str, part: str = "") -> str:
         """Return a setting or a status of a resource or one of its parts. It falls back on the resources nearby."""
@@ -175,11 +176,12 @@ class Account:
         yield from state.referring(resource, "calls") if resource.kind == "target_group" else ()
 
     @cached_property
-    def _errors(self) -> list[tuple[ServiceName, float, str]]:
-        """The service, start and latest text of each kind of line that has become frequent, the most frequent first."""
+    def _errors(self) -> list[tuple[ServiceName, float, float, str]]:
+        """The fields of `Logged` for each kind of line that has become frequent, the most frequent first."""
         alike: dict[tuple[ServiceName, str], tuple[list[float], str]] = {}
         for record in self.logs:
-            text = " ".join((record.message, *(value for name, value in record.attributes if "id" not in name.lower())))
+            # Each field is on a line of its own, so that a quotation has only the field that matters.
+            text = "\n".join((record.message, *(value for name, value in record.attributes if not _ID.search(name))))
             times, _ = alike.get(key := (record.service, _NUMBERS.sub("#", text[:400])), ([], ""))
             times.append(record.at.timestamp())
             alike[key] = times, text
@@ -190,5 +192,5 @@ class Account:
             count = sum(at >= since - LAG_SECONDS for at in new)
             expected = old / _BASELINE_SECONDS * (max(times) - since + LAG_SECONDS) if self.began else 0.0
             if count >= _FEWEST_LINES + _RISEN * expected + (3 if old else 0) and max(times) >= self.onset - LAG_SECONDS:
-                found.append((count, service, since, text))
+                found.append((count, service, since, max(times), text))
         return [each[1:] for each in sorted(found, reverse=True)]

@@ -54,6 +54,7 @@ class Finding:
         is_global: Whether any service in the cluster may fail because of the defect.
         resource: The AWS resource to correct.
         change: The change in an AWS account that introduced the defect.
+        rollout: The reference of the release in an AWS account whose rollback removes the defect.
         signs: The observations that show its impact.
     """
 
@@ -75,6 +76,7 @@ class Finding:
     is_global: bool = False
     resource: Resource | None = None
     change: Change | None = None
+    rollout: str = ""
     cures: tuple[Cure, ...] = ()
     signs: tuple[Clue, ...] = ()
 

@@ -13,7 +13,7 @@ from ..account.checks import CHECKS as ACCOUNT_CHECKS
 from ..clues import Clue, Lead
 from ..cluster.checks import CHECKS
 from ..cluster.defects import Cause
-from ..cluster.finding import LATENT, PROVEN
+from ..cluster.finding import LATENT, PROBABLE, PROVEN
 from .reading import Reading
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, LeadRule
 
@@ -51,6 +51,7 @@ def _rule_of(check: str) -> LeadRule:
                 defect, onset = cause.defect, _onset(cause, reading)
                 is_guess = cause.explains_alert is False
                 effects = () if is_guess else _effects(cause, reading)
+                is_guess = is_guess or (bool(defect.account) and cause.finding.certainty < PROBABLE)
                 clues = (Clue("account" if defect.account else "cluster", defect.what, strength, onset), *effects)
                 yield Lead(defect.service, defect.fault, onset, clues, strength, defect=defect, is_guess=is_guess)
 

@@ -36,8 +36,10 @@ LATEST_SECONDS = 20 * 60
 
 _AT_ONCE = 50
 _FIRST_LOOK, _LOOK_LONGER = 0.3, 1.6
+_LOCK_WAIT = r"still waiting for \w+Lock"
+"""PostgreSQL logs this below the level of a warning, and RDS exports it."""
 QUERY = f"""fields @timestamp, @log, @logStream, @message
-| filter @message like /{log_words.PATTERN}/
+| filter @message like /{log_words.PATTERN}|{_LOCK_WAIT}/
 | sort @timestamp desc
 | limit {MOST_LINES}"""
 _IN_ANY_CASE = ("error", "exception", "fatal", "fail", "warn", "severe", "timeout", "traceback")

@@ -50,7 +50,7 @@ class AwsTopology:
         connected = {name for call in calls for name in call}
         roles: dict[ServiceName, ServiceKind] = {}
         for each in sorted(state.resources, key=lambda each: kinds()[each.kind].role is None):
-            is_part = kinds()[each.kind].role is None or each.kind in _WITHOUT_SERVICES
+            is_part = each.is_missing or kinds()[each.kind].role is None or each.kind in _WITHOUT_SERVICES
             if each.service and (each.service in connected or not is_part):
                 roles.setdefault(each.service, _role(each, state))
         asked = []
@@ -90,7 +90,7 @@ def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
     for resource in state.resources:
         for link in resource.links:
             other = state.find(link.to)
-            if resource.service and other and other.service and link.kind not in ("part", "uses"):
+            if resource.service and other and other.service and not other.is_missing and link.kind not in ("part", "uses"):
                 consumers = state.referring(resource, "consumes") if link.kind == "dead_letters" else ()
                 for caller in [each.service for each in consumers if each.service] or [resource.service]:
                     yield (other.service, caller) if link.kind == "delivers" else (caller, other.service)

@@ -5,15 +5,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.account import ApiCall, Edit, Resource
-from ....domain.api_calls import REMOVING
+from ....domain.api_calls import REMOVING, edits_text
+from ....domain.base import ServiceName
 from ....domain.texts.secret_patterns import HIDDEN
 from ...cluster.finding import CERTAIN, POSSIBLE, PROBABLE, Finding
 from ..explaining import RECENT_SECONDS, Blamed, finding_of, growth_of, release_of
 from ..matching import ANY_ERROR, blamed_service
 from ..signatures import Signature
-from ..view import Account, Logged
+from ..view import LAG_SECONDS, Account, Logged
 
-_AT_ONCE_SECONDS = 150.0
+_AT_ONCE_SECONDS = 100.0
 """A problem that begins this soon after a change makes the change a suspect, whatever its content."""
 _ADDING = re.compile(
     r"Authorize|AttachRole|AddPermission|RegisterTargets|Enable|Subscribe|Start(?!Deployment)|Rotate|Restore"
@@ -21,10 +22,12 @@ _ADDING = re.compile(
 )
 """Matches the calls that only add something, which seldom breaks what already works."""
 _HARMLESS = re.compile(
-    r"description|retention(?!Period)|backup|maintenance|monitoring|insights|deletionProtection|logg?s?(ing)?\b|access_logs|tracing"
-    r"|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL|metricsEnabled|pointInTime|rotation|^image$|CodeSha256|\.image$|FunctionVersion",
+    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection|logg?s?(ing)?\b|access_logs|tracing"
+    r"|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL|metricsEnabled|pointInTime|rotation",
     re.I,
 )
+_CODE = re.compile(r"image$|CodeSha256|FunctionVersion")
+"""Matches the settings that hold code. The rules about releases judge those."""
 _SHORTEST_NAME = 4
 _CHANGED = Signature(
     fault="bad_config",
@@ -37,58 +40,69 @@ _CONNECTING = ("security_group", "network_acl", "route_table", "nat_gateway", "s
 
 def changed_setting(account: Account) -> Iterator[Finding]:
     """Report the recent changes that can explain the problem. A release counts only if it changed a setting."""
-    for change, resource in account.changes_to(account.state.resources, account.now if account.began is None else account.onset):
-        call, users = change.call or ApiCall(), account.state.users(resource)
-        edits = [each for each in call.edits if _is_risky(each)]
-        is_release, is_removal = change.kind == "deploy", bool(REMOVING.match(call.name))
-        if _ADDING.match(call.name) or not (edits or is_removal or (call.name and not call.edits and not is_release)):
-            continue
-        if is_release:
-            edits = [each for each in edits if each.before is not None]
-        around = [*users, *account.callers(resource)]
-        logged, named = _naming(edits, resource if not resource.service and not is_release else None, around, account)
-        since = logged.since if logged else account.onset
-        delay = since - change.at.timestamp()
-        service = blamed_service(resource, logged, account)
-        if not service or delay > RECENT_SECONDS or (is_release and not edits):
-            continue
-        lowered = next((each for each in edits if (growth_of(each) or 0) < 0 or each.after in ("false", "0")), None)
-        is_connected = account.began is not None and not account.near.isdisjoint(users)
-        is_felt = not account.abnormal.isdisjoint(around) or not account.queues.isdisjoint(account.alerting)
-        has_new_code = is_release and any(_HARMLESS.search(each.setting) and each.before for each in call.edits)
-        if logged:
-            certainty = CERTAIN
-        elif not is_connected or not is_felt or has_new_code:
-            continue
-        elif (lowered or is_removal) and delay <= _AT_ONCE_SECONDS:
-            certainty = PROBABLE
-        elif delay <= _AT_ONCE_SECONDS or lowered or is_removal:
-            certainty = POSSIBLE
-        else:
-            continue
-        later = release_of([each for each in account.state.resources if each.service in around], since, account)
-        if not logged and not is_release and later and later.change.at > change.at:
-            continue
-        edit = named or lowered or (edits[0] if len(edits) == 1 else None)
-        is_setting = edit is not None and not is_removal and (edit.setting in resource.settings or edit.before is not None)
-        logged = logged or account.logged(around, ANY_ERROR)
-        signature = _CHANGED.updated({"fault": "network_fault"}) if resource.kind in _CONNECTING else _CHANGED
-        blamed = Blamed(change, resource, edit if is_setting else None)
-        found = finding_of(
-            signature, resource, service, account, since=since, signs=[logged.clue] if logged else (), blamed=blamed,
-            certainty=certainty, values={"call": call.name},
-            reason=f"{blamed.clause}, and {logged.clue.what}" if logged else "",
-        )  # fmt: skip
-        yield replace(found, cures=found.cures if certainty >= PROBABLE else ())
+    latest = account.now if account.began is None else account.onset
+    for change, resource in account.changes_to(account.state.resources, latest):
+        call, is_release = change.call or ApiCall(), change.kind == "deploy"
+        edits = [each for each in call.edits if _is_risky(each) and (each.before is not None or not is_release)]
+        is_opaque = bool(REMOVING.match(call.name) or (call.name and not call.edits and not is_release))
+        if (edits or is_opaque) and not _ADDING.match(call.name):
+            yield from _judged(Blamed(change, resource), call, edits, account)
+
+
+def _judged(made: Blamed, call: ApiCall, edits: list[Edit], account: Account) -> Iterator[Finding]:
+    change, resource = made.change, made.resource
+    around = [*account.state.users(resource), *account.callers(resource)]
+    # CloudTrail does not show which variables of a function were changed.
+    variables = [Edit(setting=name, after=value) for name, value in resource.settings.items() if name.isupper()]
+    is_shared = not resource.service and change.kind != "deploy"
+    naming, named = _naming(edits or variables, resource if is_shared else None, around, account)
+    logged = naming or account.logged(around, ANY_ERROR)
+    since = logged.since if logged and abs(logged.since - account.onset) <= RECENT_SECONDS else account.onset
+    delay, service = since - change.at.timestamp(), blamed_service(resource, logged, account)
+    lowered = next((each for each in edits if (growth_of(each) or 0) < 0 or each.after in ("false", "0")), None)
+    is_removal = bool(REMOVING.match(call.name))
+    certainty = CERTAIN if naming else _by_timing(made, around, delay, bool(lowered or is_removal), account)
+    if not service or not -LAG_SECONDS <= delay <= RECENT_SECONDS or certainty is None:
+        return
+    edit = named or lowered or (edits[0] if len(edits) == 1 else None)
+    is_setting = edit is not None and not is_removal and (edit.setting in resource.settings or edit.before is not None)
+    blamed = Blamed(change, resource, edit if is_setting else None)
+    content = f" ({edits_text(edits, call.name)})" if edits and not is_setting and change.kind != "deploy" else ""
+    signature = _CHANGED.updated({"fault": "network_fault"}) if resource.kind in _CONNECTING else _CHANGED
+    found = finding_of(
+        signature, resource, service, account,
+        since=since, signs=[logged.clue] if logged else (), blamed=blamed, certainty=certainty,
+        values={"call": call.name}, reason=blamed.clause + content + (f", and {logged.clue.what}" if logged else ""),
+    )  # fmt: skip
+    yield replace(found, cures=found.cures if certainty >= PROBABLE else ())
+
+
+def _by_timing(made: Blamed, around: list[ServiceName], delay: float, takes_away: bool, account: Account) -> float | None:
+    """Return the certainty of a change that no error names, or None if it is no suspect."""
+    change, resource, users = made.change, made.resource, account.state.users(made.resource)
+    is_felt = not account.abnormal.isdisjoint(around) or not account.queues.isdisjoint(account.alerting)
+    edits = change.call.edits if change.call else ()
+    has_new_code = change.kind == "deploy" and any(_CODE.search(each.setting) and "Version" not in each.setting for each in edits)
+    later = release_of([each for each in account.state.resources if each.service in around], account.onset, account)
+    if account.began is None or account.near.isdisjoint(users) or not is_felt or has_new_code:
+        return None
+    if later and (later.change.at - change.at).total_seconds() > _AT_ONCE_SECONDS:
+        return None
+    # If such a change does harm, the checks of the network and of permissions can usually prove it.
+    is_provable = resource.kind in (*_CONNECTING, "role")
+    is_clear = delay <= _AT_ONCE_SECONDS or (takes_away and delay <= 2 * _AT_ONCE_SECONDS)
+    if is_clear and not is_provable:
+        return PROBABLE
+    return POSSIBLE if takes_away or delay <= 3 * _AT_ONCE_SECONDS else None
 
 
 def _is_risky(edit: Edit) -> bool:
     """Return whether an edit can break something. More capacity or a longer timeout is assumed not to."""
     is_same = edit.before == edit.after != HIDDEN
-    return not is_same and not _HARMLESS.search(edit.setting) and (growth_of(edit) or 0) <= 0
+    return not is_same and not _HARMLESS.search(edit.setting) and not _CODE.search(edit.setting) and (growth_of(edit) or 0) <= 0
 
 
-def _naming(edits: list[Edit], resource: Resource | None, services: list[str], account: Account) -> tuple[Logged | None, Edit | None]:
+def _naming(edits: list[Edit], resource: Resource | None, services: list[ServiceName], account: Account) -> tuple[Logged | None, Edit | None]:
     """Return a new error that names a changed setting, its new value or the changed resource, and that edit."""
     for edit in edits:
         name = edit.setting.rpartition(".")[2].removesuffix(" source")

@@ -112,6 +112,8 @@ def _missing(resource: Resource, account: Account) -> Iterator[Finding]:
         blamed = blamed_for(changed, [resource, user], since, account)
         is_prompt = blamed is not None and since - blamed.change.at.timestamp() <= RECENT_SECONDS
         certainty = PROVEN if said or (logged and blamed) else CERTAIN if logged or is_prompt else LATENT
+        if certainty <= LATENT and resource.kind == "table":
+            continue  # the variable may hold the name of a table in an SQL database
         values = {"through": f" in {through}" if through and through != "source" else ""}
         found = finding_of(
             _MISSING, resource, service, account,

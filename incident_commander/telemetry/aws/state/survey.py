@@ -23,6 +23,7 @@ _HOST = re.compile(r"([a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*)(?::(\d{1,5}))?")
 _ENDPOINT = re.compile(r"(?:master\.|replica\.|clustercfg\.)?([a-z0-9-]+?)(?:-ro)?\..*\.(cache|rds)\.amazonaws\.com")
 _PRIVATE = re.compile(r"([a-z0-9-]+)(?:(?:\.[a-z0-9-]+)*\.(?:local|internal))?")
 _BUCKET = re.compile(r"[a-z0-9][a-z0-9.-]{2,62}")
+_TABLE, _TABLE_NAME = re.compile(r"TABLE(?:_NAME)?$"), re.compile(r"[\w.-]{3,255}")
 _PORTS = {"https": 443, "http": 80}
 _LONGEST_REPORT = 700
 
@@ -178,6 +179,8 @@ class Survey:
             is_telling = kind.role in ("database", "queue") and re.search(r"\w[-_.]\w", value)
             if kind.variable and other and (kind.variable.search(variable.upper()) or is_telling):
                 return other
+        if _TABLE.search(variable.upper()) and _TABLE_NAME.fullmatch(value):
+            return self._resolved(f"arn:{self.read.partition}:dynamodb:{self.read.region}:{self.read.account}:table/{value}")
         if "BUCKET" in variable.upper() and _BUCKET.fullmatch(value) and not re.search("KEY|REGION", variable.upper()):
             return self._resolved(f"arn:{self.read.partition}:s3:::{value}")
         return None
