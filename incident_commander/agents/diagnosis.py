@@ -226,7 +226,7 @@ def conclude(
 def _reviewed(ranking: Ranking, defect: Defect | None) -> tuple[ReviewedChange, ...]:
     """Return the assessment of each change, with suspected changes first.
 
-    If a Kubernetes defect was found, the rollout that introduced it is blamed. If no rollout introduced the defect, no
+    If a defect was found, the rollout that introduced it is blamed. If no rollout introduced the defect, no
     change is blamed.
     """
     found = []
@@ -256,7 +256,7 @@ def _also_changed(gathered: Gathered, leading: ServiceName | None) -> tuple[Chan
 
 
 def _side_notes(gathered: Gathered, ranking: Ranking) -> tuple[Defect, ...]:
-    """Return the Kubernetes defects that are not suspected of causing the incident."""
+    """Return the defects that are not suspected of causing the incident."""
     suspected = [h.defect for h in ranking.hypotheses if h.rank == 1 or h.probability >= _OPEN_QUESTION]
     found = (cause.defect for cause in gathered.context.reading.defects)
     return tuple(defect for defect in found if defect not in suspected)[:_SIDE_NOTES]

@@ -240,7 +240,7 @@ def _place(record: IncidentRecord) -> str:
 
 
 def _evidence(suspect: Hypothesis) -> str:
-    further = (each for each in suspect.evidence if suspect.defect is None or each.signal != "cluster")
+    further = (each for each in suspect.evidence if suspect.defect is None or each.signal not in ("cluster", "account"))
     evidence = sorted(further, key=lambda each: -each.weight)[:_MOST_EVIDENCE]
     against = sorted(suspect.against, key=lambda each: each.weight)[:1]
     lines = [f"- {_sentence(each.what, 180)}" for each in evidence]

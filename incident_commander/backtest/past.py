@@ -103,6 +103,7 @@ class Past:
             changes=self,
             topology=self,
             clusters=(),  # they know only their present state
+            accounts=(),
             impact=NoTelemetry(remedy="a backtest does not estimate the impact on customers"),
             stage_seconds={},
             hindsight=_NotScored(),

@@ -17,6 +17,7 @@ from ..domain.usage import Cost
 from ..onboarding.checks import check_ai_services
 from ..reasoning.services_check import Check, ServicesCheck
 from ..response.observe import observe
+from ..telemetry.aws import AwsSource
 from ..telemetry.sources import Sources, with_aws
 
 
@@ -57,22 +58,32 @@ async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
 
     Return a message for each failed read.
     """
-    places = aws_sources_of(settings, handlers)
-    if not places:
-        aws = Aws(settings.ai_region or None)
-        try:
-            region = (await aws.place("cloudwatch")).region
-        except AwsError as error:
-            return [str(error)]
-        finally:
-            aws.close()
-        places = aws_sources_of(settings.model_copy(update={"aws_regions": [region]}), handlers)
+    try:
+        places = await aws_sources_or_default(settings, handlers)
+    except AwsError as error:
+        return [str(error)]
     sources, now = with_aws(Sources(), places), datetime.now(UTC)
     try:
         seen, _ = await observe(sources.live(DenyAll()), now, now)
     finally:
         await sources.close()
     return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
+
+
+async def aws_sources_or_default(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
+    """Return the sources of the configured accounts or, if there are none, the source of the default region.
+
+    Raises:
+        AwsError: No region is set.
+    """
+    if places := aws_sources_of(settings, handlers):
+        return places
+    aws = Aws(settings.ai_region or None)
+    try:
+        region = (await aws.place("cloudwatch")).region
+    finally:
+        aws.close()
+    return aws_sources_of(settings.model_copy(update={"aws_regions": [region]}), handlers)
 
 
 def told(found: ServicesCheck) -> list[str]:

@@ -1,4 +1,4 @@
-"""`incident-commander diagnose`: prints the causes of a recorded incident, or the defects of a Kubernetes cluster."""
+"""`incident-commander diagnose`: prints the causes of a recorded incident, or the defects of a cluster or account."""
 
 import json
 import sys
@@ -24,6 +24,9 @@ def diagnose(
     cluster: Annotated[str, typer.Option(help="Check the live cluster with this name in IC_KUBERNETES_FILE.")] = "",
     kubeconfig: Annotated[Path | None, typer.Option(help="Check a live cluster using this kubeconfig.")] = None,
     context: Annotated[str, typer.Option(help="The kubeconfig context to use. [default: the current one]")] = "",
+    aws: Annotated[
+        bool, typer.Option("--aws", help="Check the configured AWS accounts, or the default region if there are none.")
+    ] = False,
     namespace: Annotated[
         list[str] | None, typer.Option("--namespace", "-n", help="Check only this namespace. Can be repeated.")
     ] = None,
@@ -38,16 +41,24 @@ def diagnose(
     record: Record = None,
     replay: Replay = None,
 ) -> None:
-    """Diagnose a recorded incident, or check a Kubernetes cluster. Exits with 2 if the input cannot be read."""
+    """Diagnose a recorded incident, or check a Kubernetes cluster or an AWS account.
+
+    Exits with 2 if the input cannot be read.
+    """
     from ..domain.ports import SourceUnavailable
     from ..telemetry.case_folder import CaseFolderError, dump_alone
     from ..views.terminal import gap_lines
 
-    if sum(map(bool, (folder, cluster, kubeconfig))) != 1:
-        _refuse("Give exactly one of these: a path, --cluster or --kubeconfig.")
+    if sum(map(bool, (folder, cluster, kubeconfig, aws))) != 1:
+        _refuse("Give exactly one of these: a path, --cluster, --kubeconfig or --aws.")
     if context and not kubeconfig:
         _refuse("--context requires --kubeconfig. Give both options.")
     namespaces = tuple(dict.fromkeys(name.strip() for each in namespace or () for name in each.split(",")))
+    if aws:
+        if namespaces or with_model or even_if_confirmed or record or replay:
+            _refuse("--aws can be combined only with --json and --exit-code.")
+        _check_accounts(as_json, exit_code)
+        return
     try:
         dump = dump_alone(folder) if folder else []
         if folder and not dump:
@@ -93,6 +104,30 @@ def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
             _print(f"\n{model_text(said)}")
     if as_json:
         _print(json.dumps(report, indent=2))
+
+
+def _check_accounts(as_json: bool, exit_code: bool) -> None:
+    import asyncio
+
+    from ..aws import AwsError
+    from ..domain.ports import SourceUnavailable
+    from ..domain.settings import read_settings
+    from ..views.account_report import AccountReport, account_text, check_accounts
+    from ..views.terminal import gap_lines
+    from .aws_services import aws_sources_or_default
+
+    async def check() -> AccountReport:
+        return await check_accounts(await aws_sources_or_default(read_settings()))
+
+    try:
+        report = asyncio.run(check())
+    except AwsError as error:
+        _refuse(f"the account cannot be read: {error}")
+    except SourceUnavailable as error:
+        _refuse(f"the account cannot be read: {gap_lines(error.gaps)[0]}")
+    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else account_text(report))
+    if exit_code:
+        raise typer.Exit(1 if report.defects else 3 if report.gaps else 0)
 
 
 def _print_check(report: "ClusterReport", as_json: bool) -> None:

@@ -143,7 +143,8 @@ def _mentions(source: str, asked: Mapping[str, JsonValue], record: Mapping[str, 
     top = {key: value for key, value in asked.items() if isinstance(value, str) and _IDENTIFIER.search(key)}
     answer = record.get("responseElements")
     arns = {key: value for key, value in answer.items() if key.endswith("Arn")} if isinstance(answer, dict) else {}
-    for document in (top, dict(asked), arns):
+    documents: list[JsonValue] = [{**top}, {**asked}, {**arns}]
+    for document in documents:
         for key, value in _texts(document):
             if _IDENTIFIER.search(key) and len(value) <= _LONGEST_DETAIL:
                 found = canonical(value.removesuffix("."))

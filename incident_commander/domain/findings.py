@@ -161,8 +161,7 @@ class Hypothesis(Value):
 
     Attributes:
         onset: When the problems of the service began.
-        defect: The Kubernetes defect behind this cause, including its fix. None if the cluster state shows no such
-            defect.
+        defect: The defect behind this cause, including its fix. None if no cluster or AWS account shows one.
     """
 
     rank: int = Field(ge=1)
@@ -245,7 +244,7 @@ class Diagnosis(Value):
         next_question: What a responder should check next.
         also_changed: The suspected services' metrics that changed most when the problem began. The clearest change
             comes first.
-        side_notes: Defects in the Kubernetes clusters that do not explain the alerts.
+        side_notes: Defects in the clusters and AWS accounts that do not explain the alerts.
         has_path: Whether the leading hypothesis is in an alerting service, or is known to be able to affect one.
         headline: The observation that the diagnosis rests on, as a clause that names the component. If no cause is
             suspected, it may say why the alert is misleading. It may quote untrusted input, and may be empty.
@@ -270,7 +269,7 @@ class Diagnosis(Value):
 
     @property
     def defect(self) -> Defect | None:
-        """The Kubernetes defect that caused the incident, if the cause is such a defect."""
+        """The defect in a cluster or an AWS account that caused the incident, if the cause is such a defect."""
         return self.cause.defect if self.cause else None
 
     @property

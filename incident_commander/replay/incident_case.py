@@ -6,11 +6,13 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from ..analysis.cluster import defects_in
+from ..analysis.root_cause.reading import Reading
 from ..domain.alert import Alert
 from ..domain.base import IncidentId
+from ..domain.findings import Defect
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
-from ..domain.telemetry import AlertSignal, Observations, from_epoch
+from ..domain.telemetry import AlertSignal, Gap, Observations, from_epoch
 from ..response.learning.labels import LABEL_EVENTS, labels_in
 from ..response.memory import said_of
 from ..response.observe import has_telemetry, observe, wave_began
@@ -30,6 +32,7 @@ An hour of data is requested, so a shorter period suggests that the data has exp
 """
 _STATE_LASTS = timedelta(minutes=5)
 """The maximum age of a past moment for which the cluster's current state can still be used."""
+_EXPORT_NOW = "to include the present state, export with --at set to the current time while the alerts are firing"
 
 
 class NotExportable(Exception):
@@ -58,9 +61,11 @@ async def incident_case(record: IncidentRecord, environment: Environment, moment
     is_late = await environment.clock.now() - at > _STATE_LASTS
     if environment.clusters and (is_late or await _has_changed(record, environment, at)):
         reason = "Kubernetes keeps no earlier states of its objects, and their present state may differ"
-        remedy = "to include the present state, export with --at set to the current time while the alerts are firing"
-        environment = replace(environment, clusters=(NoTelemetry(reason, remedy),))
+        environment = replace(environment, clusters=(NoTelemetry(reason, _EXPORT_NOW),))
     observations, impact = await observe(environment, wave_began(record.incident, alerts), at, alerts)
+    if observations.accounts and (is_late or _is_fixed(_defect_then(record, at), observations)):
+        gap = Gap(signal="account", reason="AWS keeps no earlier states of its resources", remedy=_EXPORT_NOW)
+        observations = replace(observations, accounts=(), gaps=(*observations.gaps, gap))
     read = observations.metrics, observations.logs, observations.traces, observations.clusters
     if not (any(read) or _signals(observations)):
         raise NotExportable(_why_nothing(environment, observations))
@@ -72,10 +77,7 @@ async def _has_changed(record: IncidentRecord, environment: Environment, at: dat
 
     If it has, the cluster's current state would misrepresent the incident.
     """
-    made = record.of_kind("diagnosis.made")
-    then = next((each for each in made if each.occurred_at >= at), None)
-    cause = then and IncidentRecord(record.incident, (then,)).diagnosis
-    if not cause or not cause.hypotheses or (defect := cause.hypotheses[0].defect) is None:
+    if (defect := _defect_then(record, at)) is None or defect.account:
         return False
     try:
         states = [state for port in environment.clusters for state in await port.cluster()]
@@ -83,6 +85,20 @@ async def _has_changed(record: IncidentRecord, environment: Environment, at: dat
         return False  # the reading that follows reports it as a gap
     found = (each for state in states for latent in (False, True) for each in defects_in(state, latent=latent))
     return all((each.object, each.check) != (defect.object, defect.check) for each in found)
+
+
+def _defect_then(record: IncidentRecord, at: datetime) -> Defect | None:
+    then = next((each for each in record.of_kind("diagnosis.made") if each.occurred_at >= at), None)
+    cause = then and IncidentRecord(record.incident, (then,)).diagnosis
+    return cause.hypotheses[0].defect if cause and cause.hypotheses else None
+
+
+def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
+    """Return whether a defect in an AWS account has disappeared from its current state."""
+    found = (each.defect for each in Reading(observations).defects) if defect and defect.account else None
+    return found is not None and all(
+        defect and (each.object, each.check) != (defect.object, defect.check) for each in found
+    )
 
 
 def shortcomings(case: CaseFolder) -> list[str]:

@@ -44,8 +44,7 @@ def with_content(changes: Sequence[Change], states: Sequence[AccountState], wind
     for number, state in enumerate(states):
         for resource in state.resources:
             for change in _described(resource, on.get((number, resource.id), []), window, state.source):
-                users = state.users(resource)[:_MOST_USERS] or [change.service]
-                found += [change.updated({"service": name}) for name in users]
+                found += [change.updated({"service": name}) for name in state.users(resource)[:_MOST_USERS]] or [change]
     return tuple(sorted(found, key=lambda each: each.at)) if states else tuple(changes)
 
 

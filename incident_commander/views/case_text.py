@@ -73,6 +73,7 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     points = sum(series.values.size for series in observed.metrics)
     objects = sum(len(found) for state in observed.clusters for found in state.objects.values())
     cluster = f"{objects:,} Kubernetes objects, " if observed.clusters else ""
+    cluster += f"{sum(len(each.resources) for each in observed.accounts):,} AWS resources, " * bool(observed.accounts)
     yield ""
     yield from wrapped(
         f"Looked at {len(observed.metrics):,} metrics ({points:,} samples), {len(observed.logs):,} log lines, "

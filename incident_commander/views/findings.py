@@ -29,7 +29,7 @@ class EvidenceRow(Value):
 
 
 class DefectRow(Value):
-    """A defect in a Kubernetes cluster, and its fix.
+    """A defect in a Kubernetes cluster or an AWS account, and its fix.
 
     `about` says where the defect is, when it began and what it affects.
     """
@@ -121,8 +121,9 @@ def side_note_rows(record: IncidentRecord) -> tuple[DefectRow, ...]:
 
 def _defect(defect: Defect) -> DefectRow:
     cluster = defect.cluster and f" in the cluster {defect.cluster}"
+    account = defect.account and f" in the account {defect.account}"
     others = some_of([name for name in defect.affected if name != defect.service], 4)
-    about = f"{defect.object}{cluster}, since {defect.since:%d %b %H:%M} UTC."
+    about = f"{defect.object[:1].upper()}{defect.object[1:]}{cluster}{account}, since {defect.since:%d %b %H:%M} UTC."
     about += others and f" It affects {others}."
     return DefectRow(what=defect.what, about=about, fix=defect.fix, command=defect.command)
 

@@ -7,7 +7,8 @@ from ...domain.findings import Defect
 from ..clues import Clue
 from ..cluster.defects import MOST_AFFECTED, Cause
 from ..cluster.finding import CERTAIN, LATENT, PROBABLE, Finding
-from .checks import CHECKS, changed_setting
+from .checks import CHECKS
+from .checks.changes import changed_setting
 from .view import DETAIL, Account
 
 _BESIDE_DEPENDENCY = 0.45
@@ -24,7 +25,9 @@ def causes_in(account: Account) -> list[Cause]:
     kept = sorted(harmful, key=_rank)
     for effect in [*reversed(kept)]:
         effect = next(each for each in kept if each[1].what == effect[1].what)
-        if cause := next((each for each in kept if each is not effect and _explains(each, effect, kept, account)), None):
+        if cause := next(
+            (each for each in kept if each is not effect and _explains(each, effect, kept, account)), None
+        ):
             kept[kept.index(cause)] = cause[0], _merged(cause[1], effect[1])
             kept.remove(effect)
     latent = {each[1].what: each for each in found if each[1].certainty <= LATENT}
@@ -47,7 +50,9 @@ def _without_mere_changes(found: list[_Found], account: Account) -> list[_Found]
     def is_needed(finding: Finding) -> bool:
         if finding.change and finding.change.reference in described:
             return False
-        return not (near if finding.certainty < PROBABLE else is_explained and (described or finding.certainty < CERTAIN))
+        return not (
+            near if finding.certainty < PROBABLE else is_explained and (described or finding.certainty < CERTAIN)
+        )
 
     return list({each[1].what: each for each in found if each[0] != _ONLY_A_CHANGE or is_needed(each[1])}.values())
 
@@ -58,7 +63,9 @@ def _explains(cause: _Found, effect: _Found, ranked: list[_Found], account: Acco
         one.change is not None and other.change is not None and one.change.reference == other.change.reference
     )
     if is_same or one.service == other.service:
-        return ranked.index(cause) < ranked.index(effect) and (is_same or other.is_symptom or cause[0] != _ONLY_A_CHANGE or not other.change)
+        return ranked.index(cause) < ranked.index(effect) and (
+            is_same or other.is_symptom or cause[0] != _ONLY_A_CHANGE or not other.change
+        )
     is_stronger = one.certainty >= (other.certainty if one.is_symptom else CERTAIN if other.change else PROBABLE)
     return other.is_symptom and is_stronger and not account.needs(other.service).isdisjoint((one.service, *one.victims))
 
@@ -71,7 +78,14 @@ def _merged(cause: Finding, effect: Finding) -> Finding:
         return merged
     if cause.change is None and effect.rollout:
         fix = f"{effect.fix.partition(' Alternatively,')[0]} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
-        return replace(merged, change=effect.change, rollout=effect.rollout, cures=effect.cures[:1], fix=fix, command=effect.command)
+        return replace(
+            merged,
+            change=effect.change,
+            rollout=effect.rollout,
+            cures=effect.cures[:1],
+            fix=fix,
+            command=effect.command,
+        )
     # A suspicious change and a failure that AWS reports in the same service support each other.
     return replace(merged, certainty=max(cause.certainty, PROBABLE)) if cause.change else merged
 

@@ -52,7 +52,11 @@ class Blamed:
         if self.edit:
             return f"{self.who} changed {self.edit.text} in {where}"
         if self.change.kind == "deploy":
-            known = [each for each in call.edits if each.before is not None and each.setting != "CodeSha256"] if call else []
+            known = (
+                [each for each in call.edits if each.before is not None and each.setting != "CodeSha256"]
+                if call
+                else []
+            )
             return f"{self.who} deployed {where}" + (f", which changed {edits_text(known)}" if known else "")
         return f"{self.who} called {call.name} on {where}" if call and call.name else f"{self.who} changed {where}"
 
@@ -126,7 +130,7 @@ def finding_of(
     release = blamed and (blamed if blamed.change.kind == "deploy" else release_of([blamed.resource], since, account))
     rollout = release.change.reference if release and cures and cures[0].action == "rollback" else ""
     fault = "bad_deploy" if rollout and signature.fault == "service_down" else signature.fault
-    owners = (*account.state.using(resource), *account.state.of("ecs_service"))
+    owners = (*account.state.using(resource), *account.state.referring(resource, "part"))
     owner = next((each for each in owners if each.service == service and each.kind != "scalable_target"), resource)
     scaled = ".".join(filter(None, ((values or {}).get("part"), (values or {}).get("setting"))))
     others = [
@@ -138,9 +142,8 @@ def finding_of(
     if blamed and (made := blamed.clause) != reason:
         signs = (*signs, Clue("changes", full_stop(made), DETAIL, blamed.change.at.timestamp()))
     return Finding(
-        None, fault, what, fix, command, from_epoch(since),
-        certainty,
-        name=service, is_symptom=is_symptom, victims=tuple(account.state.users(resource)) if not resource.service else (),
+        None, fault, what, fix, command, from_epoch(since), certainty, name=service, is_symptom=is_symptom,
+        victims=() if resource.service else tuple(account.state.users(resource)),
         resource=blamed.resource if blamed else resource, change=blamed.change if blamed else None,
         rollout=rollout, cures=(*others, *cures) if is_last else (*cures, *others), signs=tuple(signs),
     )  # fmt: skip
@@ -166,7 +169,9 @@ def _undoing(blamed: Blamed | None, since: float, account: Account) -> tuple[Cur
     return _restoring(resource, edit.setting, previous, account) if edit and previous is not None else None
 
 
-def _switching(signature: Signature, resource: Resource, account: Account, certainty: float) -> tuple[Cure, str, str] | None:
+def _switching(
+    signature: Signature, resource: Resource, account: Account, certainty: float
+) -> tuple[Cure, str, str] | None:
     found = signature.switch and certainty >= PROBABLE and _restoring(resource, *signature.switch, account)
     return (found[0], _Values(resource, account, {}).text(signature.fix), found[2]) if found else None
 

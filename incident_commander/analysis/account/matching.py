@@ -68,34 +68,38 @@ def _match(signature: Signature, resource: Resource, part: str, account: Account
     is_prompt = blamed is not None and abs(account.onset - blamed.change.at.timestamp()) <= RECENT_SECONDS
     has_signs = bool(signature.logs or signature.rises or signature.stops)
     has_impact = bool(impact) or (not is_bare and (not has_signs or is_prompt or (dated or 0) in times))
-    service = logged.service if logged and signature.blames_caller else blamed_service(resource, logged, account)
+    service = blamed_service(resource, logged, account)
     if not service or ((is_bare or signature.needs != "nothing") and has_signs and not impact):
         return None
     if signature.needs == "change" and not (blamed and since - blamed.change.at.timestamp() <= RECENT_SECONDS):
         return None
     last_said = max((each.at.timestamp() for each in resource.reports if each.at), default=0.0)
-    if signature.blames_caller and logged and logged.until < last_said + _RECONNECTS_SECONDS:
+    if signature.restarts_caller and logged and logged.until < last_said + _RECONNECTS_SECONDS:
         return None
     certainty = PROVEN if has_impact else LATENT
     if has_impact and account.began is not None and since < account.onset - LEAD_SECONDS and not blamed:
         # It was like this long before the problem.
         certainty, since = (PROBABLE, account.onset) if service in account.alerting else (LATENT, since)
-    elif said and not blamed and (said.strength < 1 or (signature.is_symptom and since > account.onset + 2 * LAG_SECONDS)):
+    elif (
+        said
+        and not blamed
+        and (said.strength < 1 or (signature.is_symptom and since > account.onset + 2 * LAG_SECONDS))
+    ):
         certainty = min(certainty, POSSIBLE if service in account.abnormal else LATENT)
     values = {"part": part, "said": said.what if said else "", "caller": logged.service if logged else "its callers"}
     values |= {name: value for each in reached[:1] if each for name, value in each[1].items()}
     if signature.is_symptom and not logged and (error := account.logged([service], ANY_ERROR)):
         impact.append(error.clue)
     grown = list(_grown(nearby, account)) if signature.fault == "connection_pool_exhaustion" else []
-    if signature.blames_caller and not any(each.service == service for each in account.state.of("ecs_service")):
-        signature = signature.updated({"cures": ()})
     signs, reason = (*impact, *levels), "" if blamed or not grown else grown[0][1]
     found = finding_of(
         signature, resource, service, account,
         since=since, signs=signs, blamed=blamed, certainty=certainty, values=values, reason=reason,
     )  # fmt: skip
     limits = (Cure(action="rate_limit", resource=each.id) for each, _ in grown[:1] if each.kind == "lambda_function")
-    return replace(found, cures=(*found.cures, *limits))
+    stuck = (each for each in account.state.of("ecs_service") if logged and each.service == logged.service)
+    restarts = (Cure(action="restart", resource=each.id) for each in stuck if signature.restarts_caller)
+    return replace(found, cures=(*found.cures, *limits, *restarts))
 
 
 def _logged(signature: Signature, resource: Resource, account: Account) -> Logged | None:
@@ -110,7 +114,7 @@ def _logged(signature: Signature, resource: Resource, account: Account) -> Logge
 
 
 def _said(signature: Signature, resource: Resource, account: Account) -> Clue | None:
-    """Return AWS's latest statement that matches. Its strength is below 1 if there are fewer than the signature needs."""
+    """Return AWS's latest statement that matches. Its strength is below 1 if there are too few of them."""
     found = [each for each in resource.reports if signature.says and signature.says.search(each.text)]
     times = sorted(each.at.timestamp() for each in found if each.at)
     if not found or (times and times[-1] < account.onset - RECENT_SECONDS / 2):

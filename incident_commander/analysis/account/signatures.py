@@ -43,7 +43,7 @@ class Signature(Value):
     needs: Literal["nothing", "impact", "change"] = "nothing"
     parts: bool = False
     logged_by: Literal["own", "callers", "direct callers"] = "own"
-    blames_caller: bool = False
+    restarts_caller: bool = False
     is_symptom: bool = False
     is_vague: bool = False
     cures: tuple[Literal["restart", "scale_out", "grow_storage", "restore_setting"], ...] = ()

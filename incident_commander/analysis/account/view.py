@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import pairwise
 from statistics import mean
 
 from ...domain.account import AccountState, Resource
@@ -145,10 +146,10 @@ class Account:
         points = self.points(resource, name, part)
         usual, recent = self._usual(points) if must_be_new else 0.0, self.recent(points)
         least = _RISEN * usual + 1
-        if sum(value >= least for value in recent) < 2:  # noqa: PLR2004 - one minute may be chance
+        if sum(value >= least for value in recent) < 2:
             return None
         high = [at for at, value in points if value >= least and at >= self.onset - LEAD_SECONDS]
-        first = next((at for at, after in zip(high, high[1:], strict=False) if after - at <= 120), high[0])
+        first = next((at for at, after in pairwise(high) if after - at <= 120), high[0])
         what = f"{name} of {part or resource.service or resource.name} rose to {amount(max(recent), '')}."
         return Clue("metrics", what, DETAIL, first)
 
@@ -191,6 +192,9 @@ class Account:
             since = self.onset if old else min(new, default=self.onset)
             count = sum(at >= since - LAG_SECONDS for at in new)
             expected = old / _BASELINE_SECONDS * (max(times) - since + LAG_SECONDS) if self.began else 0.0
-            if count >= _FEWEST_LINES + _RISEN * expected + (3 if old else 0) and max(times) >= self.onset - LAG_SECONDS:
+            if (
+                count >= _FEWEST_LINES + _RISEN * expected + (3 if old else 0)
+                and max(times) >= self.onset - LAG_SECONDS
+            ):
                 found.append((count, service, since, max(times), text))
         return [each[1:] for each in sorted(found, reverse=True)]

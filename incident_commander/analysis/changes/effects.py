@@ -98,7 +98,9 @@ def _of_call(change: Change, call: ApiCall) -> Effect:
     if call.error:
         return Effect("inert", 1.0, f"is a call of {call.name} that failed with {call.error.partition(':')[0]}")
     force = 0.2 if call.resource and change.kind != "deploy" else 0.5
-    return Effect("unseen", force, f"is {change.summary}" if call.name or call.edits else f"means that {change.summary}")
+    return Effect(
+        "unseen", force, f"is {change.summary}" if call.name or call.edits else f"means that {change.summary}"
+    )
 
 
 def _of_setting(setting: Setting) -> Effect | None:

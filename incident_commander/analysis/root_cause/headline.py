@@ -29,7 +29,9 @@ def headline(lead: Hypothesis, context: CauseContext) -> str:
         affected = sorted(context.reading.alerted - {lead.service}) if state.is_linked else []
         felt = f"; this affects {listed(affected[:2])}" if affected else ""
         return _stated(state, is_open=state.facts[0].is_effect and not state.is_end and lead.fault == "unknown") + felt
-    seen = [each for each in lead.evidence if each.signal in ("metrics", "logs", "traces", "changes", "cluster")]
+    seen = [
+        each for each in lead.evidence if each.signal in ("metrics", "logs", "traces", "changes", "cluster", "account")
+    ]
     seen = sorted(seen, key=lambda each: each.rule in ("fails_by_itself", "origin_of_excess"))
     seen += [each for each in lead.evidence if each.rule == "alert_on_resource"]
     said = f"the problem is at or behind {lead.service}" if lead.fault == "unknown" else cause_words(lead)

@@ -10,7 +10,7 @@ from .weighing import CauseContext
 Link = Literal["known", "weak", "none"]
 """How a cause is linked to the alerts.
 
-The link is `known` if the cause is in an alerting service, or can reach one through calls or a Kubernetes defect. It is
+The link is `known` if the cause is in an alerting service, or can reach one through calls or a defect. It is
 `weak` if no such path is known but the telemetry suggests one, for example because the alerting service is affected.
 """
 

@@ -69,8 +69,10 @@ def remedy_for(
     if cause.defect is not None:
         if cause.defect.rollout:
             return "rollback"
+        if any(each.action == "restore_setting" for each in cause.defect.cures[:1]):
+            return "config-revert"
         if cause.fault == "quota_exhaustion":
-            return "scale"  # the team's own ResourceQuota
+            return "scale"  # the team's own quota or capacity
         if cause.fault == "service_down":
             return None  # Kubernetes already restarts what crashes
         return _BY_FAULT.get(cause.fault)

@@ -144,7 +144,7 @@ class CauseContext:
         return reading.period.recurs(own.series, reading.observations.quiet_days) if own and candidate.strength else ""
 
     def defect_of(self, candidate: Candidate) -> Lead | None:
-        """Return the candidate's strongest lead that refers to a Kubernetes defect, or None."""
+        """Return the candidate's strongest lead that refers to a defect, or None."""
         return next((lead for lead in self.leads.to(candidate.service, candidate.fault) if lead.defect), None)
 
     def release_of(self, candidate: Candidate) -> JudgedRelease | None:
@@ -155,7 +155,7 @@ class CauseContext:
     def reviews_of(self, candidate: Candidate) -> tuple[Review, ...]:
         """Return the reviews of the changes to a candidate's service.
 
-        The result is empty if the candidate is a Kubernetes defect, because the cluster check already identifies the
+        The result is empty if the candidate is a defect, because the cluster check already identifies the
         responsible rollout.
         """
         own = (review for review in self.reviews if review.service == candidate.service)

@@ -5,9 +5,7 @@ from functools import lru_cache
 
 from .secret_patterns import HIDDEN, without_secrets
 
-SECRET_NAME = re.compile(
-    r"pass|pwd|secret|token|key|credential|auth|salt|seed|private|(?:^|[_-])(?:pin|pw|code)", re.I
-)
+SECRET_NAME = re.compile(r"pass|pwd|secret|token|key|credential|auth|salt|seed|private|(?:^|[_-])(?:pin|pw|code)", re.I)
 _SETTING = re.compile(r"\d{1,5}(?:\.\d{1,3})?(?:ms|[smh%]|[kmg]i?b?)?|true|false|on|off|debug|info|warn|error", re.I)
 _ADDRESS_NAME = re.compile(
     r"(?:host(?:name)?|addr(?:ess(?:es)?)?|ur[li]|endpoint|server|broker|upstream)s?(?:_\d+)?$", re.I

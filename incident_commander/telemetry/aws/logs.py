@@ -73,7 +73,9 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         self._groups.close()
 
     async def _listed(self) -> "_Groups":
-        return await self._place.read_all(_Groups, "logs", "DescribeLogGroups", {"PaginationConfig": {"MaxItems": 3000}})
+        return await self._place.read_all(
+            _Groups, "logs", "DescribeLogGroups", {"PaginationConfig": {"MaxItems": 3000}}
+        )
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the log lines in a window. If some are not read, the result is incomplete and lists the gaps.

@@ -36,7 +36,9 @@ _OTHERWISE = 10.0, 10
 class Pacer:
     """A handler for botocore's `before-send` event, which delays a request until its API has capacity for it."""
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic, sleep: Callable[[float], None] = time.sleep) -> None:
+    def __init__(
+        self, clock: Callable[[], float] = time.monotonic, sleep: Callable[[float], None] = time.sleep
+    ) -> None:
         self._clock, self._sleep = clock, sleep
         self._lock = threading.Lock()
         self._due: dict[str, float] = {}

@@ -35,7 +35,9 @@ IMPLIED = frozenset({"wafv2:GetWebACL"})
 READING_APIS = Statement(
     sid="ReadApis",
     actions=("apigateway:GET",),
-    resources=tuple(f"arn:*:apigateway:*::/{path}" for path in ("restapis", "restapis/*", "apis", "apis/*", "usageplans")),
+    resources=tuple(
+        f"arn:*:apigateway:*::/{path}" for path in ("restapis", "restapis/*", "apis", "apis/*", "usageplans")
+    ),
 )
 """The policy statement for API Gateway. Its only read action would also return API keys, so it lists the paths."""
 READING = Statement(

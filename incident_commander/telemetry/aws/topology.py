@@ -90,7 +90,13 @@ def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
     for resource in state.resources:
         for link in resource.links:
             other = state.find(link.to)
-            if resource.service and other and other.service and not other.is_missing and link.kind not in ("part", "uses"):
+            if (
+                resource.service
+                and other
+                and other.service
+                and not other.is_missing
+                and link.kind not in ("part", "uses")
+            ):
                 consumers = state.referring(resource, "consumes") if link.kind == "dead_letters" else ()
                 for caller in [each.service for each in consumers if each.service] or [resource.service]:
                     yield (other.service, caller) if link.kind == "delivers" else (caller, other.service)

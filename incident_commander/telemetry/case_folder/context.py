@@ -6,6 +6,7 @@ from typing import get_args
 
 from pydantic import JsonValue, ValidationError
 
+from ...domain.account import ApiCall
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, ChangeKind, GitOps, ReleaseStep, Service, ServiceKind, Topology
 from .documents import Entry, Skipped, Unusable, read_document, read_entries
@@ -84,6 +85,7 @@ def _deploy(entry: Entry, skipped: Skipped) -> Change | None:
         failure=text(fields.get(FAILURE)),
         steps=tuple(_steps(entry, skipped)),
         gitops=_gitops(entry, skipped),
+        call=_call(entry, skipped),
     )
 
 
@@ -95,6 +97,14 @@ def _steps(entry: Entry, skipped: Skipped) -> Iterator[ReleaseStep]:
             continue
         started, stopped = (_texts(step.get(key)) for key in ("started_instances", "stopped_instances"))
         yield ReleaseStep(finished=finished, started_instances=started, stopped_instances=stopped)
+
+
+def _call(entry: Entry, skipped: Skipped) -> ApiCall | None:
+    try:
+        return ApiCall.model_validate(given) if isinstance(given := entry.fields.get("call"), dict) else None
+    except ValidationError:
+        skipped.skip(f"'call' of {entry.place}", "it is not an AWS API call in the form that an export writes")
+        return None
 
 
 def _gitops(entry: Entry, skipped: Skipped) -> GitOps | None:

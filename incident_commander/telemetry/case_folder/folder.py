@@ -19,7 +19,7 @@ from .dump.files import NAMES, dump_files
 from .instances import by_service
 from .logs import read_logs, read_patterns
 from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
-from .reading import Reading, read_reading, read_series, read_signals
+from .reading import Reading, read_accounts, read_reading, read_series, read_signals
 from .status import read_status
 from .traces import read_traces
 
@@ -27,10 +27,10 @@ METRICS, LOGS, PATTERNS = "metrics.csv", "logs.ndjson", "patterns.json"
 TRACES, STATUS, CONTEXT = "traces.json", "status_feed.json", "context"
 DEPLOYS, COMMITS, FLAGS, TOPOLOGY = (f"context/{name}.json" for name in ("deploys", "commits", "flags", "topology"))
 READING, SIGNALS, SERIES = "reading.json", "alert_signals.ndjson", "series.ndjson"
-CLUSTER = NAMES[0]
+CLUSTER, ACCOUNTS = NAMES[0], "aws.json"
 KNOWN = frozenset(
     (ALERT, METRICS, LOGS, PATTERNS, TRACES, STATUS, DEPLOYS, COMMITS, FLAGS, TOPOLOGY, READING, SIGNALS, SERIES)
-) | {CLUSTER}
+) | {CLUSTER, ACCOUNTS}
 _ANSWERS = ("ground_truth", "ground-truth")
 """The name prefixes of ground truth files. These files are never opened."""
 _DATA = (".json", ".ndjson", ".jsonl", ".csv", ".log", ".txt")
@@ -85,7 +85,7 @@ def read_case(folder: Path) -> CaseFolder:
     metrics, instances = by_service(series, changes)
     topologies = files.read(TOPOLOGY, read_topology)
     signals, more = files.read(SIGNALS, read_signals), files.read(SERIES, read_series)
-    dump = files.dump()
+    accounts, dump = files.read(ACCOUNTS, read_accounts), files.dump()
     empty = reading.empty if reading else ()
     missing = files.missing(traced=bool(dump) or any(span.parent_id for span in traces), empty=empty)
     observations = Observations(
@@ -97,6 +97,7 @@ def read_case(folder: Path) -> CaseFolder:
         changes=tuple(sorted(changes, key=lambda change: change.at)),
         log_summaries=summaries,
         providers=providers,
+        accounts=accounts,
         topology=topologies[0] if topologies else Topology(),
         gaps=(*files.gaps, *missing, *files.unknown()),
         provenance=Provenance(kind="recorded", source="local"),

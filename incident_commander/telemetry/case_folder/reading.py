@@ -1,6 +1,6 @@
 """Defines the extra files of an exported incident, which allow its original diagnosis to be reproduced exactly.
 
-They are reading.json, alert_signals.ndjson and series.ndjson.
+They are reading.json, alert_signals.ndjson, series.ndjson and aws.json.
 """
 
 from collections.abc import Iterator
@@ -10,14 +10,15 @@ from pathlib import Path
 from typing import Literal, Self, TypeVar
 
 import numpy as np
-from pydantic import ConfigDict, Field, ValidationError, model_validator
+from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
+from ...domain.account import AccountState
 from ...domain.base import ServiceName, UtcDatetime, Value
 from ...domain.findings import Impact
 from ...domain.provenance import Provenance
 from ...domain.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Window
 from .context import SOURCE
-from .documents import Skipped, Unusable, read_lines, read_object
+from .documents import Skipped, Unusable, read_document, read_lines, read_object
 from .fields import Fields, others, seconds, shown, text
 from .log_levels import stated_level
 
@@ -159,6 +160,23 @@ def read_reading(path: Path) -> tuple[tuple[Reading, ...], Skipped]:
     except ValidationError as error:
         skipped.break_off(Unusable(_first_mistake(error)))
     return (), skipped
+
+
+def read_accounts(path: Path) -> tuple[tuple[AccountState, ...], Skipped]:
+    """Read the state of AWS resources in aws.json. The result is empty if the file is invalid."""
+    skipped = Skipped(path.name, "account", "resources")
+    try:
+        return TypeAdapter(tuple[AccountState, ...]).validate_python(read_document(path)), skipped
+    except Unusable as error:
+        skipped.break_off(error)
+    except ValidationError as error:
+        skipped.break_off(Unusable(_first_mistake(error)))
+    return (), skipped
+
+
+def accounts_text(states: tuple[AccountState, ...]) -> str:
+    """Return the content of aws.json, or an empty string if no account was read."""
+    return TypeAdapter(tuple[AccountState, ...]).dump_json(states, exclude_defaults=True).decode() if states else ""
 
 
 def read_signals(path: Path) -> tuple[tuple[AlertSignal, ...], Skipped]:

@@ -17,6 +17,7 @@ from .documents import COMPRESSED
 from .dump.files import dump_text
 from .fields import Fields
 from .folder import (
+    ACCOUNTS,
     CLUSTER,
     COMMITS,
     CONTEXT,
@@ -33,7 +34,7 @@ from .folder import (
     TRACES,
     CaseFolder,
 )
-from .reading import VERBATIM, Described, Reading, StoredAlert, StoredSeries
+from .reading import VERBATIM, Described, Reading, StoredAlert, StoredSeries, accounts_text
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
@@ -59,6 +60,7 @@ def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> Non
     }
     reading = _reading(case, empty=tuple(name for name, content in large.items() if not content))
     more = {READING: json.dumps(_stated(reading), indent=1) + "\n", CLUSTER: dump_text(observed.clusters)}
+    more[ACCOUNTS] = accounts_text(observed.accounts)
     for name, content in (large | more).items():
         _write_large(folder / name, content, compress)
     for name, kinds, entry in (
@@ -172,7 +174,7 @@ def _deploy(change: Change) -> Fields:
     fields: Fields = {"timestamp": _stamp(change.at), "service": change.service, "commit_sha": change.reference}
     if change.files:
         fields["files_changed"] = list(change.files)
-    fields |= change.model_dump(mode="json", include={"steps", "gitops"})
+    fields |= change.model_dump(mode="json", include={"steps", "gitops", "call"})
     return fields | {
         "kind": change.kind,
         "summary": change.summary,

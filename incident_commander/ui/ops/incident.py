@@ -94,7 +94,7 @@ def side_notes() -> rx.Component:
     """Render the cluster defects that do not explain the alerts. Render nothing if there are none."""
     shown = panel(
         "Side notes",
-        rx.el.p("These problems in Kubernetes do not explain this incident.", class_name="row-meta"),
+        rx.el.p("These problems do not explain this incident.", class_name="row-meta"),
         rows(LiveState.side_notes, _side_note),
         name="side-notes",
     )

@@ -178,10 +178,9 @@ def _varied(evidence: tuple[EvidenceRow, ...], defect: Defect | None) -> tuple[E
     Evidence that only repeats the description of the defect is replaced by a short reference to the defect.
     """
     strongest = {row.signal: row for row in reversed(evidence)}
+    shows = "AWS shows the defect in the" if defect and defect.account else "Kubernetes shows the defect in"
     return tuple(
-        row.updated({"what": f"Kubernetes shows the defect in {defect.object}."})
-        if defect and row.what == defect.what
-        else row
+        row.updated({"what": f"{shows} {defect.object}."}) if defect and row.what == defect.what else row
         for row in evidence
         if row is strongest[row.signal]
     )

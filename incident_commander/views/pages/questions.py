@@ -50,6 +50,8 @@ _STATUS = re.compile(
     r"|what(.?s| is) (going on|happening|the status)|summar(y|i[sz]e))\b|^\W*status\W*$"
 )
 
+_DATA = {"cluster": "Kubernetes data", "account": "AWS data"}
+
 
 def facts_of(data: IncidentData) -> list[Fact]:
     """Return all facts that an answer can be based on."""
@@ -168,7 +170,7 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
     for note in side_note_rows(record):
         yield f"Side note, which does not explain this incident: {note.what}", "evidence"
     for gap in record.diagnosis.gaps if record.diagnosis else ():
-        yield f"Missing {'Kubernetes data' if gap.signal == 'cluster' else gap.signal}: {gap.reason}", "evidence"
+        yield f"Missing {_DATA.get(gap.signal, gap.signal)}: {gap.reason}", "evidence"
     for alert in latest_by_fingerprint(data.alerts).values():
         on, summary = f" on {alert.service}" if alert.service else "", one_line(alert.annotations.get("summary", ""))
         yield f"The alert {alert.name}{on} is {alert.status}. {summary}".strip(), "evidence"

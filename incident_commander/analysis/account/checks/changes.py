@@ -22,8 +22,8 @@ _ADDING = re.compile(
 )
 """Matches the calls that only add something, which seldom breaks what already works."""
 _HARMLESS = re.compile(
-    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection|logg?s?(ing)?\b|access_logs|tracing"
-    r"|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL|metricsEnabled|pointInTime|rotation",
+    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection|logg?s?(ing)?\b"
+    r"|access_logs|tracing|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL|metricsEnabled|pointInTime|rotation",
     re.I,
 )
 _CODE = re.compile(r"image$|CodeSha256|FunctionVersion")
@@ -77,12 +77,16 @@ def _judged(made: Blamed, call: ApiCall, edits: list[Edit], account: Account) ->
     yield replace(found, cures=found.cures if certainty >= PROBABLE else ())
 
 
-def _by_timing(made: Blamed, around: list[ServiceName], delay: float, takes_away: bool, account: Account) -> float | None:
+def _by_timing(
+    made: Blamed, around: list[ServiceName], delay: float, takes_away: bool, account: Account
+) -> float | None:
     """Return the certainty of a change that no error names, or None if it is no suspect."""
     change, resource, users = made.change, made.resource, account.state.users(made.resource)
     is_felt = not account.abnormal.isdisjoint(around) or not account.queues.isdisjoint(account.alerting)
     edits = change.call.edits if change.call else ()
-    has_new_code = change.kind == "deploy" and any(_CODE.search(each.setting) and "Version" not in each.setting for each in edits)
+    has_new_code = change.kind == "deploy" and any(
+        _CODE.search(each.setting) and "Version" not in each.setting for each in edits
+    )
     later = release_of([each for each in account.state.resources if each.service in around], account.onset, account)
     if account.began is None or account.near.isdisjoint(users) or not is_felt or has_new_code:
         return None
@@ -99,16 +103,25 @@ def _by_timing(made: Blamed, around: list[ServiceName], delay: float, takes_away
 def _is_risky(edit: Edit) -> bool:
     """Return whether an edit can break something. More capacity or a longer timeout is assumed not to."""
     is_same = edit.before == edit.after != HIDDEN
-    return not is_same and not _HARMLESS.search(edit.setting) and not _CODE.search(edit.setting) and (growth_of(edit) or 0) <= 0
+    return (
+        not is_same
+        and not _HARMLESS.search(edit.setting)
+        and not _CODE.search(edit.setting)
+        and (growth_of(edit) or 0) <= 0
+    )
 
 
-def _naming(edits: list[Edit], resource: Resource | None, services: list[ServiceName], account: Account) -> tuple[Logged | None, Edit | None]:
+def _naming(
+    edits: list[Edit], resource: Resource | None, services: list[ServiceName], account: Account
+) -> tuple[Logged | None, Edit | None]:
     """Return a new error that names a changed setting, its new value or the changed resource, and that edit."""
     for edit in edits:
         name = edit.setting.rpartition(".")[2].removesuffix(" source")
         value = re.sub(r"^\w+://(?:\[hidden\]@)?|[:/].*", "", edit.after or "") if "." in (edit.after or "") else ""
         words = [each for each in (name if name.isupper() else "", value) if len(each) >= _SHORTEST_NAME]
-        pattern = "|".join(rf"(?<![\w.-]){re.escape(each)}(?![\w-])" for each in words if each not in (edit.before or ""))
+        pattern = "|".join(
+            rf"(?<![\w.-]){re.escape(each)}(?![\w-])" for each in words if each not in (edit.before or "")
+        )
         if pattern and (logged := account.logged(services, re.compile(pattern))):
             return logged, edit
     logged = account.logged(services, re.compile(re.escape(resource.name))) if resource else None

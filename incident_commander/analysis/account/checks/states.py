@@ -87,7 +87,7 @@ def _outages(account: Account) -> Iterator[Finding]:
             continue
         for resource in (each for each in account.state.resources if f":{api}:" in each.id and each.service):
             logged = account.logged([*account.state.users(resource), *account.callers(resource)], _SERVER_ERROR)
-            signs = list(filter(None, (logged and logged.clue, account.rise(resource, "SystemErrors"))))
+            signs = [each for each in (logged.clue if logged else None, account.rise(resource, "SystemErrors")) if each]
             if resource.service and (signs or resource.service in account.abnormal):
                 said = f"{call.name}, {quoted(change.detail, 240)}"
                 values = {"api": api, "region": account.state.region, "said": said, "event": change.reference}
@@ -163,7 +163,10 @@ def _dead_letters(queue: Resource, account: Account) -> Iterator[Finding]:
         return
     resources = [each for each in state.resources if each.service == logged.service]
     blamed: Blamed | None = blamed_for(_POISON, resources, logged.since, account)
-    signs = (logged.clue, Clue("metrics", f"The dead-letter queue {queue.name} holds {depth[-1]:.0f} messages.", DETAIL))
+    signs = (
+        logged.clue,
+        Clue("metrics", f"The dead-letter queue {queue.name} holds {depth[-1]:.0f} messages.", DETAIL),
+    )
     yield finding_of(
         _POISON, queue, logged.service, account, since=logged.since, signs=signs, blamed=blamed, certainty=PROBABLE
     )

@@ -147,7 +147,7 @@ class Calls:
         kept = [self._expressions.value(read.keep, a | b) if b else [] for a, b in zip(asked, answers, strict=True)]
         if kept and all(isinstance(each, list) for each in kept):
             return [item for each in kept if isinstance(each, list) for item in each]
-        return next(filter(None, kept), None)
+        return next((each for each in kept if each), None)
 
     def _answer(self, read: Read, asked: JsonObject) -> asyncio.Task[JsonObject]:
         key = read.call, json.dumps(asked, sort_keys=True)

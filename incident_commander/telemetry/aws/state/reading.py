@@ -54,7 +54,9 @@ class AwsState:
             raise SourceUnavailable(self._place.gap("account", error)) from error
         inventory, now = await self._inventory.inventory(), utc_now()
         order = {name: place for place, name in reversed(list(enumerate(services or ())))}
-        own = [each for each in inventory.state.resources if each.service and (services is None or each.service in order)]
+        own = [
+            each for each in inventory.state.resources if each.service and (services is None or each.service in order)
+        ]
         if inventory.survey is None or not (own or services is None):
             return ()
         survey = inventory.survey.copy()

@@ -169,8 +169,8 @@ class Survey:
         )
         for address in shown.split(",") if not found else ():
             scheme, _, rest = address.rpartition("://")
-            if (host := _HOST.match(rest.removeprefix(f"{HIDDEN}@"))) and (other := self._at(host[1])):
-                yield Link(kind="calls", to=other, through=variable, port=int(host[2] or 0) or _PORTS.get(scheme))
+            if (host := _HOST.match(rest.removeprefix(f"{HIDDEN}@"))) and (called := self._at(host[1])):
+                yield Link(kind="calls", to=called, through=variable, port=int(host[2] or 0) or _PORTS.get(scheme))
 
     def _named(self, variable: str, value: str) -> str | None:
         """Return the resource whose bare name a variable holds, if the variable's name suggests its type."""
@@ -180,7 +180,9 @@ class Survey:
             if kind.variable and other and (kind.variable.search(variable.upper()) or is_telling):
                 return other
         if _TABLE.search(variable.upper()) and _TABLE_NAME.fullmatch(value):
-            return self._resolved(f"arn:{self.read.partition}:dynamodb:{self.read.region}:{self.read.account}:table/{value}")
+            return self._resolved(
+                f"arn:{self.read.partition}:dynamodb:{self.read.region}:{self.read.account}:table/{value}"
+            )
         if "BUCKET" in variable.upper() and _BUCKET.fullmatch(value) and not re.search("KEY|REGION", variable.upper()):
             return self._resolved(f"arn:{self.read.partition}:s3:::{value}")
         return None
