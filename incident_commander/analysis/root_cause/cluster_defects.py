@@ -49,9 +49,10 @@ def _rule_of(check: str) -> LeadRule:
         for strength, cause in sorted(found, key=lambda each: -each[0])[:_MOST_LEADS]:
             if strength:
                 defect, onset = cause.defect, _onset(cause, reading)
-                is_guess = cause.explains_alert is False
+                is_guess = cause.explains_alert is False or (
+                    bool(defect.account) and cause.finding.certainty < PROBABLE
+                )
                 effects = () if is_guess else _effects(cause, reading)
-                is_guess = is_guess or (bool(defect.account) and cause.finding.certainty < PROBABLE)
                 clues = (Clue("account" if defect.account else "cluster", defect.what, strength, onset), *effects)
                 yield Lead(defect.service, defect.fault, onset, clues, strength, defect=defect, is_guess=is_guess)
 

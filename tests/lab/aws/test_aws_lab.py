@@ -1,46 +1,14 @@
 """The emulated AWS account serves what its faults did, and the judge marks answers as the docs say."""
 
-import importlib
 import json
-import sys
-from itertools import count
-from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from botocore.exceptions import ClientError
 
-FOLDER = Path(__file__).parent
-NUMBERS = count()
-
-
-@pytest.fixture(scope="module")
-def lab():
-    """The runner's modules, whose plain names are importable only during these tests."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(FOLDER)
-        patch.setenv("MOTO_EC2_LOAD_DEFAULT_AMIS", "false")
-        run = importlib.import_module("run")
-        account, faults = run.load("shop")
-        emulator = run.Emulator()
-        yield SimpleNamespace(
-            run=run, emulator=emulator, account=account, faults={each.name: each for _, each in faults}
-        )
-        emulator.close()
-    for name, module in list(sys.modules.items()):
-        if not name.startswith("tests.") and FOLDER in Path(vars(module).get("__file__") or "/").parents:
-            del sys.modules[name]
-
-
-def built(lab, name):
-    shop = lab.account(lab.emulator, f"4444555566{next(NUMBERS):02}")
-    shop.build(lab.faults[name])
-    return shop
-
 
 @pytest.fixture(scope="module")
 def shop(lab):
-    return built(lab, "nat-gateway-deleted")
+    return lab.built("nat-gateway-deleted")
 
 
 def firing(shop):
@@ -56,7 +24,7 @@ def test_each_of_the_thirty_causes_has_a_fault(lab):
 
 @pytest.mark.full
 def test_every_fault_fires_an_alarm(lab):
-    assert [name for name in lab.faults if not firing(built(lab, name))] == []
+    assert [name for name in lab.faults if not firing(lab.built(name))] == []
 
 
 def test_a_deleted_nat_gateway_shows_in_alarms_routes_and_cloudtrail(shop):

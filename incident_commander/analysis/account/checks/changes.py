@@ -22,8 +22,9 @@ _ADDING = re.compile(
 )
 """Matches the calls that only add something, which seldom breaks what already works."""
 _HARMLESS = re.compile(
-    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection|logg?s?(ing)?\b"
-    r"|access_logs|tracing|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL|metricsEnabled|pointInTime|rotation",
+    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection"
+    r"|logg?s?(ing)?\b|access_logs|tracing|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL"
+    r"|metricsEnabled|pointInTime|rotation",
     re.I,
 )
 _CODE = re.compile(r"image$|CodeSha256|FunctionVersion")
@@ -36,6 +37,9 @@ _CHANGED = Signature(
     command="aws cloudtrail lookup-events --lookup-attributes AttributeKey=EventName,AttributeValue={call} --max-items 5",
 )
 _CONNECTING = ("security_group", "network_acl", "route_table", "nat_gateway", "subnet", "vpc")
+_PROVABLE = (*_CONNECTING, "role", "target_group")
+"""The types of resources in which a harmful change leaves a defect that another check can usually prove."""
+_REFUSED = re.compile(r"timed?.?out|unreach|denied|not authorized|forbidden", re.I)
 
 
 def changed_setting(account: Account) -> Iterator[Finding]:
@@ -92,10 +96,11 @@ def _by_timing(
         return None
     if later and (later.change.at - change.at).total_seconds() > _AT_ONCE_SECONDS:
         return None
-    # If such a change does harm, the checks of the network and of permissions can usually prove it.
-    is_provable = resource.kind in (*_CONNECTING, "role")
-    is_clear = delay <= _AT_ONCE_SECONDS or (takes_away and delay <= 2 * _AT_ONCE_SECONDS)
-    if is_clear and not is_provable:
+    if resource.kind in _PROVABLE:
+        return (
+            POSSIBLE if account.logged(around, _REFUSED) or (resource.kind == "target_group" and takes_away) else None
+        )
+    if delay <= _AT_ONCE_SECONDS or (takes_away and delay <= 2 * _AT_ONCE_SECONDS):
         return PROBABLE
     return POSSIBLE if takes_away or delay <= 3 * _AT_ONCE_SECONDS else None
 

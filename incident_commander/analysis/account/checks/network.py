@@ -18,6 +18,14 @@ _HEALTH_CHECK = re.compile(r"Target\.Timeout|Request timed out")
 _BLOCKED = Signature(fault="network_fault", what="{caller} cannot reach {target} on port {port}", fix="")
 _MOVED = _BLOCKED.updated({"settings": re.compile(r"securityGroup|subnet", re.I)})
 _CALLS = re.compile(r"Revoke|ModifySecurityGroupRules|NetworkAcl|Route|DeleteNatGateway|DetachInternetGateway")
+_FAILING = Signature(
+    fault="dependency_failure",
+    what="The requests of {service} to {name}, which is outside this account, fail",
+    fix="Check the status page of {name}, and tell its operator.",
+    is_symptom=True,
+)
+_HOST_FAILS = r"\b5\d\d\b|unavailable|bad gateway|ECONNRE|refused|reset by|hang up"
+_NOT_RESOLVED = re.compile(r"ENOTFOUND|EAI_AGAIN|not known|no such host|UnknownHost|resolve", re.I)
 _INTERNET = Resource(kind="host", id="", name="the internet")
 _RUNS_CODE = ("ecs_service", "lambda_function", "auto_scaling_group")
 
@@ -38,11 +46,21 @@ class _Path:
 
 
 def blocked_path(account: Account) -> Iterator[Finding]:
-    """Report each connection that the network's configuration does not allow."""
+    """Report each connection that the network's configuration does not allow, and the outside hosts that fail."""
     for path in _paths(account):
         block = block_between(path.caller, path.target, path.port, account.state)
         if block and (found := _finding(path, block, account)):
             yield found
+    for host in (each for each in account.state.of("host") if _is_public(each.name)):
+        yield from _failing_host(host, account)
+
+
+def _failing_host(host: Resource, account: Account) -> Iterator[Finding]:
+    """Yield a finding if new errors name a host outside the account. Any defect on the way to it explains those."""
+    naming = re.compile(rf"(?s)^(?=.*(?:{_NO_ANSWER.pattern}|{_HOST_FAILS})).*?{re.escape(host.name)}", re.I)
+    if (logged := account.logged(account.state.users(host), naming)) and not _NOT_RESOLVED.search(logged.text):
+        found = finding_of(_FAILING, host, logged.service, account, since=logged.since, signs=[logged.clue])
+        yield replace(found, certainty=CERTAIN, shared=host.id)
 
 
 def _paths(account: Account) -> Iterator[_Path]:

@@ -100,7 +100,8 @@ def _of_role(service: ServiceName, found: re.Match[str], sign: Clue, account: Ac
     is_felt = bool(blamed) or service in account.abnormal or not account.alerting
     return finding_of(
         signature, role or own[0], service, account, since=since, signs=[sign], blamed=blamed,
-        certainty=PROVEN if is_felt else CERTAIN, values=values, reason=f"{why}, since {blamed.clause}" if blamed else why,
+        certainty=PROVEN if is_felt else CERTAIN, values=values,
+        reason=f"{why}, since {blamed.clause}" if blamed else why,
     )  # fmt: skip
 
 

@@ -1,0 +1,58 @@
+"""Reads an emulated account in this process, as an investigation does, without a server."""
+
+from contextlib import asynccontextmanager
+
+from incident_commander.actions.policy import DenyAll
+from incident_commander.agents.diagnosis import conclude
+from incident_commander.analysis.root_cause.gathering import gather
+from incident_commander.domain.base import utc_now
+from incident_commander.ingest.aws_resources import under_resource_names
+from incident_commander.ingest.sources.eventbridge import parse_eventbridge
+from incident_commander.response.observe import observe
+from incident_commander.telemetry.aws import AwsAt, aws_sources
+from incident_commander.telemetry.sources import Sources, with_aws
+
+
+def use_credentials_of(account, monkeypatch):
+    variables = {"AWS_ENDPOINT_URL": account.url, "AWS_ACCESS_KEY_ID": account.key, "AWS_SECRET_ACCESS_KEY": "made-up"}
+    for name, value in (variables | {"AWS_DEFAULT_REGION": account.region, "NO_PROXY": "127.0.0.1"}).items():
+        monkeypatch.setenv(name, value)
+
+
+class Received:
+    """The changes that EventBridge has delivered."""
+
+    def __init__(self, events):
+        reported = (each for event in events for each in parse_eventbridge(event, utc_now()).changes)
+        self._changes = [each.change.updated({"account": each.account}) for each in reported]
+
+    async def changes(self, window):
+        return tuple(each for each in self._changes if window.start <= each.at < window.end)
+
+
+@asynccontextmanager
+async def connected(account, monkeypatch):
+    """The sources of an installation that knows only the account's region."""
+    use_credentials_of(account, monkeypatch)
+    sources = Sources(changes=(Received(account.due_events()),))
+    sources = with_aws(sources, aws_sources(AwsAt(regions=(account.region,))))
+    try:
+        yield sources
+    finally:
+        await sources.close()
+
+
+async def observed(account, sources):
+    """Return the observations for the account's firing alarms, and when each service began to alert."""
+    now = utc_now()
+    latest = {alert.name: alert for event in account.due_events() for alert in parse_eventbridge(event, now).alerts}
+    alerts = sorted((each for each in latest.values() if each.status == "firing"), key=lambda each: each.starts_at)
+    seen, _ = await observe(sources.live(DenyAll()), alerts[0].starts_at, now, alerts)
+    return seen, {each.service: each.starts_at for each in reversed(under_resource_names(alerts, seen.topology))}
+
+
+async def diagnosed(account, monkeypatch):
+    """Return the observations and the diagnosis."""
+    async with connected(account, monkeypatch) as sources:
+        seen, alerting = await observed(account, sources)
+    return seen, conclude(gather(seen, alerting)).diagnosis
