@@ -76,6 +76,9 @@ def _fields(
             label = f"{value[called]} source" if held.lower() == "valuefrom" else str(value[called])
             yield from _fields(value[held], part, label, is_variable=is_variable, depth=depth + 1)
             return
+        if name.lower() == "delete":  # a request to remove a part, such as an index
+            yield from ((part, str(each), "", False) for each in value.values() if isinstance(each, str))
+            return
         naming = next((keys[key] for key in _PART_NAMES if key in keys and len(value) > 1), "")
         inner = part or (str(value[naming]) if naming else "")
         for key, each in value.items():

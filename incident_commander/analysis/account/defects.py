@@ -21,6 +21,9 @@ _Found = tuple[str, Finding]
 def causes_in(account: Account) -> list[Cause]:
     """Return all defects in an account, the most certain first. What a defect explains is merged into it."""
     found = [(check.__name__, finding) for check in CHECKS for finding in check(account)]
+    # A defect has an impact if the change that caused it is blamed for a symptom.
+    felt = {each.change.reference: each for _, each in found if each.change and each.certainty >= CERTAIN}
+    found = [(check, _as_felt(each, felt)) for check, each in found]
     harmful = _without_mere_changes([each for each in found if each[1].certainty > LATENT], account)
     kept = sorted(harmful, key=_rank)
     for effect in [*reversed(kept)]:
@@ -33,6 +36,12 @@ def causes_in(account: Account) -> list[Cause]:
     latent = {each[1].what: each for each in found if each[1].certainty <= LATENT}
     causes = (_cause(check, finding, account) for check, finding in (*kept, *latent.values()))
     return sorted(causes, key=lambda each: -each.finding.certainty)
+
+
+def _as_felt(finding: Finding, felt: dict[str, Finding]) -> Finding:
+    symptom = felt.get(finding.change.reference) if finding.change and finding.certainty <= LATENT else None
+    is_own = symptom is not None and symptom.is_symptom and symptom.service == finding.service
+    return replace(finding, certainty=symptom.certainty, since=symptom.since) if symptom and is_own else finding
 
 
 def _rank(found: _Found) -> tuple[bool, float, bool]:

@@ -49,6 +49,8 @@ class Blamed:
     def clause(self) -> str:
         """What happened, such as `ana changed Timeout from 10 to 3 in the Lambda function cart at 12:03 UTC`."""
         call, where = self.change.call, f"the {self.resource.label} {self.when}"
+        if self.edit and self.edit.after == "":
+            return f"{self.who} removed {self.edit.setting} from {where}"
         if self.edit:
             return f"{self.who} changed {self.edit.text} in {where}"
         if self.change.kind == "deploy":
@@ -208,8 +210,8 @@ class _Values:
         if not template or any(name and not value for _, name, value in pieces):
             return ""
         command = "".join(text + (shlex.quote(value) if name else "") for text, name, value in pieces)
-        is_global = re.match(r"aws (iam|health) ", command)
-        return command if is_global else f"{command} --region {self._account.state.region}"
+        is_regional = re.match(r"aws (?!iam |health )", command)
+        return f"{command} --region {self._account.state.region}" if is_regional else command
 
     def _pieces(self, template: str) -> Iterator[tuple[str, str | None, str]]:
         part, value = self._given.get("part", ""), self._account.value

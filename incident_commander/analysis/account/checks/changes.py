@@ -17,18 +17,19 @@ from ..view import LAG_SECONDS, Account, Logged
 _AT_ONCE_SECONDS = 100.0
 """A problem that begins this soon after a change makes the change a suspect, whatever its content."""
 _ADDING = re.compile(
-    r"Authorize|AttachRole|AddPermission|RegisterTargets|Enable|Subscribe|Start(?!Deployment)|Rotate|Restore"
-    r"|Create(?!NetworkAclEntry|PolicyVersion|Deployment|Rule|Route$)|UpdateFunctionCode"
+    r"Authorize|AttachRole|AddPermission|RegisterTargets|Enable|Subscribe|Start(?!Deployment)"
+    r"|Rotate|Restore|Create(?!NetworkAclEntry|PolicyVersion|Deployment|Rule|Route$)|UpdateFunctionCode"
 )
 """Matches the calls that only add something, which seldom breaks what already works."""
 _HARMLESS = re.compile(
-    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection"
-    r"|logg?s?(ing)?\b|access_logs|tracing|tags?\b|copyTags|autoMinor|snapshot|LOG_LEVEL"
-    r"|metricsEnabled|pointInTime|rotation",
+    r"description|(?<!Message)retention|backup|maintenance|monitoring|insights|deletionProtection|logs?\b|logging"
+    r"|LOG_LEVEL|tracing|tags?\b|copyTags|autoMinor|snapshot|metricsEnabled|pointInTime|rotation",
     re.I,
 )
+"""Matches the settings that do not affect how requests are served."""
 _CODE = re.compile(r"image$|CodeSha256|FunctionVersion")
 """Matches the settings that hold code. The rules about releases judge those."""
+_ANYTHING = re.compile(".")
 _SHORTEST_NAME = 4
 _CHANGED = Signature(
     fault="bad_config",
@@ -61,15 +62,22 @@ def _judged(made: Blamed, call: ApiCall, edits: list[Edit], account: Account) ->
     is_shared = not resource.service and change.kind != "deploy"
     naming, named = _naming(edits or variables, resource if is_shared else None, around, account)
     logged = naming or account.logged(around, ANY_ERROR)
-    since = logged.since if logged and abs(logged.since - account.onset) <= RECENT_SECONDS else account.onset
+    # Log lines date a problem more exactly than metrics do, above all those of a queue, which fills slowly.
+    began = (each.since for each in account.all_logged(around, _ANYTHING))
+    since = min((at for at in began if abs(at - account.onset) <= RECENT_SECONDS), default=account.onset)
+    since = naming.since if naming else since
     delay, service = since - change.at.timestamp(), blamed_service(resource, logged, account)
-    lowered = next((each for each in edits if (growth_of(each) or 0) < 0 or each.after in ("false", "0")), None)
+    lowered = next((each for each in edits if (growth_of(each) or 0) < 0 or each.after in ("false", "0", "")), None)
     is_removal = bool(REMOVING.match(call.name))
     certainty = CERTAIN if naming else _by_timing(made, around, delay, bool(lowered or is_removal), account)
     if not service or not -LAG_SECONDS <= delay <= RECENT_SECONDS or certainty is None:
         return
     edit = named or lowered or (edits[0] if len(edits) == 1 else None)
-    is_setting = edit is not None and not is_removal and (edit.setting in resource.settings or edit.before is not None)
+    is_setting = (
+        edit is not None
+        and not is_removal
+        and (edit.setting in resource.settings or edit.before is not None or not edit.after)
+    )
     blamed = Blamed(change, resource, edit if is_setting else None)
     content = f" ({edits_text(edits, call.name)})" if edits and not is_setting and change.kind != "deploy" else ""
     signature = _CHANGED.updated({"fault": "network_fault"}) if resource.kind in _CONNECTING else _CHANGED
@@ -123,7 +131,11 @@ def _naming(
     for edit in edits:
         name = edit.setting.rpartition(".")[2].removesuffix(" source")
         value = re.sub(r"^\w+://(?:\[hidden\]@)?|[:/].*", "", edit.after or "") if "." in (edit.after or "") else ""
-        words = [each for each in (name if name.isupper() else "", value) if len(each) >= _SHORTEST_NAME]
+        words = [
+            each
+            for each in (name if name.isupper() or re.search("[-_]", name) else "", value)
+            if len(each) >= _SHORTEST_NAME
+        ]
         pattern = "|".join(
             rf"(?<![\w.-]){re.escape(each)}(?![\w-])" for each in words if each not in (edit.before or "")
         )

@@ -22,6 +22,7 @@ _FAILING = Signature(
     fault="dependency_failure",
     what="The requests of {service} to {name}, which is outside this account, fail",
     fix="Check the status page of {name}, and tell its operator.",
+    command="curl --silent --show-error --head --max-time 10 https://{name}",
     is_symptom=True,
 )
 _HOST_FAILS = r"\b5\d\d\b|unavailable|bad gateway|ECONNRE|refused|reset by|hang up"

@@ -17,7 +17,7 @@ from .documents import Calls
 from .measures import with_measures
 from .survey import Survey
 
-MOST_CALLS = 75
+MOST_CALLS = 70
 """The maximum number of calls that describe resources for one diagnosis."""
 MOST_CALLS_FOR_ALL = 3000
 """The same maximum for a check of the whole account."""
