@@ -13,8 +13,8 @@ _PAIR_NAMES, _PAIR_VALUES = ("name", "key", "parametername", "path"), ("value", 
 _PART_NAMES = ("indexname", "stagename", "name")
 _VARIABLES = ("environment", "variables", "environmentvariables")
 _SECRET = re.compile(
-    r"(?:passw\w*|secret(?:string|binary)?|token|credentials?|private\w*key|authorization|api_?key\w*|userdata"
-    r"|^value|content|body|input|plaintext|endpoint|command|entrypoint)$",
+    r"(?:passw|secret|token|credential|private|authorization|api_?key)(?!.*(?:Id|Arn| source)$)"
+    r"|(?:userdata|value|content|body|input|plaintext|endpoint|command|entrypoint)$",
     re.IGNORECASE,
 )
 """Matches the fields whose values may hold a secret."""
@@ -25,6 +25,7 @@ _CANONICAL = tuple(
         (r"(arn:[\w-]+:secretsmanager:[\w-]+:\d+:secret:[^:]+):.*", r"\1"),
         (r"(arn:[\w-]+:(?:dynamodb:[\w-]+:\d+:table/|s3:::)[^/]+)/.*", r"\1"),
         (r"(arn:[\w-]+:elasticloadbalancing:[\w-]+:\d+):listener(?:-rule)?(/\w+/[^/]+/\w+)/.*", r"\1:loadbalancer\2"),
+        (r"https://sqs\.([\w-]+)\.amazonaws\.[a-z.]+/(\d{12})/([\w.-]+)", r"arn:aws:sqs:\1:\2:\3"),
         (r"https?://[^/]+/(\d{12}/[\w.-]+)", r"queue/\1"),
     )
 )
@@ -45,7 +46,10 @@ def settings_in(document: JsonValue, *, with_secrets: bool = False) -> dict[str,
     for part, name, value, is_variable in _fields(document, "", is_variable=False, depth=0):
         text = str(value).lower() if isinstance(value, bool) else str(value)
         if text and not with_secrets:
-            shown = public_part(name, text) if is_variable else "" if _SECRET.search(name) else without_secrets(text)
+            if is_variable or "/variables/" in name or ("://" in text and canonical(text) == text):
+                shown = public_part(name, text)
+            else:
+                shown = "" if _SECRET.search(name) else without_secrets(text)
             text = shown[:_LONGEST_VALUE] or HIDDEN
         found.setdefault(f"{part}.{name}" if part else name, []).append(text)
     return {name: ", ".join(dict.fromkeys(values)) for name, values in found.items()}

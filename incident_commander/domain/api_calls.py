@@ -80,7 +80,9 @@ def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
     )
     owners = (*(values.get(key) for key in known.service_parameters), _text(record, "responseElements.functionArn"))
     owner = next(filter(None, owners), "")
-    target = owner or next((values[key] for key in asked if key in naming and key in values), "")
+    target = owner or next(
+        (values[key] for key in asked if key in naming and HIDDEN not in values.get(key, HIDDEN)), ""
+    )
     return Change(
         at=at,
         service=ServiceName(_own_name(owner)) if owner else None,

@@ -75,7 +75,7 @@ max_gib = 200
 _CALLED = {"elasticloadbalancing": "elbv2", "tag": "resourcegroupstaggingapi"}
 _BEDROCK = ("bedrock", "bedrock-runtime", "bedrock-agent", "bedrock-agent-runtime")
 _AGENT_CORE = ("bedrock-agentcore", "bedrock-agentcore-control")
-ONLY_IN_IAM = {"iam:PassRole", "lambda:InvokeFunction"}
+ONLY_IN_IAM = {"apigateway:GET", "iam:PassRole", "lambda:InvokeFunction"}
 """Permissions that no operation is called by, or another one than it seems."""
 
 
@@ -107,7 +107,8 @@ def test_with_nothing_switched_on_nothing_is_allowed() -> None:
 def test_every_purpose_that_is_switched_on_is_one_statement(tmp_path: Path) -> None:
     assert set(by_sid(everything(tmp_path))) == {
         "AskClaude", "AskNova", "EmbedWithTitan", "SearchKnowledgeBase", "CheckByGuardrail", "AskQBusiness",
-        "RememberInAgentCore", "RememberByAgent", "SeeModels", "ReadTelemetry", "SeeWhatMayBeActedOn",
+        "RememberInAgentCore", "RememberByAgent", "SeeModels", "ReadTelemetry", "ReadApis",
+        "SeeWhatMayBeActedOn",
         "RestartEcsService", "RollbackEcsService", "RollbackSsmParameter", "RateLimitWafRule", "RedriveDeadLetterQueue",
         "MoveMessagesBack", "PassRolesToWhatIsStarted", "TakeInFromQueues", "SignBallots", "AssumeRolesOfAccounts",
     }  # fmt: skip
@@ -154,8 +155,8 @@ def test_what_is_acted_on_is_named_and_what_is_not_live_is_only_read(tmp_path: P
 def test_another_account_has_a_policy_of_its_own(tmp_path: Path) -> None:
     pay = by_sid(everything(tmp_path, "pay"))
     assert set(pay) == {
-        "ReadTelemetry", "SeeWhatMayBeActedOn", "RevokeCredentialsSecret", "RestartRdsInstance", "RotateSecrets",
-        "TakeInFromQueues",
+        "ReadTelemetry", "ReadApis", "SeeWhatMayBeActedOn", "RevokeCredentialsSecret", "RestartRdsInstance",
+        "RotateSecrets", "TakeInFromQueues",
     }  # fmt: skip
     assert pay["RevokeCredentialsSecret"].resources == (
         f"arn:aws:secretsmanager:eu-central-1:{OTHER}:secret:payment/key-??????",

@@ -212,7 +212,7 @@ def test_the_mirror_refuses_updates_and_deletions_from_everybody(find):
 
 def test_each_role_has_only_what_its_part_needs(find):
     assert actions(*find("IAM::Policy", "TaskTask")) - set(READING.actions) == {
-        "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "sqs:GetQueueAttributes",
+        "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "apigateway:GET",
         "dynamodb:PutItem", "dynamodb:Query", "cloudwatch:PutMetricData",
     }  # fmt: skip
     starting = actions(*find("IAM::Policy", "TaskExecution"))

@@ -10,15 +10,18 @@ from incident_commander.actions.aws import load_resources
 from incident_commander.actions.policy_file import load_policy
 from incident_commander.consensus.faults import FAULT_KINDS
 from incident_commander.consensus.rule import rule
+from incident_commander.domain.permission import policy_document
 from incident_commander.ingest import alertmanager_configuration
-from incident_commander.ingest.sources.aws_changes import change_kinds
+from incident_commander.ingest.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
 from incident_commander.ingest.sources.eventbridge import ALARMS
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.reasoning.costs.prices import load_prices
 from incident_commander.reasoning.models import load_models
 from incident_commander.reasoning.services import load_services
 from incident_commander.telemetry.aws import load_readings
-from incident_commander.telemetry.aws.permissions import READING
+from incident_commander.telemetry.aws.permissions import IMPLIED, READING, READING_APIS
+from incident_commander.telemetry.aws.place import iam_action
+from incident_commander.telemetry.aws.state.kinds import kinds
 from incident_commander.telemetry.prometheus import load_queries
 from incident_commander.telemetry.topology_file import TopologyFile
 
@@ -82,11 +85,11 @@ def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
 def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> None:
     (policy,) = shown("integrations/aws-telemetry.md", "json")
     code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").rglob("*.py"))
-    known_otherwise = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
     calls = re.findall(r'"([a-z0-9]+)",\s*"((?:List|Get|Batch|Describe|Start|Stop|Filter|Lookup)[A-Za-z]+)"', code)
-    needed = {f"{known_otherwise.get(service, service)}:{name}" for service, name in calls if service != "sts"}
-    assert set(json.loads(policy)["Statement"][0]["Action"]) == needed
-    assert set(READING.actions) == needed
+    described = (read.call for kind in kinds().values() for read in (*kind.listing, *kind.reads))
+    needed = {iam_action(call) for call in (*map(":".join, calls), *described)} - {"sts:GetCallerIdentity"}
+    assert {*READING.actions, *READING_APIS.actions} == needed | IMPLIED
+    assert json.loads(policy) == policy_document((READING, READING_APIS))
 
 
 def test_every_file_that_a_document_links_to_is_there() -> None:
@@ -99,7 +102,7 @@ def test_the_doors_show_the_alertmanager_configuration_and_the_events_that_are_r
     text = (REPOSITORY / "docs" / "integrations/aws-alerts.md").read_text()
     assert f"```yaml\n{alertmanager_configuration()}```" in text
     (pattern,) = re.findall(r"```json\n(\{\s*\"detail-type\".*?)```", text, flags=re.DOTALL)
-    assert json.loads(pattern) == {"detail-type": [*ALARMS, *change_kinds()]}
+    assert json.loads(pattern) == {"detail-type": [*ALARMS, *change_kinds()], "detail": WITHOUT_DATA_EVENTS}
 
 
 def test_every_way_to_fail_is_described() -> None:

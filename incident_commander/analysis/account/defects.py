@@ -40,8 +40,9 @@ def causes_in(account: Account) -> list[Cause]:
 
 def _as_felt(finding: Finding, felt: dict[str, Finding]) -> Finding:
     symptom = felt.get(finding.change.reference) if finding.change and finding.certainty <= LATENT else None
-    is_own = symptom is not None and symptom.is_symptom and symptom.service == finding.service
-    return replace(finding, certainty=symptom.certainty, since=symptom.since) if symptom and is_own else finding
+    if symptom is None or symptom.service != finding.service:
+        return finding
+    return replace(finding, certainty=symptom.certainty, since=symptom.since)
 
 
 def _rank(found: _Found) -> tuple[bool, float, bool]:

@@ -6,7 +6,7 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_sns_subscriptions as subscriptions
 from aws_cdk import aws_sqs as sqs
 
-from ...ingest.sources.aws_changes import change_kinds
+from ...ingest.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
 from ...ingest.sources.eventbridge import ALARMS
 from ...operating.cloudwatch.definitions import Source
 from ..stages import Stage
@@ -26,7 +26,7 @@ def intake(stack: cdk.Stack, stage: Stage) -> dict[str, Source]:
     ignored = {"alarmName": [{"anything-but": {"prefix": ["TargetTracking-", f"{stage.prefix}-"]}}]}
     patterns = {
         "AlarmRule": {"detail-type": list(ALARMS), "detail": ignored},
-        "ChangeRule": {"detail-type": list(change_kinds())},
+        "ChangeRule": {"detail-type": list(change_kinds()), "detail": WITHOUT_DATA_EVENTS},
     }
     target = events.CfnRule.TargetProperty(id="queue", arn=queue.queue_arn, dead_letter_config={"arn": dead.queue_arn})
     rules = [events.CfnRule(stack, name, event_pattern=pattern, targets=[target]) for name, pattern in patterns.items()]

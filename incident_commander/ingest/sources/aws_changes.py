@@ -8,10 +8,13 @@ is because the diagnosis determines the kind of change from the words in the sum
 from collections.abc import Callable
 
 from ...domain.api_calls import change_of, health_change
-from ...domain.base import ServiceName
+from ...domain.base import JsonObject, ServiceName
 from ...domain.change import ReportedChange
 from ...domain.telemetry import Change, ChangeKind
 from .aws_event import Event
+
+WITHOUT_DATA_EVENTS: JsonObject = {"eventCategory": [{"exists": False}, "Management"]}
+"""The `detail` of an event pattern that leaves out CloudTrail's data events, such as each read of an S3 object."""
 
 
 def is_change(event: Event) -> bool:
@@ -43,7 +46,8 @@ def read_change(event: Event) -> ReportedChange | None:
 
 
 def _api_call(event: Event) -> Change | None:
-    event.text("eventName"), event.text("eventSource")  # both are required
+    for required in ("eventName", "eventSource"):
+        event.text(required)
     return change_of(event.detail, event.at)
 
 

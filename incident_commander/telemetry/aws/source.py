@@ -170,7 +170,7 @@ class AwsSource:
 
     async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
         """Return the state of the resources of some services and their neighbours, or of all if `services` is None."""
-        return await self._noted("account", self._state.resources(services, window))
+        return await self._state.resources(services, window)
 
     async def refresh(self) -> None:
         """Read the inventory, the topology and the lists of metrics and log groups, so that no incident waits for them.
@@ -239,7 +239,8 @@ class AwsSource:
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:
-        self._missing[signal] = gaps
+        # The checks of resources report their own gaps. They do not make the telemetry unhealthy.
+        self._missing[signal] = [gap for gap in gaps if gap.signal != "account"]
         missing = [gap for each in self._missing.values() for gap in each]
         if missing:
             more = f", and {len(missing) - 1} more" if len(missing) > 1 else ""

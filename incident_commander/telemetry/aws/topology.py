@@ -80,9 +80,10 @@ class AwsTopology:
 
 
 def _role(resource: Resource, state: AccountState) -> ServiceKind:
-    if state.linked(resource, "target_group"):
+    role = kinds()[resource.kind].role or "api"
+    if role == "worker" and state.linked(resource, "target_group"):
         return "api"
-    return "worker" if state.linked(resource, "event_source_mapping") else kinds()[resource.kind].role or "api"
+    return "worker" if state.linked(resource, "event_source_mapping") else role
 
 
 def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
@@ -90,13 +91,7 @@ def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
     for resource in state.resources:
         for link in resource.links:
             other = state.find(link.to)
-            if (
-                resource.service
-                and other
-                and other.service
-                and not other.is_missing
-                and link.kind not in ("part", "uses")
-            ):
+            if resource.service and other and other.service and link.kind not in ("part", "uses"):
                 consumers = state.referring(resource, "consumes") if link.kind == "dead_letters" else ()
                 for caller in [each.service for each in consumers if each.service] or [resource.service]:
                     yield (other.service, caller) if link.kind == "delivers" else (caller, other.service)

@@ -5,14 +5,16 @@ import pickle
 from datetime import timedelta
 
 import pytest
+from typer.testing import CliRunner
 
+from incident_commander.cli import command_line
 from incident_commander.domain.base import utc_now
 from incident_commander.domain.telemetry import Window
 from incident_commander.response.account_state import with_content
 from incident_commander.telemetry.aws.permissions import READING, READING_APIS
 from incident_commander.telemetry.aws.place import iam_action
 
-from .reading import connected, diagnosed, observed
+from .reading import connected, diagnosed, observed, use_credentials_of
 
 pytestmark = pytest.mark.loopback
 PASSWORD = "correct-horse-battery"
@@ -188,6 +190,14 @@ async def test_a_diagnosis_makes_at_most_150_calls_in_an_account_with_5000_resou
         await sources.refresh()
         shop.calls.clear()
         seen, _ = await observed(shop, sources)
-    print(json.dumps(shop.calls), shop.calls.total())
     assert shop.calls.total() <= 150
     assert seen.accounts[0].find(f"rds:{shop.name('orders-db')}").is_current
+
+
+def test_recorded_answers_about_resources_hold_no_names(lab, monkeypatch, tmp_path):
+    use_credentials_of(lab.built(more_resources), monkeypatch)
+    CliRunner().invoke(command_line(["doctor"]), ["doctor", "--aws", "--record", str(tmp_path / "answers")])
+    files = {each.stem: each.read_text() for each in (tmp_path / "answers").iterdir()}
+    assert {"iam.GetRolePolicy", "sqs.GetQueueAttributes", "ec2.DescribeSecurityGroups"} <= files.keys()
+    assert json.loads(files["iam.GetRolePolicy"])["calls"][0]["answer"]["PolicyDocument"]
+    assert [name for name, text in files.items() if "shop" in text or PASSWORD in text] == []

@@ -72,7 +72,7 @@ def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
     assert datetime.fromisoformat(episode["ended_at"]) == changes[1][0]
     called = {f"{IAM_NAMES.get(of, of)}:{name}" for of, _, name in (call.partition(":") for call in cloud.front.calls)}
     assert "cloudwatch:GetMetricData" in called
-    assert called <= {*READING.actions, "sts:GetCallerIdentity"}
+    assert called <= {*READING.actions, "apigateway:GET", "sts:GetCallerIdentity"}
     live = json.loads(run_command(["shadow", "--json"], settings, tmp_path).stdout)
     assert live["incidents"] == 0
 

@@ -43,7 +43,7 @@ def test_answers_are_masked_consistently_and_fit_the_models(front, tmp_path):
     done = doctor("--aws", "--record", "new/answers", AWS_DEFAULT_REGION=REGION)
 
     assert (done.exit_code, "allow xray:GetServiceGraph" in done.stderr) == (1, True), done.output
-    assert set(map(_permission, front.calls)) <= {"sts:GetCallerIdentity", *READING.actions}
+    assert set(map(_permission, front.calls)) <= {"sts:GetCallerIdentity", *READING.actions, "apigateway:GET"}
     files = recorded(tmp_path / "new" / "answers")
     assert {name.replace(".", ":") for name in files} == set(front.calls)
     assert [word for word in (*PRIVATE, "山田") if word in json.dumps(files, ensure_ascii=False)] == []

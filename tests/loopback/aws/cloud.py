@@ -13,6 +13,7 @@ from incident_commander.telemetry.aws.inventory import InventoryCache
 from incident_commander.telemetry.aws.listing import Lister
 from incident_commander.telemetry.aws.place import Place
 from incident_commander.telemetry.aws.readings import load_readings
+from incident_commander.telemetry.aws.state.kinds import kinds
 
 from .cases import ACCOUNT
 from .client import REGION
@@ -25,6 +26,11 @@ HOUR = Window(start=NOON - timedelta(hours=1), end=NOON)
 LATER = (NOON + timedelta(minutes=10)).timestamp()
 """When these windows are read: long enough after them for every metric to have settled."""
 WHERE = f"({ACCOUNT}, {REGION})"
+_NOTHING = {
+    "kinesis:ListStreams": {"StreamNames": [], "HasMoreStreams": False},
+    "autoscaling:DescribeAutoScalingGroups": {"AutoScalingGroups": []},
+}
+"""The empty lists whose answers have required members."""
 
 
 def arn(service: str, resource: str) -> str:
@@ -95,6 +101,9 @@ class Cloud:
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def __post_init__(self) -> None:
+        for call in ("health:DescribeEvents", *(read.call for kind in kinds().values() for read in kind.listing)):
+            service, _, operation = call.partition(":")
+            self.front.serve(service, {operation: lambda asked, call=call: _NOTHING.get(call, {})})
         for service, operations in self._operations().items():
             self.front.serve(service, operations)
 
@@ -134,6 +143,8 @@ class Cloud:
             },
             "lambda": {
                 "ListFunctions": lambda asked: {"Functions": self.functions},
+                "GetFunctionConcurrency": lambda asked: {},
+                "ListAliases": lambda asked: {},
                 "ListEventSourceMappings": lambda asked: {"EventSourceMappings": self.event_sources},
             },
             "elbv2": {
@@ -280,7 +291,9 @@ class Cloud:
 
     def _lookup(self, asked: dict[str, object]) -> Answer:
         self._note("LookupEvents", asked)
-        return self._page(asked, "Events", self.events)
+        (wanted,) = asked["LookupAttributes"]
+        found = [each for each in self.events if each.get(wanted["AttributeKey"], "false") == wanted["AttributeValue"]]
+        return self._page(asked, "Events", found)
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,7 +43,7 @@ _IAM = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
 def _permission(call: str) -> str:
     """What IAM calls an operation."""
     service, _, operation = call.partition(":")
-    return f"{_IAM.get(service, service)}:{operation}"
+    return "apigateway:GET" if service.startswith("apigateway") else f"{_IAM.get(service, service)}:{operation}"
 
 
 @dataclass(slots=True)

@@ -181,11 +181,12 @@ _MODELS = {
 }
 """Services that are signed for under another name than the official client's."""
 _SEVERAL = {
+    "apigateway": ("apigateway", "apigatewayv2"),
     "bedrock": ("bedrock-runtime", "bedrock-agent-runtime", "bedrock-agent", "bedrock"),
     "bedrock-agentcore": ("bedrock-agentcore", "bedrock-agentcore-control"),
 }
 """Services that are signed for under one name."""
-_REST = ("lambda", "xray", "qbusiness", *_SEVERAL["bedrock"], *_SEVERAL["bedrock-agentcore"])
+_REST = ("lambda", "xray", "qbusiness", *(each for services in _SEVERAL.values() for each in services))
 _JSON = {"Content-Type": "application/x-amz-json-1.1"}
 _XML = {"Content-Type": "text/xml"}
 _CBOR = {"Content-Type": "application/cbor", "smithy-protocol": "rpc-v2-cbor"}
@@ -239,9 +240,13 @@ def _beyond(value: object, shape: Shape, where: str) -> Iterator[str]:
 def _protocol(operation: OperationModel, request: Request) -> str:
     if "smithy-protocol" in request.headers:
         return "cbor"
-    if "rest-json" in operation.service_model.protocols:
+    if "rest-json" in operation.service_model.metadata.get("protocols", [operation.service_model.protocol]):
         return "rest"
-    return "json" if "json" in operation.service_model.protocols else "query"
+    return (
+        "json"
+        if "json" in operation.service_model.metadata.get("protocols", [operation.service_model.protocol])
+        else "query"
+    )
 
 
 def _by_path(request: Request, service: str) -> str:

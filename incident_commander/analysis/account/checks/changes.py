@@ -35,7 +35,7 @@ _CHANGED = Signature(
     fault="bad_config",
     what="The problem in {service} began right after a change",
     fix="Check whether the change was intended, and undo it if it was not.",
-    command="aws cloudtrail lookup-events --lookup-attributes AttributeKey=EventName,AttributeValue={call} --max-items 5",
+    command="aws cloudtrail lookup-events --lookup-attributes AttributeKey=EventName,AttributeValue={call}",
 )
 _CONNECTING = ("security_group", "network_acl", "route_table", "nat_gateway", "subnet", "vpc")
 _PROVABLE = (*_CONNECTING, "role", "target_group")

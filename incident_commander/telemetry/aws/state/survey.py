@@ -162,7 +162,10 @@ class Survey:
         if not found and (by_name := self._named(name, value)):
             found.append(by_name)
         for other in filter(None, found):
-            yield Link(kind="calls" if self.entries[other].kind.role else "uses", to=other, through=variable)
+            # A bare name that AWS does not list may be that of a table in an SQL database.
+            entry = self.entries[other]
+            is_guess = entry.kind.key == "table" and not entry.is_listed and not value.startswith("arn:")
+            yield Link(kind="calls" if entry.kind.role and not is_guess else "uses", to=other, through=variable)
         # An AWS endpoint is no secret, even in a connection string that is otherwise hidden.
         shown = public_part(name, value) or ",".join(
             each[0] for each in _HOST.finditer(value.lower()) if each[1].endswith(".amazonaws.com")

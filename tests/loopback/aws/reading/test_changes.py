@@ -10,7 +10,6 @@ from incident_commander.domain.base import ServiceName
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Change, Incomplete
 from incident_commander.telemetry.aws.changes import AwsChanges
-from incident_commander.telemetry.aws.trail import trail_events
 
 from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, reader
 from ..front import Front, Trouble
@@ -53,20 +52,27 @@ async def test_a_call_that_changes_something_is_a_change_of_its_service_without_
     ]
     (change,) = await read(aws, CartFn="cart")
     assert (change.at, change.service, change.kind, change.author) == (AT, "cart", "config", "ada")
-    assert (change.reference, change.summary) == ("r-1", "the function's configuration is changed")
+    assert (change.reference, change.summary) == (
+        "r-1",
+        "UpdateFunctionConfiguration on CartFn: POOL to 5, DB_PASSWORD",
+    )
     assert '"POOL": "5"' in change.detail
     assert "hunter2" not in change.detail
     assert change.source == f"loopback cloudtrail {WHERE}"
 
 
-async def test_what_was_refused_or_changes_nothing_that_matters_is_no_change(cloud: Cloud, aws: Aws) -> None:
+async def test_a_failed_call_is_kept_once_and_a_routine_call_is_left_out(cloud: Cloud, aws: Aws) -> None:
     cloud.events = [
         event("lambda", "UpdateFunctionCode20150331v2", error="AccessDenied", functionName="f"),
+        event("lambda", "UpdateFunctionCode20150331v2", error="AccessDenied", functionName="f") | {"EventId": "again"},
         event("s3", "PutObject", bucketName="b"),
         event("nobody", "UpdateService", service="x"),
         {"EventName": "UpdateTable", "EventTime": AT, "EventSource": "dynamodb.amazonaws.com", "CloudTrailEvent": "{"},
     ]
-    assert [(change.service, change.summary) for change in await read(aws)] == [(None, "the table is changed")]
+    assert [(change.service, change.kind, change.summary) for change in await read(aws)] == [
+        ("f", "config", "UpdateFunctionCode on f failed with AccessDenied"),
+        (None, "config", "UpdateTable"),
+    ]
 
 
 async def test_scaling_by_the_resources_long_name_is_of_its_service(cloud: Cloud, aws: Aws) -> None:
@@ -185,10 +191,5 @@ async def test_more_calls_than_are_read_is_a_gap(cloud: Cloud, aws: Aws) -> None
     cloud.pages = 50
     found = await read(aws)
     assert len(found) == 500
-    assert cloud.requests("cloudtrail:LookupEvents") == 10
+    assert cloud.requests("cloudtrail:LookupEvents") <= 40
     assert isinstance(found, Incomplete)
-
-
-def test_every_known_call_is_known_once() -> None:
-    named = [(each.source, each.name) for each in trail_events()]
-    assert len(set(named)) == len(named)

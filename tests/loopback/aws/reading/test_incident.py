@@ -169,7 +169,7 @@ def cloud(front: Front, company: Company) -> Cloud:
             "Username": change.author,
             "CloudTrailEvent": json.dumps(
                 {
-                    "requestParameters": {"service": change.service},
+                    "requestParameters": {"service": change.service, "taskDefinition": change.service},
                     "responseElements": {"service": {"deployments": [{"id": change.reference}]}},
                 }
             ),
