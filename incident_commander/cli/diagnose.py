@@ -121,8 +121,8 @@ def _check_accounts(as_json: bool, exit_code: bool) -> None:
 
     try:
         report = asyncio.run(check())
-    except AwsError as error:
-        _refuse(f"the account cannot be read: {error}")
+    except AwsError:  # finding the default region makes no call
+        _refuse("No valid AWS region is set. Set IC_AWS_REGIONS or AWS_REGION, or check your AWS profile.")
     except SourceUnavailable as error:
         _refuse(f"the account cannot be read: {gap_lines(error.gaps)[0]}")
     _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else account_text(report))

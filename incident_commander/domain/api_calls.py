@@ -59,6 +59,7 @@ def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
 
     Its service is the name or ARN that the request gives. A failed call is returned too, with its error.
     """
+    record = _storable(record)
     known, source = known_calls(), source_of(record)
     name, code = _VERSION.sub("", _text(record, "eventName")), _text(record, "errorCode")
     call, caller = f"{source}:{name}", _text(record, "userIdentity.invokedBy").removesuffix(".amazonaws.com")
@@ -119,6 +120,7 @@ def edits_text(edits: Sequence[Edit], call: str = "") -> str:
 
 def health_change(event: Mapping[str, JsonValue], description: str, at: datetime) -> Change:
     """Return an AWS Health event as a change. `event` has the fields of either the API or the EventBridge event."""
+    event = _storable(event)
     code, status = _text(event, "eventTypeCode"), _text(event, "statusCode") or "open"
     facts = {"category": _text(event, "eventTypeCategory"), "status": status}
     facts["region"] = _text(event, "eventRegion || region")
@@ -136,6 +138,15 @@ def health_change(event: Mapping[str, JsonValue], description: str, at: datetime
             edits=tuple(Edit(setting=name, after=value) for name, value in facts.items()),
         ),
     )
+
+
+def _storable(document: Mapping[str, JsonValue]) -> Mapping[str, JsonValue]:
+    """Return a document without the characters that JSON can escape but a database cannot store."""
+    text = json.dumps(document, ensure_ascii=False).encode(errors="replace").decode()
+    cleaned: Mapping[str, JsonValue] = json.loads(
+        re.sub(r"\\\\|\\u0000", lambda m: m[0] if len(m[0]) == 2 else "?", text)
+    )
+    return cleaned
 
 
 def _mentions(source: str, asked: Mapping[str, JsonValue], record: Mapping[str, JsonValue]) -> Iterator[str]:

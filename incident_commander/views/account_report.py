@@ -75,7 +75,7 @@ async def check_accounts(sources: Sequence["AwsSource"]) -> AccountReport:
                 account=state.account,
                 region=state.region,
                 at=state.at,
-                resources=dict(sorted(Counter(each.kind for each in state.resources if each.is_current).items())),
+                resources=dict(sorted(Counter(each.kind for each in state.resources if not each.is_missing).items())),
             )
             for state in (account.state for account in accounts)
         ),

@@ -1,5 +1,6 @@
 """CloudTrail and AWS Health events that EventBridge delivers become changes with their content, without secrets."""
 
+import json
 from datetime import UTC, datetime
 
 import pytest
@@ -103,6 +104,11 @@ def test_a_health_event_is_a_change_that_nobody_made():
         "AWS_SQS_OPERATIONAL_ISSUE is open",
         "Errors rose.",
     )
+
+
+def test_characters_that_cannot_be_stored_are_replaced():
+    (change,) = changes(call("ecs", "UpdateService", {"service": "a\ud800\x00\\u0000"}))
+    assert json.loads(change.model_dump_json())["service"] == "a??\\u0000"
 
 
 def test_a_call_without_a_name_is_refused_with_the_field():

@@ -105,6 +105,8 @@ def _cause(check: str, finding: Finding, account: Account) -> Cause:
     below = (account.needs(service) & account.abnormal) - account.queues - {service}
     if finding.is_symptom and finding.change is None and below and service not in account.queues:
         finding = replace(finding, certainty=min(finding.certainty, _BESIDE_DEPENDENCY))
+    if finding.certainty <= LATENT and finding.change is None:  # nothing says when it began
+        finding = replace(finding, since=account.state.at, is_dated=False)
     direct = frozenset((service, *finding.victims))
     affected: frozenset[ServiceName] = direct
     if finding.certainty >= PROBABLE:

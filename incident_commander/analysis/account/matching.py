@@ -38,7 +38,8 @@ def matches(every: Iterable[Signature], account: Account) -> Iterator[Finding]:
 def blamed_service(resource: Resource, logged: Logged | None, account: Account) -> ServiceName | None:
     """Return the service of a resource. Of those that share it, return the one that is most clearly affected."""
     users = account.state.users(resource)
-    ranked = sorted(users, key=lambda name: (not logged or name != logged.service, name not in account.alerting))
+    idle = {each.service for each in account.state.using(resource) if each.value("desiredCount") == "0"}
+    ranked = sorted(users, key=lambda n: (not logged or n != logged.service, n not in account.alerting, n in idle))
     return next(iter(ranked), None)
 
 
@@ -58,7 +59,7 @@ def _match(signature: Signature, resource: Resource, part: str, account: Account
     levels = [each[0] for each in reached if each]
     times = [each.at for each in (*impact, *([said] if said else ()), *levels) if each.at is not None]
     dated = _time(account.value(resource, signature.dated)) if signature.dated else None
-    if dated is not None and dated >= account.onset - LEAD_SECONDS:
+    if dated is not None and account.onset - LEAD_SECONDS <= dated <= account.now:
         times.append(dated)
     since = min((at for at in times if at >= account.onset - LEAD_SECONDS), default=min(times, default=account.onset))
     nearby = account.parts_of(resource)

@@ -104,7 +104,9 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         if not answered:
             raise SourceUnavailable(*dict.fromkeys(gaps))
         found = _once((*ecs, *codedeploy, *by_call, *everywhere, *issues), of_functions)
-        return Incomplete(found, {gap.remedy: gap for gap in reversed(gaps)}.values()) if gaps else tuple(found)
+        # A permission that is missing in two regions is reported once.
+        once = {gap.remedy if gap.remedy.startswith("allow ") else gap.reason: gap for gap in gaps}
+        return Incomplete(found, once.values()) if gaps else tuple(found)
 
 
 def _named(change: Change, inventory: Inventory) -> Change:

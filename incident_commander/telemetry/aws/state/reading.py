@@ -49,7 +49,7 @@ class AwsState:
 
     async def _read(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
         try:
-            source = await self._place.source("ec2")
+            source = (await self._place.source("ec2")).replace(" ec2 ", " resources ")
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("account", error)) from error
         inventory, now = await self._inventory.inventory(), utc_now()
