@@ -38,7 +38,7 @@ async def test_a_reported_deployment_is_read_by_the_live_world(database: Databas
     reported = reported_change("d-1")
     async with database.write() as unit:
         await unit.changes.add(reported)
-    assert await RecordedChanges(database).changes(HOUR) == (reported.change,)
+    assert await RecordedChanges(database).changes(HOUR) == (reported.change.updated({"account": reported.account}),)
 
 
 async def test_the_events_of_one_deployment_are_one_change_with_its_beginning_and_its_last_word(

@@ -10,6 +10,7 @@ import pytest
 from incident_commander.domain.telemetry import Window
 from incident_commander.telemetry.aws import AwsAt, aws_sources
 from incident_commander.telemetry.aws.permissions import READING
+from incident_commander.telemetry.aws.place import iam_action
 
 from ...forked import run_command
 from ..aws.client import REGION
@@ -29,7 +30,6 @@ url = "{url}/do"
 secret = "ops"
 actions = ["rollback", "restart"]
 """
-IAM_NAMES = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
 
 
 def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
@@ -70,7 +70,7 @@ def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
     assert (episode["services"], episode["cause"]["service"]) == (["checkout"], "accounts")
     assert episode["action"]["target"] == "accounts"
     assert datetime.fromisoformat(episode["ended_at"]) == changes[1][0]
-    called = {f"{IAM_NAMES.get(of, of)}:{name}" for of, _, name in (call.partition(":") for call in cloud.front.calls)}
+    called = set(map(iam_action, cloud.front.calls))
     assert "cloudwatch:GetMetricData" in called
     assert called <= {*READING.actions, "apigateway:GET", "sts:GetCallerIdentity"}
     live = json.loads(run_command(["shadow", "--json"], settings, tmp_path).stdout)
