@@ -14,3 +14,26 @@ class Page(Part, Generic[T]):
 
 class Status(Part):
     message: str
+
+
+class GroupVersion(Part):
+    group_version: str
+
+
+class Group(Part):
+    name: str
+    versions: list[GroupVersion]
+    """The preferred version comes first."""
+
+
+class Groups(Part):
+    groups: list[Group]
+
+
+class Resource(Part):
+    name: str
+    namespaced: bool
+
+
+class Resources(Part):
+    resources: list[Resource]

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from typing import TYPE_CHECKING, TypeVar
@@ -11,7 +11,7 @@ from urllib.parse import quote, urlsplit
 from pydantic import BaseModel, JsonValue, ValidationError
 
 from ..domain.cluster import Object
-from .answers import Page, Status
+from .answers import Groups, Page, Resources, Status
 from .clusters_file import Cluster
 from .errors import KubeError
 from .rights import NOT_NAMESPACED, api_version, rule_text
@@ -44,6 +44,7 @@ class Kube:
         self._transport: Transport | None = None
         self._renew_at = 0.0
         self._failure: tuple[float, KubeError] | None = None
+        self._versions: dict[str, str] = {}
 
     @property
     def source(self) -> str:
@@ -69,6 +70,19 @@ class Kube:
                 raise
         return await self._pages(kind, resource, namespace, query)
 
+    async def discover(self, resources: Collection[str]) -> dict[str, bool]:
+        """Return the custom resources among these that the cluster serves, and whether each one is namespaced.
+
+        Afterwards, requests accept their names, such as `nodepools.karpenter.sh`.
+        """
+        wanted, served = {each.partition(".")[2] for each in resources}, dict[str, bool]()
+        groups = self.parsed(Groups, await self._answer("/apis", "get the API groups", "")).groups
+        for group, version in ((g.name, v.group_version) for g in groups if g.name in wanted for v in g.versions):
+            for each in self.parsed(Resources, await self._answer(f"/apis/{version}", f"get {version}", "")).resources:
+                if (name := f"{each.name}.{group}") in resources and name not in served:
+                    served[name], self._versions[name] = each.namespaced, version
+        return served
+
     async def request(
         self,
         verb: str,
@@ -88,11 +102,26 @@ class Kube:
         """
         namespace = "" if resource in NOT_NAMESPACED else namespace
         where = f"in namespace {namespace}" if namespace else "cluster-wide"
-        what = " ".join(filter(None, (f"Kubernetes {self.name}:", verb, resource, name, where)))
+        what = " ".join(filter(None, (verb, resource, name, where)))
+        path = _path(self._versions.get(resource) or api_version(resource), resource, namespace, name)
+        grant = f"grant {rule_text(verb, resource)} {where}; `doctor --kubernetes` prints the role"
+        return await self._answer(path, what, resource, grant, query, patch)
+
+    async def _answer(
+        self,
+        path: str,
+        what: str,
+        resource: str,
+        grant: str = "allow API discovery for authenticated users",
+        query: Mapping[str, str] | None = None,
+        patch: JsonValue = None,
+    ) -> bytes:
+        """Return the body of the response. `what` begins with the verb, and `grant` is the remedy for a denial."""
+        verb, what = what.partition(" ")[0], f"Kubernetes {self.name}: {what}"
         try:
             await self._connected(None)  # a login has its own time limit, so that it is named as the cause
             async with asyncio.timeout(self.cluster.timeout_seconds):
-                status, body = await self._sent(_path(resource, namespace, name), query or {}, patch)
+                status, body = await self._sent(path, query or {}, patch)
         except TimeoutError as error:
             raise KubeError(
                 f"{what} got no answer within {self.cluster.timeout_seconds:g} s",
@@ -117,10 +146,7 @@ class Kube:
         elif status == 403 and "cannot impersonate " in said:
             remedy = "allow the kubeconfig's user to impersonate, or remove `as` and `as-groups` from it"
         elif status == 403 and f"cannot {verb} " in said:
-            denied, remedy = (
-                resource,
-                f"grant {rule_text(verb, resource)} {where}; `doctor --kubernetes` prints the role",
-            )
+            denied, remedy = resource, grant
         raise KubeError(
             f"{what} failed with {status}: {said}", remedy, status, nothing_done=status < 500, denied=denied
         )
@@ -192,9 +218,8 @@ class Kube:
             return self._transport
 
 
-def _path(resource: str, namespace: str, name: str) -> str:
-    plural, _, subresource = resource.partition("/")
-    version = api_version(resource)
+def _path(version: str, resource: str, namespace: str, name: str) -> str:
+    plural, _, subresource = resource.partition(".")[0].partition("/")
     inside = namespace and f"namespaces/{namespace}"
     parts = ("/apis" if "/" in version else "/api", version, inside, plural, quote(name, safe=""), subresource)
     return "/".join(filter(None, parts))

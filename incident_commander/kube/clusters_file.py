@@ -10,9 +10,11 @@ from ..aws import Account
 from ..domain.base import ServiceName, Value
 from ..domain.cluster import service_name
 from ..domain.files.toml import TomlFile
+from .rights import OPERATORS
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
 ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
+CustomResource = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+(\.[a-z0-9-]+){2,}$")]
 ClusterAction = Literal["rollback", "restart", "scale_out", "cordon", "raise_memory"]
 
 
@@ -30,6 +32,7 @@ class Cluster(Value):
     account: Account | None = None
     namespaces: tuple[Namespace, ...] = ()
     names: dict[str, str] = {}
+    custom_resources: dict[CustomResource, Literal["Namespaced", "Cluster"]] = {}
     timeout_seconds: float = Field(default=20, gt=0)
     act_in: tuple[Namespace, ...] = ()
     actions: tuple[ClusterAction, ...] = ("rollback", "restart", "scale_out")
@@ -60,6 +63,11 @@ class Cluster(Value):
         if self.live and not self.act_in:
             raise ValueError("live has no effect without act_in; list the namespaces that may be changed")
         return self
+
+    @property
+    def operators(self) -> dict[str, bool]:
+        """The custom resources that are read, and whether each one is namespaced."""
+        return OPERATORS | {name: scope == "Namespaced" for name, scope in self.custom_resources.items()}
 
     def service(self, namespace: str, workload: str) -> ServiceName:
         """Return a workload's service name, which is the workload name unless a pattern in `names` matches."""

@@ -13,6 +13,25 @@ GITOPS = {
     "helmreleases": "helm.toolkit.fluxcd.io/v2",
 }
 """The optional Argo CD and Flux resources. Only the object that owns a rollout is read."""
+_OF_OPERATORS = {
+    "argoproj.io": "rollouts analysisruns",
+    "cert-manager.io": "certificates certificaterequests issuers ClusterIssuers",
+    "acme.cert-manager.io": "orders challenges",
+    "eks.amazonaws.com": "NodeClasses targetgroupbindings",
+    "elbv2.k8s.aws": "targetgroupbindings",
+    "external-secrets.io": "externalsecrets secretstores ClusterSecretStores",
+    "flagger.app": "canaries",
+    "gateway.networking.k8s.io": "gateways httproutes grpcroutes",
+    "karpenter.k8s.aws": "EC2NodeClasses",
+    "karpenter.sh": "NodePools NodeClaims",
+    "keda.sh": "scaledobjects scaledjobs",
+    "networking.istio.io": "virtualservices destinationrules",
+}
+"""The resources of the common operators, by API group. Those with capital letters are cluster-scoped."""
+OPERATORS = {
+    f"{name.lower()}.{group}": name.islower() for group, names in _OF_OPERATORS.items() for name in names.split()
+}
+"""Whether each of these resources, such as `nodepools.karpenter.sh`, is namespaced."""
 NOT_NAMESPACED = frozenset(kind.resource for kind in KINDS.values() if not kind.is_namespaced)
 WORKLOADS = {kind.resource: name for name, kind in KINDS.items() if issubclass(kind.type, Workload)}
 
@@ -23,8 +42,9 @@ def api_version(resource: str) -> str:
 
 
 def rule(resource: str, *verbs: str) -> JsonObject:
-    """Return the RBAC rule that grants the given verbs on a resource."""
-    return {"apiGroups": [api_version(resource).rpartition("/")[0]], "resources": [resource], "verbs": [*verbs]}
+    """Return the RBAC rule that grants the given verbs on a resource. A custom resource includes its group."""
+    plural, _, group = resource.partition(".")
+    return {"apiGroups": [group or api_version(resource).rpartition("/")[0]], "resources": [plural], "verbs": [*verbs]}
 
 
 def rule_text(verb: str, resource: str) -> str:

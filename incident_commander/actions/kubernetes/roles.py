@@ -24,11 +24,13 @@ def roles_for(cluster: Cluster, catalogue: Catalogue, service_account: str = "")
     subject: JsonObject = {"kind": "Group", "name": GROUP, "apiGroup": _RBAC}
     if service_account:
         subject = {"kind": "ServiceAccount", "name": name, "namespace": namespace}
-    reading = {**dict.fromkeys(READ, ("get", "list", "watch")), **dict.fromkeys(("pods/log", *GITOPS), ("get",))}
+    listed = dict.fromkeys((*READ, *cluster.operators), ("get", "list", "watch"))
+    reading = {**listed, **dict.fromkeys(("pods/log", *GITOPS), ("get",))}
+    everywhere = NOT_NAMESPACED.union(name for name, is_namespaced in cluster.operators.items() if not is_namespaced)
     acting = {each: ("patch",) for action in cluster.actions for each in catalogue[action].patches if cluster.act_in}
     return [
-        *_granted(f"{GROUP}-read", reading, cluster.namespaces, subject),
-        *_granted(f"{GROUP}-act", acting, cluster.act_in, subject),
+        *_granted(f"{GROUP}-read", reading, cluster.namespaces, everywhere, subject),
+        *_granted(f"{GROUP}-act", acting, cluster.act_in, everywhere, subject),
     ]
 
 
@@ -59,10 +61,14 @@ async def denied_patches(name: str, cluster: Cluster, catalogue: Catalogue) -> l
 
 
 def _granted(
-    name: str, verbs: Mapping[str, Sequence[str]], namespaces: Sequence[str], subject: JsonObject
+    name: str,
+    verbs: Mapping[str, Sequence[str]],
+    namespaces: Sequence[str],
+    everywhere: frozenset[str],
+    subject: JsonObject,
 ) -> Iterator[JsonObject]:
     for namespace in ("", *namespaces):
-        resources = [each for each in verbs if bool(namespace) == bool(namespaces and each not in NOT_NAMESPACED)]
+        resources = [each for each in verbs if bool(namespace) == bool(namespaces and each not in everywhere)]
         if not resources:
             continue
         kind = "Role" if namespace else "ClusterRole"

@@ -1,12 +1,26 @@
 """Groups the pods of a cluster by the workload that runs them."""
 
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
 from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, Job, Pod, StoredRevision, Template, Workload
+from ...domain.cluster import (
+    KINDS,
+    ClusterState,
+    Container,
+    Job,
+    Pod,
+    Reference,
+    ReplicaSet,
+    StoredRevision,
+    Template,
+    Workload,
+)
+from ...domain.cluster.parts import ManagedMetadata
+from ...domain.cluster.workloads import Managed, WorkloadSpec, WorkloadStatus
 
 
 @dataclass(eq=False)
@@ -41,6 +55,11 @@ class App:
         """The creation time of the workload's newest revision."""
         return max(each.created for each in (self.owner, *self.stored))
 
+    def is_injected(self, container: Container) -> bool:
+        """Return whether an admission webhook added this container, so that no revision of the workload has it."""
+        templates = (self.template, *(each.spec.pod for each in self.stored))
+        return all(each.name != container.name for template in templates for each in template.spec.every)
+
     @cached_property
     def counts(self) -> tuple[int, int]:
         """The desired number of pods and the number of ready pods."""
@@ -59,6 +78,10 @@ def apps_in(state: ClusterState) -> list[App]:
     for owner in owners:
         name = plain.service(owner)
         apps[owner.namespace, name] = App(name, state.service(owner), owner)
+    for owner in _managed(state):
+        # With the workloadRef of an Argo Rollout, a Deployment of the same name only holds the template.
+        if (same := apps.get((owner.namespace, owner.name))) is None or not same.counts[0]:
+            apps[owner.namespace, owner.name] = App(owner.name, state.service(owner), owner)
     stored: defaultdict[str, list[StoredRevision]] = defaultdict(list)
     for revision in state.of(StoredRevision):
         stored[revision.owner.uid if revision.owner else ""].append(revision)
@@ -75,3 +98,25 @@ def apps_in(state: ClusterState) -> list[App]:
             known = apps.setdefault((pod.namespace, name), App(name, state.service(pod), pod))
         known.pods.append(pod)
     return [apps[key] for key in sorted(apps)]
+
+
+def _managed(state: ClusterState) -> Iterator[Managed]:
+    """Yield a workload for each custom resource that controls ReplicaSets."""
+    owned: defaultdict[tuple[str, Reference], list[ReplicaSet]] = defaultdict(list)
+    for each in state.of(ReplicaSet):
+        if each.owner and each.owner.kind not in KINDS:
+            owned[each.namespace, each.owner].append(each)
+    for (namespace, controller), sets in owned.items():
+        newest = max(sets, key=lambda each: (bool(each.spec.replicas), each.created))
+        first = min(each.created for each in sets)
+        metadata = ManagedMetadata(
+            name=controller.name, namespace=namespace, uid=controller.uid, creationTimestamp=first
+        )
+        wanted = sum(each.spec.replicas or 0 for each in sets)
+        status = WorkloadStatus(
+            replicas=sum(each.status.replicas for each in sets),
+            readyReplicas=sum(each.status.ready_replicas for each in sets),
+            updatedReplicas=newest.status.replicas,
+        )
+        spec = WorkloadSpec(template=newest.spec.template, replicas=wanted, selector=newest.spec.selector)
+        yield Managed(metadata=metadata, spec=spec, status=status, controller=controller)

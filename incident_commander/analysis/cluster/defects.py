@@ -11,14 +11,19 @@ from ...domain.telemetry import LogRecord
 from ..call_graph import reached_from
 from .checks import CHECKS
 from .checks.control_plane import is_component
+from .checks.operators import with_reports
+from .contrast import difference
 from .finding import CERTAIN, LATENT, Finding
 from .kubectl import on
+from .operators import Key, Operators
 from .rollouts import introduced_by
+from .safety import describe, made_safe, source_of
 from .troubles import Trouble
 from .view import Cluster
 
 _CONNECTED = timedelta(hours=1)
 """Two problems are treated as unrelated if their start times differ by more than this."""
+_TOGETHER = timedelta(minutes=15)
 MOST_AFFECTED = 50
 """The maximum number of affected services that a defect lists."""
 
@@ -65,7 +70,7 @@ def causes_in(cluster: Cluster) -> list[Cause]:
     dependency's cause.
     """
     groups: dict[object, list[tuple[str, Finding]]] = {}
-    for check, finding in _findings(cluster):
+    for check, finding in _with_shared_addresses([*_findings(cluster)]):
         alone = (check, finding.app or finding.name, finding.fault if finding.explains else finding.what)
         groups.setdefault(finding.shared or alone, []).append((check, finding))
     near = cluster.alerting.union(*(reached_from(each, cluster.dependencies) for each in cluster.alerting))
@@ -81,10 +86,15 @@ def causes_in(cluster: Cluster) -> list[Cause]:
 def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
     """Yield the findings of all checks, skipping those about pods that an earlier check has already explained."""
     explained: set[Trouble] = set()
+    operators, quoted = Operators(cluster), set[Key]()
     for check in CHECKS:
         for finding in check(cluster):
             if finding.explains and explained.issuperset(finding.explains):
                 continue
+            if finding.quotes and quoted.issuperset(finding.quotes):
+                continue
+            is_of_operator, finding = bool(finding.quotes), made_safe(with_reports(finding, operators))
+            quoted.update(() if is_of_operator or finding.certainty <= LATENT else finding.quotes)
             explained.update(finding.explains)
             app = finding.app
             if app and is_component(app) and not app.counts[1]:
@@ -94,6 +104,18 @@ def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
                 if "dns" in app.name:
                     finding = replace(finding, what=f"The cluster's DNS is down: {finding.what}")
             yield check.__name__, finding
+
+
+def _with_shared_addresses(findings: list[tuple[str, Finding]]) -> Iterator[tuple[str, Finding]]:
+    """Give workloads one shared cause if they stopped reaching the same address at about the same time."""
+    alike: dict[str, list[Finding]] = {}
+    for _, finding in findings:
+        alike.setdefault(finding.unreachable, []).append(finding)
+    for check, finding in findings:
+        others = alike[finding.unreachable] if finding.unreachable else ()
+        if any(each.app is not finding.app and abs(each.since - finding.since) < _TOGETHER for each in others):
+            finding = replace(finding, fault="dependency_failure", shared=f"address {finding.unreachable}", aspect=None)
+        yield check, finding
 
 
 def _cause(group: list[tuple[str, Finding]], near: frozenset[ServiceName], cluster: Cluster) -> Cause:
@@ -108,6 +130,9 @@ def _cause(group: list[tuple[str, Finding]], near: frozenset[ServiceName], clust
     )
     affected = frozenset(name for _, each in group for name in _affected(each))
     finding = replace(finding, certainty=max(each.certainty for _, each in group))
+    apps = [*dict.fromkeys(trouble.app for _, each in group for trouble in each.explains)]
+    if finding.is_symptom and apps and (differs := difference(apps, cluster)):
+        finding = replace(finding, what=f"{finding.what} {differs}")
     about = finding.about or (finding.app.owner if finding.app else None)
     defect = Defect(
         service=finding.service, fault=finding.fault, check=check, cluster=cluster.state.name,
@@ -122,12 +147,15 @@ def _cause(group: list[tuple[str, Finding]], near: frozenset[ServiceName], clust
         owner = finding.app.owner
         resume = [on(owner, "rollout resume")] if isinstance(owner, Workload) and owner.spec.paused else []
         then = "Then" if finding.is_symptom else "Alternatively,"
+        command = " && ".join((*resume, on(owner, "rollout undo", f"--to-revision={good.number}")))
+        if source := source_of(owner):
+            undo = f"{undo} Do this in {source.kind} {source.name}, which controls its pods."
         defect = defect.updated(
             {
-                "rollout": bad.reference,
+                "rollout": "" if source else bad.reference,
                 "fault": "bad_deploy" if defect.fault == "service_down" else defect.fault,
                 "fix": f"{undo} {then} {finding.fix[0].lower()}{finding.fix[1:]}",
-                "command": " && ".join((*resume, on(owner, "rollout undo", f"--to-revision={good.number}"))),
+                "command": describe(source, owner.namespace) if source else command,
             }
         )
     return Cause(defect, replace(finding, aspect=None), affected)  # a lambda could not be pickled

@@ -56,6 +56,10 @@ class Finding:
         change: The change in an AWS account that introduced the defect.
         rollout: The reference of the release in an AWS account whose rollback removes the defect.
         signs: The observations that show its impact.
+        lacks: The kind, namespace and name of the objects that are missing, which an operator may have to create.
+        needs_node: Whether a new node would let the pods run.
+        unreachable: The address that the pods cannot reach.
+        quotes: The kind, namespace and name of the custom resources whose failures `what` quotes.
     """
 
     app: App | None
@@ -79,6 +83,10 @@ class Finding:
     rollout: str = ""
     cures: tuple[Cure, ...] = ()
     signs: tuple[Clue, ...] = ()
+    lacks: tuple[tuple[str, str, str], ...] = ()
+    needs_node: bool = False
+    unreachable: str = ""
+    quotes: tuple[tuple[str, str, str], ...] = ()
 
     @property
     def service(self) -> ServiceName:

@@ -15,7 +15,7 @@ def kubectl(namespace: str, *arguments: str) -> str:
 
 def on(target: Object, verb: str, *arguments: str) -> str:
     """Return a command that acts on one object, such as `kubectl -n shop scale deployment/cart --replicas=1`."""
-    return kubectl(target.namespace, *verb.split(), f"{target.kind.lower()}/{target.name}", *arguments)
+    return kubectl(target.namespace, *verb.split(), target.argument, *arguments)
 
 
 def patch(target: Object, body: object, kind: str = "") -> str:

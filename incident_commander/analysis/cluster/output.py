@@ -2,6 +2,7 @@
 
 import re
 from datetime import timedelta
+from itertools import islice
 
 from ...domain.telemetry import LAST_WORDS, LogRecord
 from ..facts.errors import fault_in
@@ -12,16 +13,22 @@ from .view import Cluster
 _LINES = 200
 """The number of a workload's most recent log lines to search."""
 _CLOCK_SLACK = timedelta(seconds=5)
-_MOST_QUOTED = 220
+_MOST_QUOTED, _MOST_OF_CAUSE = 220, 600
 _ERROR = re.compile(r"error|exception|fatal|panic|denied|refused|failed|cannot|can't|unable|not found", re.IGNORECASE)
 _FRAME = re.compile(r"\s*(at \S+ ?\(|File \"|Traceback |\.\.\. \d+)")
-_ROOT = re.compile(r"^\s*Caused by: ", re.MULTILINE)
+_ROOT = re.compile(r"^\s*Caused by: ", re.MULTILINE | re.IGNORECASE)
 
 
-def recent_output(trouble: Trouble, cluster: Cluster) -> list[LogRecord]:
-    """Return the workload's logs starting shortly before these pods began to fail, newest first."""
+def recent_output(trouble: Trouble, cluster: Cluster, container: str = "") -> list[LogRecord]:
+    """Return the workload's logs starting shortly before these pods began to fail, newest first.
+
+    If a container is named, the lines that are known to come from other containers are left out.
+    """
     since = max(trouble.pod.created, trouble.since - SETTLED) - _CLOCK_SLACK
-    return cluster.output(trouble.app, since)[:_LINES]
+    others = tuple(f"container {e.name} of " for e in trouble.pod.spec.every if container not in ("", e.name))
+    output = cluster.output(trouble.app, since)
+    own = (each for each in output if not any(value.startswith(others) for _, value in each.attributes))
+    return [*islice(own, _LINES)]
 
 
 def line_with(pattern: re.Pattern[str], output: list[LogRecord]) -> str:
@@ -33,11 +40,13 @@ def line_with(pattern: re.Pattern[str], output: list[LogRecord]) -> str:
 def last_words(output: list[LogRecord]) -> str:
     """Return the log line that best explains why a process exited.
 
-    Prefer a line that names a fault, then the last error, then the last line.
+    Prefer a line that names a fault, then the last "Caused by", the last error and the last line.
     """
     marked = [record for record in output if any(name == LAST_WORDS for name, _ in record.attributes)]
     errors = [record for record in output if is_error(record) and not _FRAME.match(record.message)]
-    lines = [_ROOT.split(record.message)[-1].strip() for record in (*marked, *errors, *output[:1])]
+    recent = (record for record in output if abs(record.at - (marked or errors or output)[0].at) <= _CLOCK_SLACK)
+    roots = [record for record in recent if _ROOT.search(record.message)][:1]
+    lines = [_innermost(record.message) for record in (*roots, *marked, *errors, *output[:1])]
     return next((line for line in lines if fault_in(line)), lines[0] if lines else "")
 
 
@@ -57,3 +66,13 @@ def quote(text: str) -> str:
 def quote_line(line: str) -> str:
     """Quote a log line, shortening it if necessary."""
     return quoted(line, _MOST_QUOTED)
+
+
+def quote_fully(text: str) -> str:
+    """Quote the message that states a cause. It is shortened only if it is longer than a paragraph."""
+    return quoted(text, _MOST_OF_CAUSE)
+
+
+def _innermost(message: str) -> str:
+    *outer, last = _ROOT.split(message)
+    return (last.partition("\n")[0] if outer else last).strip()

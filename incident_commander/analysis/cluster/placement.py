@@ -15,6 +15,7 @@ from functools import cached_property
 
 from ...domain.cluster import Claim, Node, PersistentVolume, Pod, quantity
 from ...domain.cluster.placement import PodTerm, Spread, Taint
+from .provisioning import is_leaving
 from .quotas import requested
 from .view import Cluster
 
@@ -33,12 +34,14 @@ class Obstacle:
         subject: What the rule requires, such as a label or a resource.
         nodes: The nodes that passed all earlier rules.
         failed: The nodes that were excluded earlier because they have failed.
+        volume: The volume that excluded other nodes earlier, with the place where it can be attached.
     """
 
     rule: str
     subject: str
     nodes: tuple[Node, ...]
     failed: tuple[Node, ...]
+    volume: str = ""
 
 
 @dataclass(frozen=True)
@@ -52,12 +55,15 @@ class Placement:
         """Return the rule that prevents a pod from being scheduled, or None if the pod appears to fit on a node."""
         nodes = [node for node in self.cluster.nodes if not _is_reserved(node, pod)] or self.cluster.nodes
         failed: tuple[Node, ...] = ()
+        volume = ""
         for rule, subject, passes in self._rules(pod) if nodes else ():
             left = [node for node in nodes if passes(node)]
             if rule == "failed":
                 failed = tuple(node for node in nodes if not passes(node))
             if not left:
-                return Obstacle(rule, subject, tuple(nodes), failed)
+                return Obstacle(rule, subject, tuple(nodes), failed, volume)
+            if rule == "volume" and len(left) < len(nodes):
+                volume = subject
             nodes = left
         return None
 
@@ -125,7 +131,7 @@ class Placement:
 
     @cached_property
     def _failed(self) -> set[str]:
-        return {node.name for node in self.cluster.nodes if node.problems}
+        return {node.name for node in self.cluster.nodes if node.problems and not is_leaving(node)}
 
     @cached_property
     def _running(self) -> Mapping[str, list[Pod]]:

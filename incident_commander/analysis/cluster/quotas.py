@@ -7,7 +7,7 @@ from .view import Cluster
 def requested(spec: PodSpec) -> dict[str, float]:
     """Return the resources that the scheduler reserves for a pod.
 
-    Init containers run one at a time, while sidecars run continuously.
+    Init containers run one at a time, while sidecars run continuously. A request of the whole pod takes precedence.
     """
     total: dict[str, float] = {"pods": 1}
     alone: dict[str, float] = {}
@@ -18,7 +18,8 @@ def requested(spec: PodSpec) -> dict[str, float]:
                 alone[name] = max(alone.get(name, 0.0), quantity(text))
             else:
                 total[name] = total.get(name, 0.0) + quantity(text)
-    return {name: max(total.get(name, 0.0), alone.get(name, 0.0)) for name in total | alone}
+    found = {name: max(total.get(name, 0.0), alone.get(name, 0.0)) for name in total | alone}
+    return found | {name: quantity(text) for name, text in spec.resources.requests.items()}
 
 
 def full_quota(cluster: Cluster, namespace: str, *resources: str, more: float = 1) -> tuple[ResourceQuota, str] | None:

@@ -9,11 +9,12 @@ from functools import cached_property
 from typing import TypeVar, cast
 
 from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, Event, Node, Object, Pod, Selector, Service
+from ...domain.cluster import ClusterState, DaemonSet, EndpointSlice, Event, Node, Object, Pod, Selector, Service
 from ...domain.telemetry import LogRecord
 from .addresses import Address, addresses_in
 from .apps import App, apps_in
 from .names import Names
+from .provisioning import is_leaving
 from .troubles import Trouble, troubles_of
 
 T = TypeVar("T", bound=Object)
@@ -59,8 +60,10 @@ class Cluster:
 
     @cached_property
     def troubles(self) -> list[Trouble]:
-        """The groups of pods that are currently failing."""
-        return [trouble for app in self.apps for trouble in troubles_of(app, self.now, self.events)]
+        """The groups of pods that are currently failing, except the DaemonSets' pods on nodes that are leaving."""
+        leaving = {node.name for node in self.nodes if is_leaving(node)}
+        found = (trouble for app in self.apps for trouble in troubles_of(app, self.now, self.events))
+        return [e for e in found if not (isinstance(e.app.owner, DaemonSet) and e.pod.spec.node_name in leaving)]
 
     @cached_property
     def nodes(self) -> list[Node]:
@@ -133,6 +136,10 @@ class Cluster:
         """Return the workloads that a Service selects."""
         return self._behind.get(service.path, [])
 
+    def has_endpoints(self, service: Service) -> bool:
+        """Return whether the EndpointSlices of a Service list a ready endpoint."""
+        return (service.namespace, service.name) in self._with_endpoints
+
     def services_of(self, app: App) -> list[Service]:
         """Return the Services that select a workload."""
         return self._services.get(app, [])
@@ -165,6 +172,14 @@ class Cluster:
             for each in objects if kind != Event.kind else ():
                 found[kind, each.namespace][each.name] = each
         return found
+
+    @cached_property
+    def _with_endpoints(self) -> set[tuple[str, str]]:
+        return {
+            (each.namespace, each.metadata.labels.get("kubernetes.io/service-name", ""))
+            for each in self.state.of(EndpointSlice)
+            if any(endpoint.conditions.ready is not False for endpoint in each.endpoints or ())
+        }
 
     @cached_property
     def _behind(self) -> Mapping[str, list[App]]:

@@ -1,8 +1,10 @@
 """Defines the Kubernetes objects that route requests: Services, Ingresses and NetworkPolicies."""
 
+from typing import Annotated
+
 from pydantic import Field
 
-from .parts import ManagedObject, Part, Selector
+from .parts import ManagedObject, Object, Part, Selector, shared
 
 
 class ServicePort(Part):
@@ -23,6 +25,20 @@ class ServiceSpec(Part):
 class Service(ManagedObject):
     kind = "Service"
     spec: ServiceSpec
+
+
+class EndpointConditions(Part):
+    ready: bool | None = None
+    """None means that the state is unknown, which Kubernetes treats as ready."""
+
+
+class Endpoint(Part):
+    conditions: Annotated[EndpointConditions, shared()] = EndpointConditions()
+
+
+class EndpointSlice(Object):
+    kind = "EndpointSlice"
+    endpoints: tuple[Endpoint, ...] | None = None
 
 
 class BackendPort(Part):
@@ -61,6 +77,12 @@ class IngressSpec(Part):
 class Ingress(ManagedObject):
     kind = "Ingress"
     spec: IngressSpec
+
+    @property
+    def services(self) -> list[str]:
+        """The names of the Services that the Ingress routes to."""
+        routes = (route.backend for rule in self.spec.rules for route in rule.http.paths)
+        return [each.service.name for each in (self.spec.default_backend, *routes)]
 
 
 class AddressBlock(Part):

@@ -49,6 +49,13 @@ class Reference(Part):
     uid: str = ""
     controller: bool = False
     field_path: str = ""
+    api_version: str = ""
+
+    @property
+    def qualified_kind(self) -> str:
+        """The kind with its API group, such as `Rollout.argoproj.io`. The group of a built-in kind may be omitted."""
+        group = self.api_version.rpartition("/")[0]
+        return f"{self.kind}.{group}" if "." in group else self.kind
 
 
 class Metadata(Part):
@@ -62,6 +69,7 @@ class Metadata(Part):
     labels: dict[str, str] = Field(default_factory=dict)
     annotations: dict[str, str] = Field(default_factory=dict)
     owner_references: Annotated[tuple[Reference, ...], shared()] = ()
+    finalizers: tuple[str, ...] = ()
     next: str = Field(default="", alias="continue")
 
 
@@ -98,6 +106,16 @@ class Object(Part):
     def path(self) -> str:
         """The object's namespace and name, written as `namespace/name`."""
         return f"{self.metadata.namespace}/{self.metadata.name}".lstrip("/")
+
+    @property
+    def qualified_kind(self) -> str:
+        """The kind, with the API group if the object is a custom resource."""
+        return self.kind
+
+    @property
+    def argument(self) -> str:
+        """The argument that identifies the object in a kubectl command, such as `deployment/cart`."""
+        return f"{self.qualified_kind.lower()}/{self.name}"
 
     @property
     def created(self) -> datetime:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
+from ..base import UtcDatetime
 from .parts import Part, Requirement, Selector
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -13,6 +14,7 @@ class Taint(Part):
     key: str
     value: str = ""
     effect: str = ""
+    time_added: UtcDatetime | None = None
 
     def __str__(self) -> str:
         return f"{self.key}={self.value}:{self.effect}" if self.value else f"{self.key}:{self.effect}"

@@ -73,6 +73,7 @@ class Node(Object):
 
 class Namespace(Object):
     kind = "Namespace"
+    status: Conditions = Conditions()
 
 
 class ServiceAccount(Object):

@@ -15,6 +15,10 @@ class Variable(Part):
     value_from: JsonObject = Field(default_factory=dict)
 
 
+class VariableSource(Part):
+    secret_ref: Reference | None = None
+
+
 class ContainerPort(Part):
     name: str = ""
     container_port: int = 0
@@ -66,6 +70,7 @@ class Container(Part):
     image_pull_policy: str = ""
     restart_policy: str = ""
     env: Annotated[tuple[Variable, ...], shared()] = ()
+    env_from: Annotated[tuple[VariableSource, ...], shared()] = ()
     ports: Annotated[tuple[ContainerPort, ...], shared()] = ()
     resources: Annotated[Resources, shared()] = Resources()
     liveness_probe: Annotated[Probe | None, shared()] = None
@@ -90,8 +95,13 @@ class HostPath(Part):
     path: str = ""
 
 
+class SecretSource(Part):
+    secret_name: str = ""
+
+
 class Volume(Part):
     name: str
+    secret: SecretSource | None = None
     persistent_volume_claim: ClaimSource | None = None
     host_path: HostPath | None = None
 
@@ -112,6 +122,8 @@ class PodSpec(Part):
     volumes: tuple[Volume, ...] = ()
     host_network: bool = False
     dns_policy: str = "ClusterFirst"
+    priority: int = 0
+    resources: Resources = Resources()
 
     @property
     def every(self) -> tuple[Container, ...]:
@@ -122,6 +134,17 @@ class PodSpec(Part):
     def claims(self) -> tuple[str, ...]:
         """The names of the PersistentVolumeClaims that the pod mounts."""
         return tuple(each.persistent_volume_claim.claim_name for each in self.volumes if each.persistent_volume_claim)
+
+    @property
+    def secrets(self) -> set[str]:
+        """The names of the Secrets that the pod mounts or takes variables from."""
+        keys = (each.value_from.get("secretKeyRef") for container in self.every for each in container.env)
+        return {
+            *(str(each.get("name")) for each in keys if isinstance(each, dict)),
+            *(each.secret_ref.name for container in self.every for each in container.env_from if each.secret_ref),
+            *(each.secret.secret_name for each in self.volumes if each.secret),
+            *(each.name for each in self.image_pull_secrets),
+        }
 
 
 class Template(Part):
@@ -156,6 +179,7 @@ class ContainerStatus(Part):
     restart_count: int = 0
     state: ContainerState = ContainerState()
     last_state: ContainerState = ContainerState()
+    resources: Annotated[Resources, shared()] = Resources()
 
     @property
     def ended(self) -> StateDetail | None:

@@ -11,7 +11,8 @@ from .pods import Pod
 from .workloads import RevisionData, StoredRevision, Workload
 
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
-_NUMBER = "deployment.kubernetes.io/revision"
+_NUMBERS = ("deployment.kubernetes.io/revision", "rollout.argoproj.io/revision")
+_HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +37,7 @@ class Revision:
     def made(self, pod: Pod) -> bool:
         """Return whether a pod of the workload was created from this revision."""
         labels = pod.metadata.labels
-        mark = labels.get("pod-template-hash") or labels.get("controller-revision-hash")
+        mark = next((labels[key] for key in (*_HASHES, "controller-revision-hash") if labels.get(key)), None)
         return mark is not None and self.stored.metadata.name.endswith(mark)
 
 
@@ -61,7 +62,7 @@ def plain(template: JsonObject) -> JsonObject:
     metadata = template.get("metadata")
     found: JsonObject = {key: value for key, value in metadata.items() if value} if isinstance(metadata, dict) else {}
     if isinstance(labels := found.get("labels"), dict):
-        found["labels"] = {key: value for key, value in labels.items() if key != "pod-template-hash"}
+        found["labels"] = {key: value for key, value in labels.items() if key not in _HASHES}
     return {"metadata": found, "spec": template.get("spec")}
 
 
@@ -95,5 +96,7 @@ def _numbers(stored: StoredRevision) -> list[int]:
     if stored.revision:
         return [stored.revision]
     annotations = stored.metadata.annotations
-    written = (*annotations.get(f"{_NUMBER}-history", "").split(","), annotations.get(_NUMBER, ""))
+    written = (
+        each for key in _NUMBERS for end in ("-history", "") for each in annotations.get(key + end, "").split(",")
+    )
     return [int(each) for each in written if each.isdecimal()]

@@ -10,6 +10,7 @@ from functools import cached_property, lru_cache
 from typing import TypeVar, cast
 
 from ..base import ServiceName
+from .custom import Custom
 from .kinds import KINDS
 from .network import Ingress
 from .parts import Object, Reference
@@ -31,7 +32,7 @@ class ClusterState:
     Attributes:
         name: The name of the cluster. Empty if the snapshot comes from a file that does not name the cluster.
         at: When the objects were read.
-        objects: The objects, keyed by kind.
+        objects: The objects, keyed by kind. The key of a custom resource includes its API group.
         complete: The (kind, namespace) pairs for which all objects were listed. An empty namespace means all
             namespaces. If an object's kind and namespace are not listed here, its absence from the snapshot does not
             prove that it does not exist.
@@ -48,7 +49,7 @@ class ClusterState:
 
     def of(self, kind: type[T]) -> list[T]:
         """Return the objects of the given type, including its subtypes."""
-        lists = (found for name, found in self.objects.items() if issubclass(KINDS[name].type, kind))
+        lists = (found for name, found in self.objects.items() if issubclass(_type_of(name), kind))
         return cast(list[T], [each for found in lists for each in found])
 
     def lists_all(self, kind: type[Object], namespace: str = "") -> bool:
@@ -105,6 +106,10 @@ def service_name(names: Mapping[str, str], namespace: str, workload: str) -> Ser
     """Return the service name of a workload. This is the workload's own name unless a pattern in `names` matches."""
     named = (name for pattern, name in names.items() if fnmatchcase(f"{namespace}/{workload}", pattern))
     return ServiceName(next(named, "*").replace("*", workload))
+
+
+def _type_of(kind: str) -> type[Object]:
+    return KINDS[kind].type if kind in KINDS else Custom
 
 
 @lru_cache(maxsize=4)

@@ -5,7 +5,7 @@ from functools import cached_property
 from pydantic import Field
 
 from ..base import JsonObject
-from .parts import Conditions, ManagedObject, Object, Part, Reference, Selector
+from .parts import Condition, Conditions, ManagedObject, Object, Part, Reference, Selector
 from .pods import Template
 
 
@@ -73,6 +73,12 @@ class Workload(ManagedObject):
         )
 
     @property
+    def refusal(self) -> Condition | None:
+        """The condition that says why a ReplicaSet cannot be created. The rest of the status is then out of date."""
+        stuck = self.status.condition("Progressing", "False")
+        return stuck if stuck and stuck.reason == "ReplicaSetCreateError" else None
+
+    @property
     def readiness(self) -> str:
         """A description of how many replicas are ready and up to date."""
         wanted, ready, updated = self.counts
@@ -89,6 +95,22 @@ class StatefulSet(Workload):
 
 class DaemonSet(Workload):
     kind = "DaemonSet"
+
+
+class Managed(Workload):
+    """A custom resource that runs its pods through ReplicaSets, such as an Argo Rollout. It is derived from them."""
+
+    controller: Reference
+
+    @property
+    def kind(self) -> str:  # type: ignore[override]
+        """The kind of the custom resource."""
+        return self.controller.kind
+
+    @property
+    def qualified_kind(self) -> str:
+        """The kind with its API group."""
+        return self.controller.qualified_kind
 
 
 class RevisionData(Part):
@@ -139,3 +161,19 @@ class Autoscaler(Object):
     kind = "HorizontalPodAutoscaler"
     spec: AutoscalerSpec
     status: Conditions = Conditions()
+
+
+class BudgetSpec(Part):
+    selector: Selector | None = None
+
+
+class BudgetStatus(Part):
+    disruptions_allowed: int = 0
+    current_healthy: int = 0
+    desired_healthy: int = 0
+
+
+class DisruptionBudget(Object):
+    kind = "PodDisruptionBudget"
+    spec: BudgetSpec = BudgetSpec()
+    status: BudgetStatus = BudgetStatus()

@@ -18,6 +18,7 @@ from ...kube.rights import READ, WORKLOADS
 from ..source import LastSeen, SourceState
 from ..ttl_cache import TtlCache
 from .container_logs import container_logs, with_chronic_pods
+from .custom_resources import CustomResources
 from .gitops import with_commits
 from .rollouts import rollouts
 from .topology import topology_of
@@ -43,6 +44,7 @@ class KubernetesSource:
             for name, kind in KINDS.items()
             for namespace in (kube.cluster.namespaces if kind.is_namespaced else ()) or ("",)
         }
+        self._custom = CustomResources(kube)
         self._lists: TtlCache[_List, _Listed] = TtlCache(fresh_seconds, len(self._mirrors))
         self._cluster: TtlCache[None, tuple[ClusterState, ...]] = TtlCache(fresh_seconds)
         self._redacted: tuple[_Objects, _Objects] | None = None
@@ -55,6 +57,9 @@ class KubernetesSource:
 
         async def read() -> tuple[ClusterState, ...]:
             state, errors = await self._state(KINDS)
+            if state.complete:
+                custom, more = await self._custom.read()
+                state, errors = replace(state, objects={**state.objects, **custom}), [*errors, *more]
             gaps = _gaps("cluster", self._with_one_denial(errors))
             if not state.complete:
                 raise SourceUnavailable(*gaps)
@@ -120,6 +125,7 @@ class KubernetesSource:
         self._cluster.close()
         self._topology.close()
         self._lists.close()
+        self._custom.close()
         self._kube.close()
 
     async def _read(self, signal: Signal, *resources: str) -> tuple[ClusterState, tuple[Gap, ...]]:
@@ -171,7 +177,8 @@ class KubernetesSource:
 
     def _with_one_denial(self, errors: Sequence[KubeError]) -> Sequence[KubeError]:
         """Merge the errors for several denied resources into one, because the likely cause is an outdated role."""
-        denied, name = sorted({each.denied for each in errors} & READ.keys()), self._kube.name
+        read = READ.keys() | self._kube.cluster.operators.keys()
+        denied, name = sorted({each.denied for each in errors} & read), self._kube.name
         if len(denied) < 2:
             return errors
         denial = KubeError(
@@ -179,7 +186,7 @@ class KubernetesSource:
             f"apply the roles that `incident-commander doctor --kubernetes` prints, with `--cluster {name}` if "
             "IC_KUBERNETES_FILE lists several clusters",
         )
-        return [*(each for each in errors if each.denied not in READ), denial]
+        return [*(each for each in errors if each.denied not in read), denial]
 
 
 def _gaps(signal: Signal, errors: Sequence[KubeError]) -> tuple[Gap, ...]:

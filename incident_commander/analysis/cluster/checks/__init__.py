@@ -13,7 +13,9 @@ from .images import unavailable_image
 from .ingresses import broken_ingress
 from .network_policies import blocking_policy
 from .nodes import failed_node
+from .operators import failing_operator
 from .probes import failing_probe
+from .removals import blocked_removal
 from .runtime import container_cannot_run
 from .scheduling import unschedulable_pods
 from .services import broken_service
@@ -36,4 +38,6 @@ CHECKS: tuple[Check, ...] = (
     blocking_policy,
     limited_autoscaler,
     failed_job,
+    blocked_removal,
+    failing_operator,
 )

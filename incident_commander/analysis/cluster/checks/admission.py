@@ -69,6 +69,8 @@ def _refusal(app: App, cluster: Cluster) -> _Refusal | None:
     owner = app.owner
     if isinstance(owner, Pod):
         return None
+    if isinstance(owner, Workload) and (refused := owner.refusal):
+        return _Refusal(app, refused.message, refused.last_transition_time or owner.written)
     short: list[ReplicaSet | Job | Workload]
     if sets := [each for each in app.stored if isinstance(each, ReplicaSet)]:
         short = [each for each in sets if each.status.replicas < (each.spec.replicas or 0)]
@@ -124,7 +126,7 @@ def _quota(refusal: _Refusal, cluster: Cluster) -> Finding | None:
         if full := full_quota(cluster, app.namespace, resource.rpartition("/")[2], more=each):
             quota, name = full
             reason = usage(quota, name)
-            if not name.endswith("pods"):
+            if not name.endswith("pods") and not name.startswith("count/"):
                 reason += f", and each pod needs {quantity_text(name, each)}"
             missing = max(1, app.counts[0] - app.counts[1])
             enough = quantity_text(name, quantity(quota.status.used.get(name, "0")) + (missing + 1) * each)

@@ -11,6 +11,7 @@ from ....domain.texts.wording import duration
 from ..apps import App
 from ..finding import CERTAIN, Finding, of_pods
 from ..kubectl import kubectl, patch_pods
+from ..provisioning import is_on_fargate
 from ..troubles import Trouble
 from ..view import Cluster
 
@@ -36,7 +37,7 @@ def _scheduler(cluster: Cluster) -> Iterator[Finding]:
     for trouble in cluster.troubles:
         pod, app = trouble.pod, trouble.app
         was_seen = pod.spec.node_name or any(each.type == "PodScheduled" for each in pod.status.conditions)
-        if was_seen or pod.spec.scheduling_gates or cluster.now - pod.created < _PATIENCE:
+        if was_seen or is_on_fargate(pod) or pod.spec.scheduling_gates or cluster.now - pod.created < _PATIENCE:
             continue
         scheduler, waited = pod.spec.scheduler_name, duration((cluster.now - pod.created).total_seconds())
         if scheduler != "default-scheduler":
@@ -58,7 +59,7 @@ def _controllers(cluster: Cluster) -> Iterator[Finding]:
         if not isinstance(workload, Workload) or workload.metadata.generation <= workload.status.observed_generation:
             continue
         is_dated = workload.metadata.managed_fields or workload.metadata.generation == 1
-        if is_dated and cluster.now - workload.written > _PATIENCE:
+        if is_dated and not workload.refusal and cluster.now - workload.written > _PATIENCE:
             waited = duration((cluster.now - workload.written).total_seconds())
             what = (
                 f"The controller manager (kube-controller-manager) is not working: it has not acted on a change to "

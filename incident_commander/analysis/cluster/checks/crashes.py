@@ -6,10 +6,10 @@ from datetime import timedelta
 from ....domain.cluster import Container, ContainerStatus, Job
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration
-from ...facts.errors import fault_in
+from ..errors import fault_of, with_cause
 from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..kubectl import on
-from ..output import last_words, quote, quote_line, recent_output
+from ..output import last_words, quote, quote_fully, quote_line, recent_output
 from ..troubles import Trouble, keeps_ending
 from ..view import Cluster
 
@@ -30,23 +30,38 @@ def stuck_pod(cluster: Cluster) -> Iterator[Finding]:
     """Find pods that are still not ready after a long time."""
     for trouble in cluster.troubles:
         app, pod, waited = trouble.app, trouble.pod, cluster.now - trouble.since
-        initialising = next((s.name for s in pod.status.init_container_statuses if s.state.running and not s.ready), "")
+        running = (each.name for each in pod.status.init_container_statuses if each.state.running and not each.ready)
+        declared = {each.name: each for each in pod.spec.init_containers}
+        initialising = next((declared.get(name) or Container(name=name) for name in running), None)
         if pod.ready or waited < (_INITIALISES if initialising or trouble.warnings else _STUCK):
             continue
         unready = pod.status.condition("Ready", "False")
         what = f"A pod of {app.name} has not been ready for {duration(waited.total_seconds())}"
         fix, command = f"Read the events and logs of the pod {pod.name}.", on(pod, "describe")
+        certainty, line = POSSIBLE if waited >= _STUCK or not app.counts[1] else LATENT, ""
+        gates = (each for each in pod.status.conditions if unready and f'gate "{each.type}"' in unready.message)
         if initialising:
-            line = last_words(recent_output(trouble, cluster))
-            what += f", because its init container {initialising} has not finished"
+            name, line = initialising.name, last_words(recent_output(trouble, cluster, initialising.name))
+            is_sidecar = initialising.restart_policy == "Always"
+            what += (
+                f", because its sidecar container {name} is not ready"
+                if is_sidecar
+                else f", because its init container {name} has not finished"
+            )
             what += f" (its last output is {quote_line(line)})" if line else ""
-            fix, command = f"Find out what {initialising} is waiting for.", on(pod, "logs", "-c", initialising)
+            fix, command = f"Find out what {name} is waiting for.", on(pod, "logs", "-c", name)
+        elif gate := next((each for each in gates if each.message or each.reason), None):
+            what += f", because its readiness gate {gate.type} reports {quote_fully(gate.message or gate.reason)}"
+            fix = f"Correct the health check that the gate reports on, or make {app.name} pass it."
+            certainty = CERTAIN if waited >= _STUCK else certainty
         elif trouble.is_creating and (said := trouble.warning("FailedCreatePodSandBox", "FailedCreatePodContainer")):
             what += f", because its sandbox cannot be created: {quote(said)}"
         elif unready and unready.message:
             what += f": {quote(unready.message)}"
-        certainty = POSSIBLE if waited >= _STUCK or not app.counts[1] else LATENT
-        yield of_pods(trouble, "service_down", f"{what}.", fix, command, anything, certainty=certainty, is_symptom=True)
+        found = of_pods(
+            trouble, "service_down", f"{what}.", fix, command, anything, certainty=certainty, is_symptom=True
+        )
+        yield with_cause(found, trouble, initialising, line, cluster) if initialising else found
 
 
 def failed_job(cluster: Cluster) -> Iterator[Finding]:
@@ -76,15 +91,16 @@ def failed_job(cluster: Cluster) -> Iterator[Finding]:
 def _crash(trouble: Trouble, container: Container, status: ContainerStatus, cluster: Cluster) -> Finding:
     app, ended = trouble.app, status.ended
     code, message = (ended.exit_code, ended.message.strip()) if ended else (0, "")
-    line = last_words(recent_output(trouble, cluster)) or message.rpartition("\n")[2]
+    line = last_words(recent_output(trouble, cluster, container.name)) or message.rpartition("\n")[2]
     what = f"{trouble.title(container)} {f'crashes with exit code {code}' if code else 'keeps exiting'}"
     what += f" and has restarted {counted(status.restart_count, 'time')}" if status.restart_count else ""
-    what += f"; its last output was {quote_line(line)}." if line else "."
+    what += f"; its last output was {quote_fully(line)}." if line else "."
     fix = f"Read the logs of the crashed container in {app.name}, and fix the error that they show."
     command = on(trouble.pod, "logs", "-c", container.name, *(("--previous",) if status.restart_count else ()))
     certainty = POSSIBLE if status.ready or not status.restart_count else CERTAIN if line else PROBABLE
-    return of_pods(trouble, _fault(line), what, fix, command, anything, certainty=certainty, is_symptom=True)
+    found = of_pods(trouble, _fault(line), what, fix, command, anything, certainty=certainty, is_symptom=True)
+    return with_cause(found, trouble, container, line, cluster)
 
 
 def _fault(line: str) -> FaultKind:
-    return fault_in(line) or "service_down"
+    return fault_of(line) or "service_down"

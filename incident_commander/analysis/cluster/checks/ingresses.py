@@ -44,11 +44,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Findi
         return
     services: list[Service | None] = [entry] if isinstance(entry, Service) else []
     if isinstance(entry, Ingress):
-        backends = (
-            entry.spec.default_backend,
-            *(each.backend for rule in entry.spec.rules for each in rule.http.paths),
-        )
-        services = [cluster.find(Service, entry.namespace, each.service.name) for each in backends]
+        services = [cluster.find(Service, entry.namespace, name) for name in entry.services]
     apps = [app for service in filter(None, services) for app in cluster.behind(service)]
     what = f"The load balancer of {entry.kind} {entry.name} cannot be set up: {quote(latest.message)}."
     fix = f"Correct the annotations of {entry.kind} {entry.name}, or the cloud resource named in the error."

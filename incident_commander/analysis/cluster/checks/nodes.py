@@ -8,9 +8,12 @@ from datetime import timedelta
 
 from ....domain.cluster import Condition, DaemonSet, Node
 from ....domain.findings import FaultKind
+from ....domain.texts.wording import listed
+from ..contrast import label_of
 from ..finding import LATENT, POSSIBLE, PROVEN, Finding
 from ..kubectl import kubectl, on
 from ..output import quote
+from ..provisioning import ZONE, is_leaving
 from ..troubles import Trouble
 from ..view import Cluster
 
@@ -34,9 +37,27 @@ def failed_node(cluster: Cluster) -> Iterator[Finding]:
         troubles[trouble.pod.spec.node_name].append(trouble)
     for node in cluster.nodes:
         if problem := min(node.problems, key=lambda each: each.type != "Ready", default=None):
-            yield _by_condition(node, problem, troubles[node.name], cluster)
-    for name, found in troubles.items():
-        yield from _by_sandboxes(name, found, cluster)
+            pods = (pod for app, pod in cluster.placed.get(node.name, ()) if not isinstance(app.owner, DaemonSet))
+            if not is_leaving(node) or any(pod.is_active for pod in pods):
+                yield _by_condition(node, problem, troubles[node.name], cluster)
+    yield from _joined([each for name, own in troubles.items() for each in _by_sandboxes(name, own, cluster)], cluster)
+
+
+def _joined(findings: list[Finding], cluster: Cluster) -> Iterator[Finding]:
+    """Give the nodes that have no free IP address one shared cause, because they take them from the same subnets."""
+    short = [each for each in findings if each.fault == "network_fault"]
+    nodes = {each.name for each in short}
+    zones = sorted({label_of(each.explains[0].pod, ZONE, cluster) for each in short} - {""})
+    for found in findings:
+        if found.fault == "network_fault" and len(nodes) > 1:
+            where = f" in {listed(zones)}" if zones else ""
+            what = f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: "
+            found = replace(
+                found, what=what + found.what.partition(": ")[2], name=zones[0] if len(zones) == 1 else "pod-network",
+                fix=f"Add IP addresses to the subnets or pod ranges of the nodes{where}.",
+                command=kubectl("", "get", "nodes", "-L", ZONE), shared="pod addresses", about=None,
+            )  # fmt: skip
+        yield found
 
 
 def _by_condition(node: Node, problem: Condition, troubles: list[Trouble], cluster: Cluster) -> Finding:

@@ -4,12 +4,15 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cache, partial
 
-from ....domain.cluster import Container, ContainerStatus, Event, Probe, Template
+from ....domain.cluster import Container, ContainerStatus, Event, Pod, Probe, Template
 from ....domain.texts.wording import listed
+from ..contrast import healthy_pods, twins_of, was_ready
+from ..errors import fault_of, with_cause
 from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..kubectl import change, on, patch_container
-from ..output import is_error, last_words, quote, quote_line, recent_output
+from ..output import is_error, last_words, quote, quote_fully, recent_output
 from ..ports import number_of, served_by
 from ..troubles import Trouble, keeps_ending
 from ..view import Cluster
@@ -17,6 +20,7 @@ from ..view import Cluster
 _STARTING = timedelta(seconds=60)
 """The grace period after a readiness probe's initial delay, during which the container may still be starting."""
 _SLOW_START = timedelta(minutes=5)
+_COMPARED = 50
 _STATUS = re.compile(r"statuscode: (\d{3})")
 _NO_CONNECTION = re.compile(r"connection refused|failed to connect|dial tcp|strconv|port .*not found")
 _TIMED_OUT = re.compile(r"Client\.Timeout|deadline exceeded|timed? ?out")
@@ -25,7 +29,12 @@ _OTHER_PROTOCOL = re.compile(r"malformed HTTP|transport connection broken|: EOF$
 
 @dataclass(frozen=True, slots=True)
 class _Failure:
-    """A failing probe. `said` is the kubelet's message, or an empty string if no event is available."""
+    """A failing probe. `said` is the kubelet's message, or an empty string if no event is available.
+
+    Attributes:
+        works: Whether this probe is known to pass in another pod or at another time.
+        works_in_image: Whether it is known to pass with the same image.
+    """
 
     trouble: Trouble
     container: Container
@@ -33,11 +42,14 @@ class _Failure:
     name: str
     probe: Probe
     said: str
+    works: bool
+    works_in_image: bool
 
     def finding(self, how: str, fix: str, fields: dict[str, object] | None = None) -> Finding:
         app = self.trouble.app
         effect = "the pod receives no requests" if self.name == "readiness" else "the container is restarted"
-        what = f"The {self.name} probe of {app.name} {how}, so {effect}."
+        where = f"the container {self.container.name} of " if app.is_injected(self.container) else ""
+        what = f"The {self.name} probe of {where}{app.name} {how}, so {effect}."
         command = patch_container(app, self.container, {f"{self.name}Probe": fields}) if fields else change(app, "edit")
         return of_pods(self.trouble, "probe_failure", what, fix, command, _probes)
 
@@ -48,15 +60,29 @@ class _Failure:
 
 def failing_probe(cluster: Cluster) -> Iterator[Finding]:
     """Find probes that keep a container unready or restart it, and identify why each probe fails."""
+    healthy = cache(partial(healthy_pods, cluster=cluster))
     for trouble in cluster.troubles:
         for container, status in trouble.containers:
             for name, probe in container.probes.items():
                 event = next((each for each in trouble.warnings if _is_about(each, name, container)), None)
                 if _fails(name, status, event, cluster.now):
                     said = event.message.partition(": ")[2].strip() if event else ""
-                    failure = _Failure(trouble, container, status, name, probe, said)
-                    if found := _port(failure) or _protocol(failure) or _path(failure) or _timing(failure, cluster):
+                    works = _works(trouble, container, name, healthy(trouble.app)[:_COMPARED])
+                    failure = _Failure(trouble, container, status, name, probe, said, *works)
+                    found = None if failure.works else _port(failure)
+                    found = found or (None if failure.works_in_image else _protocol(failure) or _path(failure))
+                    if found := found or _timing(failure, cluster):
                         yield found
+
+
+def _works(trouble: Trouble, container: Container, name: str, healthy: list[Pod]) -> tuple[bool, bool]:
+    """Return whether a probe is known to be able to pass, and whether that is known for the container's image."""
+    probe, readiness = container.probes[name], container.readiness_probe
+    same = [each for each in twins_of(container, healthy) if each.probes.get(name) == probe]
+    has_passed = readiness is not None and readiness.target == probe.target and was_ready(trouble.pod)
+    # An injector writes the probe together with the container, for every pod in the cluster.
+    is_known = (has_passed and name == "readiness") or trouble.app.is_injected(container)
+    return is_known or has_passed or bool(same), is_known or any(each.image == container.image for each in same)
 
 
 def _is_about(event: Event, name: str, container: Container) -> bool:
@@ -148,8 +174,8 @@ def _timing(failure: _Failure, cluster: Cluster) -> Finding | None:
         return replace(failure.finding(how, fix, {"initialDelaySeconds": 10}), certainty=CERTAIN)
     if not said:
         return None
-    errors = [record for record in recent_output(failure.trouble, cluster) if is_error(record)]
-    if failure.name != "readiness" and _NO_CONNECTION.search(said):
+    errors = [record for record in recent_output(failure.trouble, cluster, failure.container.name) if is_error(record)]
+    if failure.name != "readiness" and _NO_CONNECTION.search(said) and not failure.works_in_image:
         how = (
             f"gives up {allowed} seconds after startup (initial delay {probe.initial_delay_seconds} s, period "
             f"{probe.period_seconds} s, failure threshold {probe.failure_threshold}), which is too early for the "
@@ -171,9 +197,11 @@ def _timing(failure: _Failure, cluster: Cluster) -> Finding | None:
         certainty = POSSIBLE if may_be_starting else PROBABLE
         certainty = LATENT if may_be_starting and failure.trouble.app.counts[1] else certainty
     if errors:
-        found = replace(
-            found, what=f"{found.what.removesuffix('.')}; its last error was {quote_line(last_words(errors))}."
-        )
+        line = last_words(errors)
+        found = replace(found, what=f"{found.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
+        found = with_cause(found, failure.trouble, failure.container, line, cluster)
+        if fault := fault_of(line) or ("dependency_failure" if found.unreachable else None):
+            found = replace(found, fault=fault, command=on(failure.trouble.pod, "logs", "-c", failure.container.name))
     return replace(found, certainty=certainty, is_symptom=bool(errors) or certainty < CERTAIN, aspect=anything)
 
 

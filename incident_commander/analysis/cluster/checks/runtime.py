@@ -8,10 +8,12 @@ from dataclasses import replace
 from datetime import datetime
 
 from ....domain.cluster import Container, ContainerStatus, Pod, Template, quantity, quantity_text
-from ....domain.texts.wording import counted
+from ....domain.texts.wording import counted, listed
+from ..contrast import healthy_pods, label_of
 from ..finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, anything, of_pods
-from ..kubectl import change, kubectl, on
+from ..kubectl import change, kubectl, on, patch_pods
 from ..output import line_with, quote, quote_line, recent_output
+from ..provisioning import ARCHITECTURE
 from ..quotas import full_quota, usage
 from ..troubles import SETTLED, Trouble, has_just_ended, keeps_ending
 from ..view import Cluster
@@ -24,6 +26,7 @@ MISSING_SOURCE = re.compile(
 )
 _KILLED_AT_START = re.compile(r"OOM-killed|memory limit too low|cannot allocate memory|Minimum memory limit", re.I)
 _IN_USE = re.compile(r"address (already )?in use|EADDRINUSE|port \d+ (was|is) already in use", re.IGNORECASE)
+_NOT_EXECUTABLE = re.compile(r"exec format error", re.IGNORECASE)
 _RUNTIME_PREAMBLE = re.compile(r"^.*unable to start container process: |: unknown$")
 _OWN_EXCESS = re.compile(r"^(?!The node was low on).*exceed")
 _NOT_STARTED = ("CreateContainerConfigError", "CreateContainerError", "RunContainerError", "PostStartHookError")
@@ -35,7 +38,7 @@ _SMALLEST_LIMIT_BYTES = 128 * 2**20
 def container_cannot_run(cluster: Cluster) -> Iterator[Finding]:
     """Find containers that are OOM-killed, lack a Secret or ConfigMap, cannot start, or have a port conflict."""
     for trouble in cluster.troubles:
-        for check in (_memory, _configuration, _port_conflict):
+        for check in (_memory, _architecture, _configuration, _port_conflict):
             yield from check(trouble, cluster)
     yield from _evictions(cluster)
 
@@ -62,9 +65,22 @@ def _memory(trouble: Trouble, cluster: Cluster) -> Iterator[Finding]:
 
 
 def _out_of_memory(trouble: Trouble, container: Container, how: str, certainty: float) -> Finding:
-    app, limit = trouble.app, container.resources.limits.get("memory")
+    app, wanted = trouble.app, container.resources.limits.get("memory")
+    applied = (each.resources.limits.get("memory") for each in trouble.pod.statuses if each.name == container.name)
+    limit, of_pod = next(applied, None) or wanted, trouble.pod.spec.resources.limits.get("memory")
     what = f"{trouble.title(container)} {how}, because "
-    if limit:
+    if of_pod and not wanted:
+        what += f"the containers of its pod need more than their shared memory limit of {of_pod}."
+        more = quantity_text("memory", max(2 * quantity(of_pod), _SMALLEST_LIMIT_BYTES))
+        fix = f"Raise the pod-level memory limit of {app.name}, and then check whether its memory use keeps growing."
+        command = patch_pods(app, {"resources": {"limits": {"memory": more}}})
+    elif limit and wanted and quantity(limit) < quantity(wanted):
+        pending = next((each for each in trouble.pod.status.conditions if each.type.startswith("PodResize")), None)
+        what += f"it needs more than its memory limit of {limit}. A resize to {wanted} has not been applied"
+        what += f": {quote(pending.message)}." if pending and pending.message else "."
+        fix = f"Make room for the resize on node {trouble.pod.spec.node_name}, or recreate the pod with the new limit."
+        command = on(trouble.pod, "describe")
+    elif limit:
         what += f"it needs more than its memory limit of {limit}."
         more = quantity_text("memory", max(2 * quantity(limit), _SMALLEST_LIMIT_BYTES))
         fix = f"Raise the memory limit of {app.name}, and then check whether its memory use keeps growing."
@@ -76,6 +92,29 @@ def _out_of_memory(trouble: Trouble, container: Container, how: str, certainty: 
             change(app, "edit"),
         )
     return of_pods(trouble, "out_of_memory", what, fix, command, _memory_use, certainty=certainty)
+
+
+def _architecture(trouble: Trouble, cluster: Cluster) -> Iterator[Finding]:
+    app, own = trouble.app, label_of(trouble.pod, ARCHITECTURE, cluster)
+    for container, status in trouble.containers if own else ():
+        if not keeps_ending(status, cluster.now):
+            continue
+        ended = f"{_start_error(status)} {status.ended.message if status.ended else ''}".strip()
+        logged = line_with(_NOT_EXECUTABLE, recent_output(trouble, cluster, container.name))
+        if not (said := ended if _NOT_EXECUTABLE.search(ended) else logged):
+            continue
+        same = (pod for pod in healthy_pods(app, cluster) if any(e.image == container.image for e in pod.spec.every))
+        works = sorted({label_of(pod, ARCHITECTURE, cluster) for pod in same} - {own, ""})
+        what = f"The image {container.image} of {app.name} does not run on the architecture {own}: {quote(said)}."
+        fix, command = (
+            f"Build the image for {own}. If it starts a script, check the script's #! line.",
+            on(trouble.pod, "describe"),
+        )
+        if works:
+            what += f" Its pods on {listed(works)} nodes are healthy."
+            fix = f"Build the image for {own} too, or keep {app.name} on {works[0]} nodes."
+            command = patch_pods(app, {"nodeSelector": {ARCHITECTURE: works[0]}})
+        yield of_pods(trouble, "bad_config", what, fix, command, anything)
 
 
 def _configuration(trouble: Trouble, cluster: Cluster) -> Iterator[Finding]:
@@ -118,6 +157,7 @@ def _missing(trouble: Trouble, missing: re.Match[str], cluster: Cluster) -> Find
     what = f"{app.name} cannot start, because {reason}"
     shared = f"{kind} {app.namespace}/{name}" if name else ""
     found = of_pods(trouble, "bad_config", f"{what}.", fix, command, anything, shared=shared)
+    found = replace(found, lacks=((kind, app.namespace, name),) if name else ())
     if not key and (full := full_quota(cluster, app.namespace, f"{kind.lower()}s")):
         fix = f"Raise the limit on {full[1]} in ResourceQuota {full[0].name}, and then create the {kind} {name}."
         what += f", and it cannot be created: {usage(*full)}."
@@ -168,4 +208,5 @@ def _last_change(pod: Pod) -> datetime:
 
 
 def _memory_use(pods: Template) -> object:
-    return [(each.image, each.env, each.resources.limits.get("memory")) for each in pods.spec.every]
+    containers = [(each.image, each.env, each.resources.limits.get("memory")) for each in pods.spec.every]
+    return containers, pods.spec.resources.limits.get("memory")

@@ -12,14 +12,12 @@ from ..finding import LATENT, Aspect, Finding, of_pods
 from ..kubectl import change, kubectl, on, patch_pods
 from ..output import quote_line
 from ..placement import Obstacle, Placement, untolerated
+from ..provisioning import FARGATE_TAINT, is_leaving, is_of_platform, is_on_fargate, pool_of
 from ..quotas import amount, requested
 from ..troubles import Trouble
 from ..view import Cluster
+from .new_nodes import NEW_NODE, SCALING_UP, on_fargate, with_refusal
 
-_NEW_NODE = timedelta(minutes=5)
-"""How long a node autoscaler may take to add a node."""
-_SCALING_UP = ("TriggeredScaleUp", "Nominated")
-"""The event reasons that Cluster Autoscaler and Karpenter use to announce a new node for a pod."""
 _INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
 _NAMED_NODES = 3
 
@@ -28,9 +26,12 @@ def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
     """Find pods that the scheduler has rejected, and the scheduling constraint that excluded the last
     remaining nodes.
     """
-    placement = Placement(cluster)
+    placement, is_pooled = Placement(cluster), any(map(pool_of, cluster.nodes))
     for trouble in cluster.troubles:
         pod = trouble.pod
+        if not pod.spec.node_name and is_on_fargate(pod):
+            yield on_fargate(trouble, cluster)
+            continue
         if pod.spec.node_name or not (rejected := pod.status.condition("PodScheduled", "False")):
             continue
         said = rejected.message.partition(" preemption:")[0]
@@ -38,10 +39,27 @@ def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
         found = _explained(trouble, obstacle, placement) if obstacle else _as_reported(trouble, said)
         if obstacle and obstacle.failed:
             found = replace(found, shared=f"Node {obstacle.failed[0].name}")
-        is_expected = any(each.reason in _SCALING_UP for each in cluster.events(pod))
-        is_early = cluster.now - trouble.since < (_NEW_NODE if is_expected else timedelta(seconds=30))
-        is_waiting = is_expected or pod.spec.scheduling_gates or "unbound immediate" in said
-        yield replace(found, certainty=LATENT) if is_waiting and is_early else found
+        if obstacle and obstacle.volume:
+            what = f"{found.what} Only the nodes that can attach their volume {obstacle.volume} are available to them."
+            found = replace(
+                found, what=what, fix=f"Add a node that can attach the volume {obstacle.volume}, or make room on one."
+            )
+        refused = with_refusal(found, trouble, cluster)
+        is_expected = not refused and any(each.reason in SCALING_UP for each in cluster.events(pod))
+        is_early = cluster.now - trouble.since < (NEW_NODE if is_expected else timedelta(seconds=30))
+        is_waiting = is_expected or pod.spec.scheduling_gates or "unbound immediate" in said or is_pooled
+        if is_expected and not is_early:
+            what = f"The pods of {trouble.app.name} are waiting for a new node that was requested but has not joined."
+            fix = "Find out why the new node does not launch or join the cluster."
+            found = replace(found, what=f"{what} {found.what}", fix=fix, command=on(pod, "describe"), needs_node=True)
+        # Placeholder pods reserve spare capacity, and are meant to be displaced by all other pods.
+        is_placeholder = pod.spec.priority < 0 and (
+            "pause" in pod.main.image or trouble.app.service not in cluster.needed
+        )
+        found = refused or found
+        yield (
+            replace(found, certainty=LATENT, needs_node=False) if is_placeholder or (is_waiting and is_early) else found
+        )
 
 
 def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Finding:
@@ -53,11 +71,19 @@ def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Fi
             values = sorted({node.metadata.labels[key] for node in nodes if key in node.metadata.labels})
             reason = f"no available node matches their node selector {subject}"
             reason += f" (the nodes have {listed([f'{key}={each}' for each in values[:3]])})" if values else ""
+            if (is_of_platform(key) and not values) or _is_intended(trouble, placement.cluster):
+                fix = f"Add a node with the label {subject}, or correct the node selector of {app.name} if it is wrong."
+                return replace(_finding(trouble, reason, fix, kubectl("", "get", "nodes", "-L", key)), needs_node=True)
             fix = f"Correct or remove the node selector of {app.name}, or give a node the label {subject}."
             return _finding(trouble, reason, fix, patch_pods(app, {"nodeSelector": {key: None}}))
         case "affinity":
             fix = f"Correct or remove the node affinity of {app.name}, or give a node the labels that it requires."
             command = patch_pods(app, {"affinity": {"nodeAffinity": None}})
+            if _is_intended(trouble, placement.cluster):
+                fix = (
+                    f"Add a node with the labels that {app.name} requires, or correct its node affinity if it is wrong."
+                )
+                command = kubectl("", "get", "nodes", "--show-labels")
             return _finding(trouble, f"no available node matches their required node affinity {subject}", fix, command)
         case "volume":
             reason = f"no available node matches the node affinity of their volume {subject}"
@@ -65,13 +91,7 @@ def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Fi
             found = _finding(trouble, reason, fix, kubectl("", "get", "nodes", "--show-labels"))
             return replace(found, fault="volume_failure")
         case "taint":
-            taints = Counter(str(each) for node in nodes for each in untolerated(node, trouble.pod))
-            taint = taints.most_common(1)[0][0]
-            tainted = [node for node in nodes if taint in map(str, node.spec.taints)]
-            reason = f"they do not tolerate the taint {taint} of {_named(tainted)}"
-            fix = f"Remove the taint {taint} if it is not intended, or add a toleration for it to {app.name}."
-            command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_NAMED_NODES]), f"{taint}-")
-            return replace(_finding(trouble, reason, fix, command), shared=f"taint {taint}")
+            return _tainted(trouble, nodes, placement.cluster)
         case "failed":
             reason = f"every node that could run them has failed: {_named(nodes)}"
             return _finding(trouble, reason, f"Repair or replace {_named(nodes)}.", on(nodes[0], "describe"), None)
@@ -99,6 +119,48 @@ def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Fi
             return _finding(trouble, reason, fix, edit)
 
 
+def _is_intended(trouble: Trouble, cluster: Cluster) -> bool:
+    """Return whether the pods may be right to ask for nodes that do not exist.
+
+    This is so if node pools create nodes on demand, or if the previous revision had the same requirements.
+    """
+    spec = trouble.pod.spec
+    earlier = sorted(trouble.app.stored, key=lambda each: each.created)[-2:-1]
+    same = any(
+        (e.spec.pod.spec.node_selector, e.spec.pod.spec.affinity) == (spec.node_selector, spec.affinity)
+        for e in earlier
+    )
+    return same or any(map(pool_of, cluster.nodes))
+
+
+def _tainted(trouble: Trouble, nodes: Sequence[Node], cluster: Cluster) -> Finding:
+    app = trouble.app
+    taints = {str(each): each for node in nodes for each in untolerated(node, trouble.pod)}
+    name = Counter(str(each) for node in nodes for each in untolerated(node, trouble.pod)).most_common(1)[0][0]
+    taint, tainted = taints[name], [node for node in nodes if name in map(str, node.spec.taints)]
+    reason, command = f"they do not tolerate the taint {name} of {_named(tainted)}", on(tainted[0], "describe")
+    running = (pod for node in tainted for _, pod in cluster.placed.get(node.name, ()))
+    is_used = any(each.key == taint.key for pod in running for each in pod.spec.tolerations)
+    if taint.key == FARGATE_TAINT:
+        reason = "no Fargate profile selected them when they were created, and the cluster has only Fargate nodes"
+        fix = f"Add a Fargate profile for the namespace and labels of {app.name}, and then recreate its pods."
+    elif all(map(is_leaving, tainted)):
+        reason = f"every node that could run them is being removed: {_named(tainted)}"
+        fix = "Add a node, or find out why the node autoscaler does not add one."
+    elif taint.key.endswith(("not-ready", "unregistered", "uninitialized")):
+        fix = f"Find out why the agent that removes the taint {taint.key} has not started on {_named(tainted)}."
+    elif is_of_platform(taint.key) or is_used or pool_of(tainted[0]):
+        fix = (
+            f"Add a node without the taint {taint.key}, or add a toleration to {app.name} if it belongs on these nodes."
+        )
+    else:
+        fix = f"Remove the taint {name} if it is not intended, or add a toleration for it to {app.name}."
+        command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_NAMED_NODES]), f"{name}-")
+    return replace(
+        _finding(trouble, reason, fix, command), shared=f"taint {name}", needs_node=is_of_platform(taint.key)
+    )
+
+
 def _too_large(trouble: Trouble, resource: str, nodes: Sequence[Node], placement: Placement) -> Finding:
     app = trouble.app
     if resource == "pods":
@@ -114,7 +176,9 @@ def _too_large(trouble: Trouble, resource: str, nodes: Sequence[Node], placement
         return _finding(trouble, reason, fix, change(app, "edit"))
     reason = f"{asked}, but no available node has more than {quantity_text(resource, free)} left"
     fix = f"Add a node, or lower the {resource} requests of {app.name} or of other workloads."
-    return replace(_finding(trouble, reason, fix, on(nodes[0], "describe")), shared=f"room for {resource}")
+    return replace(
+        _finding(trouble, reason, fix, on(nodes[0], "describe")), shared=f"room for {resource}", needs_node=True
+    )
 
 
 def _as_reported(trouble: Trouble, said: str) -> Finding:
@@ -127,7 +191,7 @@ def _as_reported(trouble: Trouble, said: str) -> Finding:
         asked = amount(short[1], quantity_text(short[1], wanted))
         reason = f"they request {asked}, but no available node has that much left"
         fix = f"Add a node, or lower the {short[1]} requests of {app.name} or of other workloads."
-        return replace(_finding(trouble, reason, fix, describe), shared=f"room for {short[1]}")
+        return replace(_finding(trouble, reason, fix, describe), shared=f"room for {short[1]}", needs_node=True)
     fix = f"Change the scheduling requirements of {app.name}, or add a node that meets them."
     found = _finding(trouble, f"the scheduler rejects them: {quote_line(said)}", fix, describe)
     return replace(found, fault="volume_failure") if "volume" in said.lower() else found

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 
-from ....domain.cluster import Autoscaler, Ingress, Job, Pod, Service, ServicePort, Template, Workload
+from ....domain.cluster import Autoscaler, Custom, Ingress, Job, Pod, Service, ServicePort, Template, Workload
 from ....domain.texts.wording import listed
 from ..apps import App
 from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything
@@ -17,6 +17,8 @@ from ..quotas import full_quota, usage
 from ..troubles import SETTLED
 from ..view import Cluster
 
+_SCALES = re.compile(r"Scaled|Rollout|Canary")
+"""Matches the kinds of custom resource that keep the workload that they refer to at zero replicas on purpose."""
 _LISTENS = re.compile(r"(?:listen|running|serving|bound)\D{0,40}(\d+\.\d+\.\d+\.\d+):(\d+)", re.IGNORECASE)
 
 
@@ -38,9 +40,11 @@ def broken_service(cluster: Cluster) -> Iterator[Finding]:
             found = found or _only_local(service, callers[service.path], cluster)
             if found := found or _on_loopback(service, callers[service.path], cluster):
                 yield replace(found, victims=tuple(caller.service for caller in callers[service.path]))
+    references = ((each, other) for each in cluster.state.of(Custom) for other in each.references)
+    scaled = {f"{each.namespace}/{other.name}" for each, other in references if _SCALES.search(each.kind)}
     for app in cluster.apps:
         if isinstance(app.owner, Workload) and app.owner.spec.replicas == 0:
-            yield from _scaled_to_zero(app, app.owner, cluster.services_of(app), cluster)
+            yield from _scaled_to_zero(app, app.owner, cluster.services_of(app), scaled, cluster)
         elif isinstance(app.owner, Workload):
             yield from _refused_service(app, cluster.services_of(app), cluster)
 
@@ -68,6 +72,8 @@ def _selector(service: Service, names: Names, callers: list[App], cluster: Clust
             f"Service {service.name} selects {wanted}, so it sends requests to {behind[0].name} instead of {app.name}."
         )
         return _reselect(service, app, what, PROBABLE)
+    if cluster.has_endpoints(service):
+        return None
     if app := _meant_for(service, names, cluster):
         labels = app.template.metadata.labels
         differing = {key: labels[key] for key, value in selector.items() if labels.get(key, value) != value}
@@ -193,9 +199,19 @@ def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> Find
     return None
 
 
-def _scaled_to_zero(app: App, workload: Workload, services: list[Service], cluster: Cluster) -> Iterator[Finding]:
+def _scaled_to_zero(
+    app: App, workload: Workload, services: list[Service], scaled_by_operators: set[str], cluster: Cluster
+) -> Iterator[Finding]:
     scalers = (e for e in cluster.inside(Autoscaler, app.namespace) if e.spec.scale_target_ref.name == app.name)
     is_served = services and all(any(other.counts[0] for other in cluster.behind(each)) for each in services)
+    is_managed = workload.owner is not None or "downscaler/original-replicas" in workload.metadata.annotations
+    if (
+        is_managed
+        or app.counts[1]
+        or any(map(cluster.has_endpoints, services))
+        or app.owner.path in scaled_by_operators
+    ):
+        return
     if is_served or any(each.owner or not each.spec.min_replicas for each in scalers):
         return  # another workload has taken over, or KEDA starts it on demand
     scaled = [

@@ -67,7 +67,7 @@ def dump_text(states: Iterable[ClusterState]) -> str:
             name=state.name, at=state.at, complete=sorted(state.complete), names=state.names, source=state.source
         )
         items = (
-            {"apiVersion": KINDS[kind].api_version, "kind": kind}
+            ({"apiVersion": KINDS[kind].api_version, "kind": kind} if kind in KINDS else {})
             | each.model_dump(mode="json", by_alias=True, exclude_defaults=True)
             for kind, found in state.objects.items()
             for each in found

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pydantic import JsonValue, ValidationError
 
 from ....domain.base import JsonObject, UtcDatetime
-from ....domain.cluster import KINDS, ClusterState, Event, Node, Object, Part, Pod, StoredRevision, Workload
+from ....domain.cluster import KINDS, ClusterState, Custom, Event, Node, Object, Part, Pod, StoredRevision, Workload
 from ....domain.cluster.workloads import RevisionData
 from ..documents import Skipped, Unusable
 from ..fields import shown
@@ -161,6 +161,7 @@ class _Document:
         if kind not in KINDS:
             kind = _SPELLINGS.get(unicodedata.normalize("NFKC", kind).lower().strip(" ."), kind)
         if kind and not (kind in KINDS and _is_built_in(kind, fields if fields.get("kind") else self._fields)):
+            self._add_custom({"apiVersion": self._fields.get("apiVersion"), **fields, "kind": kind})
             return
         metadata = _inner(fields, "metadata")
         try:
@@ -174,6 +175,18 @@ class _Document:
         known = self.dump.objects[kind]
         known[found.path if found.name else str(len(known))] = self.last = found
         self.seen.add((kind, found.namespace))
+
+    def _add_custom(self, fields: JsonObject) -> None:
+        """Add an operator's object. Secrets and ConfigMaps are never added, because they have no API group."""
+        name, group = _inner(fields, "metadata").get("name"), str(fields.get("apiVersion")).rpartition("/")[0]
+        if "." not in group or not name or not (self.dump.exported or fields.keys() & {"spec", "status"}):
+            return
+        try:
+            found = Custom.model_validate(_without_nulls(fields))
+        except (ValidationError, RecursionError):
+            self._skipped.skip(f"{shown(fields['kind'])} {shown(name)}", "its metadata or status is not valid")
+        else:
+            self.dump.objects[found.qualified_kind][found.path] = found
 
 
 def _typed(kind: str, fields: JsonObject) -> Object:
@@ -245,7 +258,7 @@ def _times(found: Object) -> Iterator[datetime | None]:
     yield found.created
     if isinstance(found, Event):
         yield found.last
-    elif isinstance(found, Pod | Node | Workload):
+    elif isinstance(found, Pod | Node | Workload | Custom):
         yield from (each.last_transition_time for each in found.status.conditions)
     if isinstance(found, Pod):
         yield from (each.ended.finished_at for each in found.statuses if each.ended)

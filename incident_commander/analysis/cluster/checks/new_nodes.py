@@ -1,0 +1,69 @@
+"""Reads why Karpenter, Cluster Autoscaler or Fargate does not provide a node for a pending pod."""
+
+import re
+from dataclasses import replace
+from datetime import timedelta
+
+from ....domain.cluster import Event
+from ....domain.texts.wording import duration
+from ..finding import LATENT, PROBABLE, Finding, of_pods
+from ..kubectl import kubectl, on
+from ..output import quote_fully
+from ..troubles import Trouble
+from ..view import Cluster
+
+NEW_NODE = timedelta(minutes=5)
+"""How long it may take to add a node."""
+SCALING_UP = ("TriggeredScaleUp", "Nominated")
+"""The event reasons that Cluster Autoscaler and Karpenter use to announce a new node for a pod."""
+_AT_LIMIT = re.compile(
+    r"exceed limits for (nodepool|provisioner)|limits? (have been )?exceeded|max \w+ \w+ \w+ reached"
+)
+_NOT_THE_POD = re.compile(r"backoff after failed|no (dynamic )?nodepools found|quota|capacity\b(?!-)", re.IGNORECASE)
+_POOL = re.compile(r"limits for nodepool\W{1,3}(?:NodePool=)?([\w.-]+)")
+_OVERHEAD = re.compile(r"daemonset overhead=\{[^}]*\}, ")
+
+
+def on_fargate(trouble: Trouble, cluster: Cluster) -> Finding:
+    """Explain a pod that is waiting for Fargate. It is a defect only if Fargate reports a failure or takes too long."""
+    app, waited = trouble.app, cluster.now - trouble.pod.created
+    fix = f"Check the Fargate profile that selects {app.name}, including its subnets and its pod execution role."
+    command = on(trouble.pod, "describe")
+    if said := trouble.warning("FailedScheduling"):
+        what = f"Fargate cannot start the pods of {app.name}: {quote_fully(said)}."
+        fix = f"Change {app.name} so that Fargate supports it, or run it on EC2." if "not supported" in said else fix
+        return of_pods(trouble, "unschedulable", what, fix, command, lambda pods: pods.spec)
+    what = f"A pod of {app.name} has been waiting for Fargate for {duration(waited.total_seconds())}."
+    return of_pods(trouble, "unschedulable", what, fix, command, certainty=PROBABLE if waited > NEW_NODE else LATENT)
+
+
+def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding | None:
+    """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
+    latest = next((each for each in cluster.events(trouble.pod) if each.reason in SCALING_UP or _refuses(each)), None)
+    if latest is None or latest.reason in SCALING_UP:
+        return None
+    is_karpenter = latest.reason == "FailedScheduling"
+    who, pools = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
+    said = _OVERHEAD.sub("", latest.message)
+    refusal = f"{who} cannot add a node: {quote_fully(said)}."
+    command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(trouble.pod, "describe")
+    if not (_AT_LIMIT.search(said) or _NOT_THE_POD.search(said)):
+        fix = f"Make the requirements of {trouble.app.name} match a {pools}, or add a {pools} that meets them."
+        return replace(found, what=f"{found.what} {refusal}", fix=fix, command=command)
+    # The pod would fit on a new node, so what excludes the existing nodes is not the defect, unless it is a volume.
+    lead = found.what if "volume" in found.what else f"The pods of {trouble.app.name} are waiting for a new node."
+    fix = f"Correct the problem that keeps {who} from launching nodes."
+    if _AT_LIMIT.search(said):
+        named = _POOL.search(said)
+        pool = f"NodePool {named[1]}" if named else f"the {pools}"
+        lead = f"{lead.removesuffix('.')}, but {pool} has reached its limit."
+        fix = f"Raise the limit of {pool}, or free capacity on its nodes."
+    return replace(
+        found, what=f"{lead} {refusal}", fix=fix, command=command, aspect=None, shared=fix,
+        needs_node=not _AT_LIMIT.search(said),
+    )  # fmt: skip
+
+
+def _refuses(event: Event) -> bool:
+    is_karpenters = event.reason == "FailedScheduling" and event.message.startswith("Failed to schedule pod")
+    return is_karpenters or event.reason in ("NotTriggerScaleUp", "FailedScaleUp")

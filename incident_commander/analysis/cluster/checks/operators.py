@@ -1,0 +1,70 @@
+"""Reports the failures of operators, as the reason for another finding or as a defect of their own."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from ....domain.base import ServiceName
+from ....domain.cluster import KINDS, Custom
+from ....domain.cluster.workloads import Managed
+from ..apps import App
+from ..errors import fault_of
+from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
+from ..kubectl import on
+from ..operators import Key, Operators, Report, key_of, with_owner
+from ..view import Cluster
+
+_QUOTED = 3
+
+
+def failing_operator(cluster: Cluster) -> Iterator[Finding]:
+    """Find custom resources that have a failing condition or a repeated warning."""
+    operators = Operators(cluster)
+    # A resource that belongs to another one is often the record of a past attempt, so only its owner is judged.
+    own = (each for each in operators.objects if all(owner.kind in KINDS for owner in each.metadata.owner_references))
+    failed = [report for each in own if not each.metadata.deletion_timestamp and (report := operators.report(each))]
+    users: dict[Key, list[App]] = {}
+    for user in cluster.apps if failed else ():
+        for report in operators.reports(operators.connected(operators.keys(user))):
+            users.setdefault(key_of(report.about), []).append(user)
+    for report in failed:
+        about, apps = report.about, users.get(key_of(report.about), [])
+        reports = operators.reports([about])
+        app = min(apps, key=lambda each: each.service not in cluster.alerting, default=None)
+        has_alert = (app.service if app else ServiceName(about.name)) in cluster.alerting
+        certainty = PROBABLE if has_alert else POSSIBLE if app and report.is_firm else LATENT
+        is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
+        fault = fault_of(" ".join(reports[0].said)) or ("bad_deploy" if is_release else "bad_config")
+        yield Finding(
+            app, fault, _text(reports), _fix(reports[0].about), on(reports[0].about, "describe"), report.since,
+            certainty, name=about.name, about=about, is_symptom=True,
+            victims=tuple(each.service for each in apps),
+            shared=" ".join(key_of(reports[0].about)), quotes=tuple(key_of(each.about) for each in reports),
+        )  # fmt: skip
+
+
+def with_reports(found: Finding, operators: Operators) -> Finding:
+    """Add what operators report about the object that a finding is about, or about a workload that fails."""
+    app = found.app
+    if app is None or found.quotes or not operators.objects:
+        return found
+    keys = [*(with_owner(found.about) if found.about else ()), *found.lacks]
+    reports = operators.reports(operators.connected(keys))
+    if found.needs_node:
+        reports = operators.of_nodes
+    if reports:
+        source = reports[0].about
+        found = replace(found, fix=_fix(source), command=on(source, "describe"))
+        if found.certainty > LATENT or app.service in operators.cluster.alerting:
+            found = replace(found, certainty=max(found.certainty, CERTAIN))
+    elif found.is_symptom:
+        reports = operators.reports(operators.connected(operators.keys(app)))
+    quotes = tuple(key_of(each.about) for each in reports)
+    return replace(found, what=f"{found.what} {_text(reports)}", quotes=quotes) if reports else found
+
+
+def _text(reports: list[Report]) -> str:
+    return " ".join(map(str, reversed([*{each.said: each for each in reports}.values()][:_QUOTED])))
+
+
+def _fix(source: Custom) -> str:
+    return f"Correct the problem that {source.kind} {source.name} reports."

@@ -1,0 +1,96 @@
+"""Connects the error that a container logs with the setting or the identity that it is about."""
+
+import re
+from dataclasses import replace
+
+from ...domain.cluster import Container, Service, ServiceAccount
+from ...domain.findings import FaultKind
+from ..facts.errors import fault_in, reason_in
+from ..facts.forms import CONNECTING
+from .addresses import addresses_in
+from .finding import Finding
+from .kubectl import kubectl
+from .troubles import Trouble
+from .view import Cluster
+
+_ROLE = "eks.amazonaws.com/role-arn"
+_ACTION = re.compile(r"perform:? ([a-z0-9-]+:\w+)|calling the (\w+) operation")
+_NO_CREDENTIALS = re.compile(
+    r"NoCredentialProviders|WebIdentityErr|InvalidIdentityToken|no EC2 IMDS role"
+    r"|(unable to|could not|failed to) (locate|load|retrieve|refresh cached) (AWS )?credentials",
+    re.IGNORECASE,
+)
+_BY_RBAC = re.compile(r'system:serviceaccount:\S+ cannot (\w+) resource \\?"([\w/]+)')
+_ASSUMED = re.compile(r"assumed-role/([\w+=,.@-]+)")
+_ENDPOINT = re.compile(r"(?<![\w.-])([a-z][a-z0-9.-]{0,252}|\d{1,3}(?:\.\d{1,3}){3}):(\d{2,5})\b")
+
+
+def fault_of(text: str) -> FaultKind | None:
+    """Return the kind of fault that an error states. A denial by AWS or by the API server is one of authentication."""
+    reason = reason_in(text)
+    is_denied = reason is not None and reason.form in ("forbidden", "role_denied") and bool(_ACTION.search(text))
+    return (
+        "authentication_failure"
+        if is_denied or _NO_CREDENTIALS.search(text) or _BY_RBAC.search(text)
+        else fault_in(text)
+    )
+
+
+def with_cause(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
+    """Add what the objects show about a container's error: the address that it calls, or the role that is denied."""
+    if fault_of(line) == "authentication_failure" and any(e.search(line) for e in (_ACTION, _NO_CREDENTIALS, _BY_RBAC)):
+        return _denied(found, trouble, container, line, cluster)
+    reason = reason_in(line)
+    if reason and reason.form in (*CONNECTING, "name_not_found"):
+        return _unreachable(found, trouble, container, line, cluster)
+    return found
+
+
+def _denied(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
+    app, name = trouble.app, trouble.pod.spec.service_account_name or "default"
+    account = cluster.find(ServiceAccount, app.namespace, name)
+    role = account.metadata.annotations.get(_ROLE, "") if account else ""
+    named, assumed = _ACTION.search(line), _ASSUMED.search(line)
+    action = (named[1] or named[2]) if named else "the request"
+    said = f"It runs as the service account {name}" + (f", whose IAM role is {role}" if role else "")
+    if refused := _BY_RBAC.search(line):
+        said, fix = (
+            f"It runs as the service account {name}",
+            f"Bind a role to {name} that may {refused[1]} {refused[2]}.",
+        )
+    elif role and container.env and all(each.name != "AWS_ROLE_ARN" for each in container.env):
+        said += ", but the pod was created without that role"
+        fix = f"Restart {app.name}, so that EKS gives its pods the role of {name}."
+    elif "WebIdentity" in line or "InvalidIdentityToken" in line:
+        subject = f"system:serviceaccount:{app.namespace}:{name}"
+        fix = f"Make the trust policy of the role accept {subject} from the OIDC provider of this cluster."
+    elif role or (assumed and "node" not in assumed[1].lower()):
+        fix = f"Allow {action} for the IAM role {assumed[1] if assumed else role}."
+    else:
+        said += ", which has no IAM role annotation" if account else ""
+        fix = f"Give {name} an IAM role that allows {action}, with IRSA or an EKS Pod Identity association."
+    command = kubectl(app.namespace, "describe", "serviceaccount", name)
+    return replace(found, fault="authentication_failure", what=f"{found.what} {said}.", fix=fix, command=command)
+
+
+def _unreachable(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
+    endpoints = _ENDPOINT.findall(line)
+    hosts = {host for host, _ in endpoints}
+    service = next((each for each in cluster.state.of(Service) if each.spec.cluster_ip in hosts), None)
+    own = [each for each in addresses_in(trouble.pod) if each.container == container.name]
+    named = [
+        each
+        for each in own
+        if re.search(rf"(?<![\w.-]){re.escape(each.host)}(?![\w-])", line)
+        or (service and each.service(trouble.app.namespace) == (service.namespace, service.name))
+    ]
+    ports = {int(port) for host, port in endpoints if host[0].isdecimal() and not host.startswith("127.")}
+    by_port = [each for each in own if each.port in ports and service is None]
+    if address := next(iter(named or (by_port if len(by_port) == 1 else ())), None):
+        target, source = str(address), f", the address in its variable {address.variable}"
+    elif service:
+        target, source = f"Service {service.path}", ""
+    else:
+        return found
+    fix = f"Check that {target} is the right address, is running, and can be reached from the pods that fail."
+    return replace(found, what=f"{found.what} It cannot reach {target}{source}.", fix=fix, unreachable=target)

@@ -1,0 +1,51 @@
+"""Reads the custom resources of the operators that a cluster has installed."""
+
+import asyncio
+
+from ...domain.cluster import Custom, Object
+from ...kube.client import Kube
+from ...kube.errors import KubeError
+from ...kube.mirror import Mirror
+from ..ttl_cache import TtlCache
+
+_DISCOVERY_SECONDS = 300.0
+"""How long it may take until a newly installed operator is noticed."""
+
+
+class CustomResources:
+    """The objects of the common operators' resources, and of those that the clusters file adds."""
+
+    def __init__(self, kube: Kube) -> None:
+        self._kube = kube
+        self._served: TtlCache[None, dict[str, bool]] = TtlCache(_DISCOVERY_SECONDS)
+        self._mirrors: dict[tuple[str, str], Mirror[Custom]] = {}
+
+    async def read(self) -> tuple[dict[str, list[Object]], list[KubeError]]:
+        """Return the unredacted objects, keyed by their qualified kind, and any errors."""
+        kube = self._kube
+        try:
+            served = await self._served.get(None, lambda: kube.discover(kube.cluster.operators))
+        except KubeError as error:
+            return {}, [error]
+        keys = [
+            (resource, namespace)
+            for resource, is_namespaced in served.items()
+            for namespace in (kube.cluster.namespaces if is_namespaced else ()) or ("",)
+        ]
+        self._mirrors = {key: self._mirrors.get(key) or Mirror(kube, Custom, *key) for key in keys}
+        answers = await asyncio.gather(*map(_listed, self._mirrors.values()))
+        objects: dict[str, list[Object]] = {}
+        for found in (each for answer in answers if isinstance(answer, list) for each in answer):
+            objects.setdefault(found.qualified_kind, []).append(found)
+        return objects, [answer for answer in answers if isinstance(answer, KubeError)]
+
+    def close(self) -> None:
+        """Cancel a running discovery."""
+        self._served.close()
+
+
+async def _listed(mirror: Mirror[Custom]) -> list[Custom] | KubeError:
+    try:
+        return await mirror.read()
+    except KubeError as error:
+        return [] if error.status == 404 else error  # the operator has been removed since the discovery
