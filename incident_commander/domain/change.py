@@ -24,6 +24,9 @@ class ReportedChange(Value):
         received_at: When the report was first received, in wall-clock time.
         progress: The stage that the deployment has reached. It is set by senders that report one deployment several
             times under the same key.
+        started: Whether the deployment ever ran, which a failure or a cancellation does not tell. None if it is
+            unknown.
+        content: A digest of the revisions and parameters that an Argo CD sync applied. Empty if they are unknown.
     """
 
     change: Change
@@ -33,6 +36,15 @@ class ReportedChange(Value):
     region: str = Field(default="", max_length=128)
     received_at: UtcDatetime
     progress: Progress | None = Field(default=None, exclude_if=lambda progress: progress is None)
+    started: bool | None = Field(default=None, exclude_if=lambda started: started is None)
+    content: str = Field(default="", exclude_if=lambda content: not content)
+
+    @property
+    def has_run(self) -> bool | None:
+        """Whether the deployment has run, or None if the reports do not say."""
+        if self.progress in ("running", "succeeded"):
+            return True
+        return False if self.progress == "waiting" else self.started
 
     def with_report(self, new: "ReportedChange") -> "ReportedChange":
         """Merge in another report of the same change. Reports may arrive twice or out of order.
@@ -47,4 +59,6 @@ class ReportedChange(Value):
         at = furthest.change.at
         if order(self.progress) >= order("running"):
             at = min(self.change.at, new.change.at) if new.progress == "running" else self.change.at
-        return furthest.updated({"change": furthest.change.updated({"at": at}), "received_at": self.received_at})
+        started = max((each.has_run for each in (self, new) if each.has_run is not None), default=None)
+        merged = furthest.updated({"change": furthest.change.updated({"at": at}), "received_at": self.received_at})
+        return merged if merged.has_run == started else merged.updated({"started": started})

@@ -260,3 +260,100 @@ def test_the_stage_in_an_applications_name_is_not_part_of_the_service(name, name
     app = application() | {"metadata": {"name": name}, "spec": {"destination": {"namespace": namespace}}}
     change = parse_deployment({"application": app}, {}, NOW).change
     assert (change.service, change.environment) == (service, stage)
+
+
+def synced(minutes, revision=COMMIT, phase="Succeeded", *, tag="1", history=(), automated=False, **sync):
+    app = application(phase, revision=revision, **sync)
+    state, source = app["status"]["operationState"], {"chart": "permits", "helm": {"values": f"tag: {tag}"}}
+    state |= {"startedAt": f"{ago(minutes):%FT%TZ}", "syncResult": {"revision": revision, "source": source}}
+    state["operation"]["initiatedBy"] = {"automated": automated}
+    app["status"]["history"] = [
+        {"revision": each, "source": source, "deployStartedAt": f"{ago(at):%FT%TZ}"} for at, each in history
+    ]
+    return argo(app)
+
+
+@pytest.mark.parametrize(
+    "marks",
+    [
+        {"autoHealAttemptsCount": 2},
+        {"autoHealAttemptsCount": 2, "history": [(9000, COMMIT)]},
+        {"resources": [{"kind": "Deployment", "name": "permits"}]},
+    ],
+)
+async def test_a_self_healing_sync_is_ignored(served, marks):
+    answer = (await served.client.post(PATH, json=synced(5, automated=True, **marks))).json()
+    assert answer["status"] == "ignored"
+    assert "self-healing" in answer["message"]
+
+
+async def test_a_new_revision_is_a_deployment_although_the_count_of_self_healing_was_carried_over(served):
+    await send(served, synced(5, automated=True, autoHealAttemptsCount=2, history=[(9000, "old"), (5, COMMIT)]))
+    assert [change.reference for change in await changes(served.database)] == [COMMIT]
+
+
+async def test_a_repeated_sync_of_a_week_old_revision_is_no_deployment(served):
+    await send(served, synced(30), synced(20, phase="Failed"), synced(10), synced(5, phase="Running"), synced(10_000))
+    assert await changes(served.database) == ()
+    assert [each.at for each in await RecordedChanges(served.database).deploys_before("permits", NOW)] == [ago(10_000)]
+
+
+async def test_a_rollback_a_new_parameter_and_a_retry_are_deployments(served):
+    await send(served, synced(60, "a"), synced(50, "b", "Failed"), synced(40, "a"), synced(30, "a", tag="2"))
+    await send(served, synced(20, "c", "Failed"), synced(10, "c"))
+    assert [change.at for change in await changes(served.database)] == [ago(at) for at in range(60, 0, -10)]
+
+
+async def test_changes_that_were_stored_without_a_digest_or_a_start_keep_their_meaning(served):
+    async with served.database.write() as unit:
+        for body in (synced(50), synced(40), gitlab("failed", 30), gitlab("running", 20, deployment_id=8)):
+            await unit.changes.add(parse_deployment(body, {}, NOW).updated({"started": None, "content": ""}))
+    await send(served, synced(10), gitlab("failed", 15, deployment_id=8))
+    assert [change.at for change in await changes(served.database)] == [ago(50), ago(30), ago(20)]
+
+
+@pytest.mark.parametrize(
+    ("reports", "running"),
+    [
+        ([gitlab("canceled", 5)], gitlab("running", 8)),
+        ([gitlab("failed", 5)], gitlab("running", 8)),
+        ([github(), github("waiting"), github("failure", 5)], github("in_progress", 8)),
+        ([github("failure", 5), github("waiting"), github()], github("in_progress", 8)),
+        ([github(), github("queued") | {"workflow_run": {"id": 5}}, github("error", 5)], github("in_progress", 8)),
+    ],
+)
+async def test_a_failed_or_cancelled_deployment_counts_only_if_it_ran(served, reports, running):
+    await send(served, *reports)
+    assert await changes(served.database) == ()
+    assert (
+        await RecordedChanges(served.database).deploys_before(parse_deployment(running, {}, NOW).change.service, NOW)
+        == ()
+    )
+    await send(served, running, *reports)
+    (change,) = await changes(served.database)
+    assert change.summary.startswith(("Deployment failed", "Deployment was cancelled"))
+
+
+async def test_a_failure_counts_if_the_tool_reports_only_outcomes_to_github(served):
+    await send(served, github(), github("pending"), github("failure", 5))
+    assert len(await changes(served.database)) == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "tier", "stage"),
+    [
+        ("production-internal", "testing", "production"),
+        ("production/postgres", "staging", "production"),
+        ("prod/wordpress", "staging", "production"),
+        ("prod/devices", "development", "production"),
+        ("wordpress", "staging", ""),
+        ("pre-prod", "staging", "staging"),
+        ("staging2", "staging", "staging"),
+        ("int", "testing", "test"),
+        ("prod-mirror", "staging", "staging"),
+        ("demo", "production", "production"),
+    ],
+)
+def test_gitlabs_tier_counts_unless_it_was_guessed_from_a_part_of_the_name(name, tier, stage):
+    body = gitlab("success", 1, environment=name, environment_tier=tier)
+    assert parse_deployment(body, {}, NOW).change.environment == stage

@@ -1,5 +1,7 @@
 """Parses the last sync of an Argo CD `Application` from a notification that uses the documented template."""
 
+import hashlib
+import json
 import re
 from collections.abc import Mapping
 from datetime import datetime
@@ -36,6 +38,8 @@ def read(body: dict[str, JsonValue], _headers: Mapping[str, str], received_at: d
         return Ignored(f"The phase {shown(phase)} of the last sync does not say that something was deployed.")
     if value_at(state, "operation", "sync", "dryRun") is True:
         return Ignored("The sync was a dry run.")
+    if _is_self_healing(application, state):
+        return Ignored("The sync was self-healing, which restores a revision that was already deployed.")
     name, labels = text_at(application, "metadata", "name"), value_at(application, "metadata", "labels")
     destination = value_at(application, "spec", "destination")
     environment = text_at(labels, "environment") or text_at(labels, "env")
@@ -61,6 +65,7 @@ def read(body: dict[str, JsonValue], _headers: Mapping[str, str], received_at: d
             ("application", name),
             *(("image", text_at(each)) for each in (images[:_MOST_IMAGES] if isinstance(images, list) else ())),
         ),
+        content=_content(application, state, images),
     )
 
 
@@ -69,6 +74,40 @@ def _application(body: Mapping[str, JsonValue]) -> JsonValue:
         if isinstance(value_at(candidate, "spec", "destination"), dict) and text_at(candidate, "metadata", "name"):
             return candidate
     return None
+
+
+def _is_self_healing(application: JsonValue, state: JsonValue) -> bool:
+    """Return whether Argo CD started a sync only to undo a change that was made in the cluster."""
+    sync = value_at(state, "operation", "sync")
+    # An automated sync lists resources only if it is self-healing, also in versions that do not count the attempts.
+    if value_at(state, "operation", "initiatedBy", "automated") is True and value_at(sync, "resources"):
+        return True
+    if not value_at(sync, "autoHealAttemptsCount"):
+        return False
+    # Some versions carry the count over to the sync of the next release.
+    history, began = value_at(application, "status", "history"), text_at(state, "startedAt")
+    entries = history if isinstance(history, list) else []
+    earlier = [each for each in entries if text_at(each, "deployStartedAt") != began]
+    return not earlier or _release(earlier[-1]) == _synced(application, state)
+
+
+def _content(application: JsonValue, state: JsonValue, images: JsonValue) -> str:
+    """Return a digest of what a sync applied. Helm parameters, for example, can change without a new revision."""
+    revisions, sources = _synced(application, state)
+    applied = [revisions, sources or images, value_at(state, "operation", "sync", "resources")]
+    return hashlib.sha256(json.dumps(applied, sort_keys=True).encode()).hexdigest()
+
+
+def _synced(application: JsonValue, state: JsonValue) -> tuple[JsonValue, JsonValue]:
+    """Return the revisions and the sources of a sync, which has no result yet when it starts."""
+    places = (value_at(state, "syncResult"), value_at(state, "operation", "sync"), value_at(application, "spec"))
+    revisions, sources = zip(*map(_release, places), strict=True)
+    return next(filter(None, revisions), None), next(filter(None, sources), None)
+
+
+def _release(holder: JsonValue) -> tuple[JsonValue, JsonValue]:
+    revisions = value_at(holder, "revisions") or value_at(holder, "revision")
+    return revisions, value_at(holder, "sources") or value_at(holder, "source")
 
 
 def _revision(sync: JsonValue) -> str:

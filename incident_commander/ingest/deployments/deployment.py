@@ -38,6 +38,8 @@ class Deployment:
         stage: The normalised environment, such as `production` or `staging`. Empty if it is unknown.
         revision: The commit or version that was deployed.
         details: Additional fields for the change's detail. `commit`, `version` and `image` are used to find the diff.
+        started: False if the deployment has not run, unless another of its webhooks says that it has.
+        content: A digest of what was applied, for a tool that applies the same release repeatedly.
     """
 
     source: ChangeSource
@@ -52,6 +54,8 @@ class Deployment:
     author: str
     link: str
     details: tuple[tuple[str, str], ...]
+    started: bool | None = None
+    content: str = ""
 
 
 def as_change(deployment: Deployment, service: str, received_at: datetime) -> ReportedChange:
@@ -80,6 +84,8 @@ def as_change(deployment: Deployment, service: str, received_at: datetime) -> Re
         source=deployment.source,
         key=hashlib.sha256("\x00".join((deployment.project, deployment.id, name)).encode()).hexdigest(),
         progress=deployment.progress,
+        started=deployment.started,
+        content=deployment.content,
         received_at=received_at,
     )
 

@@ -66,6 +66,8 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
             ("ref", ref),
             ("description", text_at(deployment, "description")),
         ),
+        # GitHub Actions always reports that a queued job has started. Other tools may report only the outcome.
+        started=False if state == "queued" and body.get("workflow_run") else None,
     )
 
 

@@ -16,6 +16,12 @@ NAME = "GitLab"
 _STATUSES: Mapping[str, Progress] = {
     "running": "running", "success": "succeeded", "failed": "failed", "canceled": "cancelled",
 }  # fmt: skip
+_GUESSED_FROM = {
+    "development": re.compile("dev|review|trunk"),
+    "testing": re.compile("test|tst|int|ac(?:ce)?pt|qa|qc|control|quality"),
+    "staging": re.compile("sta?g|mode?l|pre|demo|non"),
+}
+"""The parts of a name from which GitLab guesses a tier that is not set. See `Environment#guess_tier` in GitLab."""
 _COMMIT = re.compile(r"/commit/([0-9a-f]{7,64})$")
 
 
@@ -44,9 +50,20 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
         # A project's `name` is for display, such as "Menu API".
         service=path.rpartition("/")[2] or text_at(body, "project", "name"),
         environment=environment,
-        stage=stage_named(text_at(body, "environment_tier")) or stage_named(environment),
+        stage=_stage(environment.lower(), text_at(body, "environment_tier")),
         revision=commit,
         author=text_at(body, "user", "username") or text_at(body, "user", "name"),
         link=text_at(body, "deployable_url") or text_at(body, "commit_url"),
         details=(("commit", commit), ("ref", text_at(body, "ref")), ("description", text_at(body, "commit_title"))),
+        # A deployment can fail or be cancelled before it runs. GitLab reports `running` for each one that does run.
+        started=False if progress in ("failed", "cancelled") else None,
     )
+
+
+def _stage(name: str, tier: str) -> str:
+    """Return the stage of an environment. GitLab's guess, such as `staging` for `prod/wordpress`, is not trusted."""
+    stage, guess = stage_named(tier), _GUESSED_FROM.get(tier)
+    if guess is None or not guess.search(name):
+        return stage or stage_named(name)
+    is_whole_word = any(guess.fullmatch(word) or stage_named(word) == stage for word in re.findall("[a-z]+", name))
+    return stage_named(name) or (stage if is_whole_word else "")
