@@ -217,7 +217,7 @@ def conclude(
         nothing=ranking.nothing,
         evidence=cited,
         confidence=max(sure, ranking.nothing * blind) if has_data else 0.0,
-        remediation=_remediation(lead, observations) if lead else None,
+        remediation=_remediation(lead, state, observations) if lead else None,
         rows=gathered.rows,
         reviews=_reviewed(ranking, lead.defect if lead else None),
     )
@@ -389,7 +389,9 @@ def _fix_chance(plan: Plan, hypothesis: Hypothesis, addresses: tuple[str, ...]) 
     return 0.8 if hypothesis.change is not None else 0.9
 
 
-def _remediation(lead: Hypothesis, observations: Observations) -> Remediation | None:
+def _remediation(lead: Hypothesis, state: State | None, observations: Observations) -> Remediation | None:
+    if lead.change is None and lead.fault in ("bad_config", "authentication_failure") and _step(lead, state):
+        return None  # the observation has its own advice, and there is nothing to restore or to renew
     named = [c for c in observations.changes if c.reference == lead.change]
     # A commit describes what it changes; a deploy only names the commit.
     change = max(named, key=lambda c: (c.kind == "commit", bool(c.detail)), default=None)

@@ -234,3 +234,17 @@ VALUES = st.recursive(
 @given(st.dictionaries(NAMES, VALUES))
 def test_any_line_gives_a_record_of_limited_size(fields: dict[str, JsonValue]) -> None:
     assert len(read_line(json.dumps(fields), AT, BILLING).message) <= 20_000
+
+
+@pytest.mark.parametrize(
+    ("level", "beside", "message"),
+    [
+        (50, FULL, f"not saved: {FULL}"),
+        (30, "a customer's text", "not saved"),
+        (50, 'level=error msg="not saved"', "not saved"),
+        (50, {"id": 7}, "not saved"),
+    ],
+)
+def test_an_error_that_was_spread_into_a_line_is_appended_to_its_message(level, beside, message):
+    line = json.dumps({"level": level, "message": beside, "msg": "not saved"})
+    assert read_line(line, AT, BILLING).message == message

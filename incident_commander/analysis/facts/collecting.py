@@ -9,7 +9,7 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries, Observations
 from .components import Components
 from .errors import reason_in
-from .forms import CONNECTING, Fact, form_of
+from .forms import CONNECTING, Fact, all_forms, form_of
 from .in_logs import facts_in_logs
 from .in_series import facts_in_series
 from .period import Period
@@ -42,7 +42,7 @@ def facts_in(seen: Observations, period: Period, components: Components) -> tupl
     changes = [(each.about, each.since) for each in facts if each.form == "changed"]
     changes += [(each.service, each.at.timestamp()) for each in seen.changes if each.service and each.kind != "commit"]
     facts = [_placed(fact, facts, changes, components) for fact in facts]
-    facts = [_with_twin(fact, facts, components) for fact in facts]
+    facts = [_as_client(_with_twin(fact, facts, components), components) for fact in facts]
     alive = {name for name in {fact.about for fact in facts} if _is_alive(name, series[name], facts, seen, period)}
     return tuple(sorted(filter(None, (_settled(fact, facts, alive, components) for fact in facts)), key=_order))
 
@@ -104,6 +104,17 @@ def _with_twin(fact: Fact, facts: Sequence[Fact], components: Components) -> Fac
         if alike
         else fact
     )
+
+
+def _as_client(fact: Fact, components: Components) -> Fact:
+    """Restate an error that an application passes on from an unknown dependency as a fault of the application."""
+    if fact.form not in _OF_CLIENT or fact.about != fact.source or components.is_store(fact.source):
+        return fact
+    said = fact.what.lower()
+    forms = (name for name, form in all_forms().items() if any(each.search(said) for each in form.unplaced))
+    form = next(forms, None)
+    # A missing permission is the caller's fault, whereas a read-only database that is found later is at fault itself.
+    return replace(fact, form=form, is_placed=fact.is_placed or fact.form == "forbidden") if form else fact
 
 
 def _among_dependencies(fact: Fact, facts: Sequence[Fact], was_changed: bool, components: Components) -> Fact:

@@ -16,6 +16,7 @@ from .forms import form_of
 _STORES = ("database", "cache", "queue", "storage")
 _WORKER = re.compile(r"worker|consumer|celery|sidekiq")
 _OF_FILE = re.compile(r"(?i:errno 13|eacces|\(13[:)]|\b(?:open|mkdir|rename|stat)\w* ['\"]?/)")
+_OF_REDIS_REPLICA = "write against a read only"
 _ANY_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
 _EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
 
@@ -101,7 +102,7 @@ class Components:
 
     def blamed_in(self, source: ServiceName, reason: Reason, message: str) -> ServiceName | None:
         """Return the dependency whose fault an error is, or None if the error does not identify one."""
-        about = form_of(reason.form).about
+        about = "cache" if _OF_REDIS_REPLICA in reason.line else form_of(reason.form).about
         if source not in self._draft.services:
             return None
         if about == "dns":

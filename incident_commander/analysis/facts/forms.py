@@ -32,6 +32,7 @@ class Form(Value):
     step: str = ""
     phrases: tuple[re.Pattern[str], ...] = ()
     hints: tuple[re.Pattern[str], ...] = ()
+    unplaced: tuple[re.Pattern[str], ...] = ()
 
 
 class _File(Value):

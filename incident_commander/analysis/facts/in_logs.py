@@ -115,13 +115,14 @@ def _groups(seen: Observations) -> list[_Group]:
 
 def _reason(group: _Group, text: str, *, is_novel: bool = False) -> Reason | None:
     reason = reason_in(text, is_routine=group.is_routine)
-    if reason and form_of(reason.form).about in ("peer", "dns") and _TO_MONITORING.search(reason.line):
+    is_of_call = reason and (form_of(reason.form).about in ("peer", "dns") or reason.form == "role_denied")
+    if reason and is_of_call and _TO_MONITORING.search(reason.line):
         return None  # no request waits for the export of telemetry
     if reason is None and group.is_routine and is_novel and " HTTP/" not in text:
         return Reason("new_message", False, text, excerpt_of(text))
     if reason is None:
         return None if group.is_routine else Reason("error", False, text, excerpt_of(text))
-    if reason.form in ("bad_login", "forbidden") and _BY_MONITORING.search(reason.line):
+    if reason.form in ("bad_login", "forbidden", "role_denied") and _BY_MONITORING.search(reason.line):
         return Reason(MONITORING, False, reason.line, reason.excerpt)
     return reason
 

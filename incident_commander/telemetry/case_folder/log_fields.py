@@ -51,7 +51,7 @@ def read_fields(
         used: The fields that the caller has already read. They are not added to the record's attributes.
         around: The fields that a collector stored beside the line.
     """
-    level, said = None, ""
+    level, said, beside = None, "", ""
     errors: dict[str, None] = {}
     attributes: list[tuple[str, str]] = []
     # The program's own line is the innermost. A collector around it can only guess the level.
@@ -61,6 +61,8 @@ def read_fields(
         if message:
             said = _whole(named.get(message, layer.get(message)))
             said = _rendered(said, named) if message in ("@mt", "MessageTemplate") else said
+            # Pino and Bunyan put the fields of an error that was spread into the line beside `msg`.
+            beside = _whole(named.get("message")) if message == "msg" else ""
         errors.update(dict.fromkeys(errors_in(named)))
         known = set(attributes)
         attributes += [each for each in others(layer, (message, name_of(named, LEVELS), *used)) if each not in known]
@@ -72,6 +74,8 @@ def read_fields(
     # A runtime writes its crash past the logger, so a collector gives it the default level.
     if level is None or (level == "INFO" and is_crash(said)):
         level = "ERROR" if errors else level_in(text(said))
+    if beside and level not in ("DEBUG", "INFO") and fields_in(beside) is None:
+        errors.update(dict.fromkeys(errors_in({"error": beside})))
     return LogRecord(at, service, level, text(with_errors(said, tuple(errors))), tuple(attributes), source)
 
 

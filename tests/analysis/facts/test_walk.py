@@ -4,6 +4,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 import numpy as np
+import pytest
 
 from incident_commander.agents.diagnosis import _still_stands, diagnose
 from incident_commander.domain.findings import Diagnosis
@@ -213,3 +214,62 @@ def test_cache_misses_do_not_explain_a_pool_that_idle_sessions_hold():
     )
     lead = found(seen).hypotheses[0]
     assert (lead.service, lead.fault) == ("mysql", "connection_pool_exhaustion")
+
+
+def with_stores(**stores):
+    services = tuple(Service(name=name, kind=kind) for name, kind in {"proxy": "edge", "web": "api", **stores}.items())
+    calls = (("proxy", "web"), *(("web", name) for name in stores))
+    return replace(FAILING, topology=Topology(services=services, calls=calls))
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        "Error 1290 (HY000): The MySQL server is running with the --read-only option so it cannot execute this",
+        "cannot execute UPDATE in a read-only transaction (SQLSTATE 25006)",
+        "READONLY You can't write against a read only replica.",
+        "MongoServerError: not primary",
+        'Failed to update database "shop" because the database is read-only.',
+        "ORA-16000: database or pluggable database open for read-only access",
+    ],
+)
+def test_an_application_whose_unknown_database_refuses_writes_is_writing_to_a_reader(error):
+    diagnosis = found(replace(with_stores(), logs=logged("web", error)))
+    assert (diagnosis.cause.service, diagnosis.cause.fault) == ("web", "bad_config")
+    assert diagnosis.headline.startswith("web is writing to a read-only database or replica")
+    assert "writer endpoint" in diagnosis.next_question
+
+
+def test_a_read_only_error_of_redis_is_about_the_cache_and_not_the_database():
+    logs = logged("web", "READONLY You can't write against a read only replica.")
+    assert found(replace(with_stores(mysql="database", sessions="cache"), logs=logs)).cause.service == "sessions"
+
+
+def test_redis_that_cannot_save_is_not_mistaken_for_a_failover():
+    logs = logged("web", "MISCONF Redis is configured to save RDB snapshots, but it's unable to persist to disk")
+    assert "failover" not in found(replace(with_stores(), logs=logs)).headline
+
+
+@pytest.mark.parametrize(
+    ("error", "action"),
+    [
+        (
+            "operation error SQS: SendMessage, https response error StatusCode: 403, api error AccessDenied: User: "
+            "arn:aws:sts::111122223333:assumed-role/eksctl-shop-nodegroup-general-NodeInstanceRole/i-0a1b2c3d4e5f60718 "
+            "is not authorized to perform: sqs:SendMessage on resource: arn:aws:sqs:eu-west-1:111122223333:mail",
+            "sqs:SendMessage",
+        ),
+        ("An error occurred (AccessDenied) when calling the PutObject operation: Access Denied", "PutObject"),
+        ("Permission 'secretmanager.versions.access' denied for resource 'projects/7'", "versions.access"),
+    ],
+)
+def test_a_denied_cloud_action_is_an_authentication_failure_that_names_the_action(error, action):
+    diagnosis = found(replace(with_stores(mail="queue"), logs=logged("web", error)))
+    assert (diagnosis.cause.service, diagnosis.cause.fault) == ("web", "authentication_failure")
+    assert action in diagnosis.headline
+
+
+@pytest.mark.parametrize("error", ["NotWritablePrimary", "User: web is not authorized to perform: s3:GetObject"])
+def test_no_setting_is_restored_and_no_credential_is_renewed_for_a_reader_or_a_denied_action(error):
+    findings = diagnose(replace(with_stores(), logs=logged("web", error)), {"proxy": ALERTED})
+    assert (findings.diagnosis.cause.service, findings.remediation) == ("web", None)
