@@ -14,6 +14,7 @@ GITOPS = {
 }
 """The optional Argo CD and Flux resources. Only the object that owns a rollout is read."""
 _OF_OPERATORS = {
+    "apiregistration.k8s.io": "APIServices",
     "argoproj.io": "rollouts analysisruns",
     "cert-manager.io": "certificates certificaterequests issuers ClusterIssuers",
     "acme.cert-manager.io": "orders challenges",

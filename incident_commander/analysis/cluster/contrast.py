@@ -7,6 +7,7 @@ from ...domain.cluster import Container, Node, Pod, Workload
 from ...domain.cluster.revisions import history
 from ...domain.texts.wording import listed
 from .apps import App
+from .node_agents import missing_agents
 from .provisioning import ARCHITECTURE, ZONE
 from .troubles import has_just_ended
 from .view import Cluster
@@ -61,7 +62,8 @@ def difference(apps: list[App], cluster: Cluster) -> str:
         bad, good = set(map(trait, failing)), set(map(trait, healthy))
         if len(failing) >= fewest and len(bad) == 1 and bad.isdisjoint(good) and all(bad | good):
             others = f"those {words} {listed(sorted(good))}" if len(good) < 3 else "the others"
-            return f"Only the pods {words} {min(bad)} fail, and {others} are healthy."
+            missing = missing_agents(min(bad), healthy, cluster) if words == "on node" else ""
+            return f"Only the pods {words} {min(bad)} fail, and {others} are healthy. {missing}".strip()
     first = min(pod.created for pod in failing)
     if first - max(pod.created for pod in healthy) > _APART:
         return f"Only the pods that were created at or after {first:%H:%M} UTC fail, and the older ones are healthy."

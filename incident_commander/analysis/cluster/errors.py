@@ -9,8 +9,9 @@ from ..facts.errors import fault_in, reason_in
 from ..facts.forms import CONNECTING
 from .addresses import addresses_in
 from .finding import Finding
-from .kubectl import kubectl
-from .troubles import Trouble
+from .kubectl import kubectl, on
+from .output import is_error, quote_fully
+from .troubles import SETTLED, Trouble
 from .view import Cluster
 
 _ROLE = "eks.amazonaws.com/role-arn"
@@ -43,6 +44,22 @@ def with_cause(found: Finding, trouble: Trouble, container: Container, line: str
     reason = reason_in(line)
     if reason and reason.form in (*CONNECTING, "name_not_found"):
         return _unreachable(found, trouble, container, line, cluster)
+    return _of_control_plane(found, trouble, container, line, cluster) if trouble.app.is_injected(container) else found
+
+
+def _of_control_plane(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
+    """Attribute a sidecar's error to a service that the sidecar calls, if that service logs the same kind of fault."""
+    own = (each for each in addresses_in(trouble.pod) if each.container == container.name)
+    services = filter(None, (cluster.find(Service, *each.service(trouble.app.namespace)) for each in own))
+    fault = fault_of(line)
+    for server in (app for service in services for app in cluster.behind(service)) if fault else ():
+        errors = (each.message for each in cluster.output(server, cluster.now - SETTLED) if is_error(each))
+        if said := next((each for each in errors if fault_of(each) == fault), ""):
+            what = f"The {container.name} sidecars fail because of {server.name}, which logs {quote_fully(said)}."
+            return replace(
+                found, app=server, what=what, fix=f"Correct the error that {server.name} logs.", aspect=None,
+                command=on(server.owner, "logs"), shared=f"server {server.owner.path}",
+            )  # fmt: skip
     return found
 
 

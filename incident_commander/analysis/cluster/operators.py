@@ -20,7 +20,7 @@ _CURRENT = timedelta(minutes=20)
 """The maximum age of a warning that still applies. Controllers retry at least every 1000 seconds."""
 _SETTLING, _IN_PROGRESS = timedelta(minutes=2), timedelta(minutes=20)
 """How long an object may be unready without an error, and how long if it says that work is in progress."""
-_DEEPEST = 4
+_DEEPEST = 5
 _GOOD = re.compile(
     r"(?<!Not)(Ready|Available|Healthy|Synced|Succeeded|Accepted|Programmed|Reconciled|Valid)$"
     r"|^(ResolvedRefs|Launched|Registered|Initialized|Released)$"
@@ -81,6 +81,11 @@ class Operators:
         found = [report for each in own if not each.metadata.deletion_timestamp and (report := self.report(each))]
         return sorted(found, key=lambda each: not each.about.kind.endswith("Class"))
 
+    def of_apis_in(self, text: str) -> list[Report]:
+        """Return the failures of the aggregated APIs, such as `metrics.k8s.io`, that a message mentions."""
+        named = (each for each in self._apis if each.name.partition(".")[2] in text)
+        return self.reports(sorted(named, key=lambda each: len(each.name))[-1:])
+
     def connected(self, keys: Iterable[Key]) -> list[Custom]:
         """Return the custom resources that are, refer to or belong to one of the given objects."""
         near = (each for kind, *name in keys for k in (kind, "") for each in self._index.get((k, *name), ()))
@@ -89,11 +94,13 @@ class Operators:
     def reports(self, objects: Iterable[Custom]) -> list[Report]:
         """Return the failures of these objects and of those that they depend on, the most distant one first."""
         seen: dict[Key, Report | None] = {}
-        layer = [*objects]
+        layer, failed = [*objects], set[Key]()
         for _ in range(_DEEPEST):
             layer = [*{key_of(each): each for each in layer if key_of(each) not in seen}.values()]
             seen |= {key_of(each): self.report(each) for each in layer}
-            layer = [other for each in layer for other in self._below(each, seen[key_of(each)] is not None)]
+            # What a failed object owns may only be pending, while something that it owns in turn reports the error.
+            failed |= {key_of(e) for e in layer if seen[key_of(e)] or not failed.isdisjoint(with_owner(e))}
+            layer = [other for each in layer for other in self._below(each, key_of(each) in failed)]
         return [each for each in reversed(seen.values()) if each]
 
     def report(self, found: Custom) -> Report | None:
@@ -120,6 +127,10 @@ class Operators:
             yield from (other for other in named or () if each.kind in ("", other.kind))
         owned = sorted(self._owned.get(key_of(found), ()) if has_failed else (), key=lambda each: each.created)
         yield from {each.kind: each for each in owned}.values()
+
+    @cached_property
+    def _apis(self) -> list[Custom]:
+        return [each for each in self.objects if each.kind == "APIService" and "." in each.name.rstrip(".")]
 
     @cached_property
     def _named(self) -> Mapping[tuple[str, str], list[Custom]]:
@@ -185,7 +196,8 @@ def _report(found: Custom, events: list[Event], now: datetime) -> Report | None:
 def _has_failed(condition: Condition, states: str, lasted: timedelta) -> bool:
     """Return whether a condition reports a failure. `states` names the object's phase and its true conditions."""
     if condition.type == PHASE:
-        return _ERROR.search(condition.reason) is not None
+        is_stuck = _WORKING.search(condition.reason) and lasted > _SETTLING and _ERROR.search(condition.message)
+        return bool(is_stuck or _ERROR.search(condition.reason))
     if _BAD.search(condition.type):
         return condition.status == "True"
     if condition.status == "True" or not (_GOOD.search(condition.type) or condition.type == "Progressing"):

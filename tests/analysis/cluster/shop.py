@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 from incident_commander.agents.diagnosis import diagnose
 from incident_commander.analysis.cluster import defects_in
-from incident_commander.domain.cluster import KINDS, ClusterState
+from incident_commander.domain.cluster import KINDS, ClusterState, Custom
 from incident_commander.domain.telemetry import AlertSignal, LogRecord, Observations, Window
 
 NOW = datetime(2026, 3, 4, 12, 0, tzinfo=UTC)
@@ -46,7 +46,8 @@ class Shop:
         if owner:
             reference = {"kind": owner["kind"], "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"]}
             metadata["ownerReferences"] = [{**reference, "controller": True}]
-        self.items.append({"apiVersion": KINDS[kind].api_version, "kind": kind, "metadata": metadata, **fields})
+        version = KINDS[kind].api_version if kind in KINDS else "operator.example/v1"
+        self.items.append({"apiVersion": version, "kind": kind, "metadata": metadata, **fields})
         return self.items[-1]
 
     def app(self, name, *, node="node-1", env=None, namespace="shop", minutes=DAYS):
@@ -138,6 +139,8 @@ class Shop:
     def state(self, without=()):
         kinds = [kind for kind in KINDS if kind not in without]
         objects = {k: [KINDS[k].type.model_validate(e) for e in self.items if e["kind"] == k] for k in kinds}
+        for each in (Custom.model_validate(each) for each in self.items if each["kind"] not in KINDS):
+            objects.setdefault(each.qualified_kind, []).append(each)
         return ClusterState("test", NOW, objects, frozenset((kind, "") for kind in kinds))
 
     def defects(self, without=(), **options):

@@ -157,7 +157,7 @@ def pod_security_refuses_a_stateful_set(team: Team) -> None:
     team.start("statefulsets", pod={"hostPID": True})
 
 
-@fault("control_plane_failure", "webhook pods.policy.example", "no ready pods", service="policy", is_curable=True)
+@fault("control_plane_failure", "webhook pods.policy.example", "no ready pods", service="policy")
 def webhook_has_no_endpoints(team: Team) -> None:
     team.deploy(name="policy", replicas=0)
     team.create("services", "policy", selector={"app": "policy"}, ports=[{"port": 443}])

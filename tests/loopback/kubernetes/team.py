@@ -25,7 +25,7 @@ SECRET = "tr0ub4dor-and-3"
 ADDED_RIGHTS = (
     "jobs", "networkpolicies", "persistentvolumeclaims", "persistentvolumes", "storageclasses", "namespaces",
     "serviceaccounts", "resourcequotas", "limitranges", "validatingwebhookconfigurations",
-    "mutatingwebhookconfigurations",
+    "mutatingwebhookconfigurations", "poddisruptionbudgets", "endpointslices",
 )  # fmt: skip
 """What the role of the release 0bb3075 lacks."""
 _RBAC = "/apis/rbac.authorization.k8s.io/v1"
@@ -46,6 +46,10 @@ def until(condition: Callable[[], object], what: str):
     return wait_until(lambda: condition() or time.sleep(0.08), SECONDS, what)
 
 
+def _toml(value: object) -> str:
+    return json.dumps(value, separators=(", ", " = "))
+
+
 class Team:
     """The product has a service account in its namespace, with no rights before `grant`."""
 
@@ -64,7 +68,7 @@ class Team:
         usual = {"kubeconfig": self.kubeconfig.name, "context": "test", "actions": ACTIONS, "live": ACTIONS}
         usual |= {"namespaces": [self.namespace], "act_in": [self.namespace], "timeout_seconds": SECONDS}
         path = self.folder / "clusters.toml"
-        path.write_text("[clusters.prod]\n" + "".join(f"{k} = {json.dumps(v)}\n" for k, v in (usual | keys).items()))
+        path.write_text("[clusters.prod]\n" + "".join(f"{k} = {_toml(v)}\n" for k, v in (usual | keys).items()))
         return path
 
     def cluster(self, **keys: object) -> Cluster:

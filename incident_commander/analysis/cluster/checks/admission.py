@@ -23,7 +23,7 @@ from ....domain.cluster import (
 from ....domain.findings import FaultKind
 from ..apps import App
 from ..finding import CERTAIN, POSSIBLE, PROVEN, Aspect, Finding, anything
-from ..kubectl import change, kubectl, patch
+from ..kubectl import change, kubectl, on, patch
 from ..output import quote, quote_line
 from ..quotas import amount, full_quota, requested, usage
 from ..view import Cluster
@@ -190,12 +190,13 @@ def _webhook(refusal: _Refusal, cluster: Cluster) -> Finding | None:
         if cluster.lacks(Service, address.namespace, address.name) or (server and not server.counts[1]):
             state = "has no ready pods" if server else "does not exist"
             reason = f"the admission webhook {named[1]} calls Service {address.name}, which {state}"
-    fix = f"Restore the backend of the webhook {named[1]}, or temporarily set its failurePolicy to Ignore."
+    fix = f"Restore the backend of the webhook {named[1]}, or set its failurePolicy to Ignore if pods may skip it."
     command = kubectl("", "get", "validatingwebhookconfigurations,mutatingwebhookconfigurations")
     if configuration:
-        command = patch(configuration, {"webhooks": [{"name": named[1], "failurePolicy": "Ignore"}]})
+        command = on(configuration, "describe")  # a webhook may enforce a policy, so no command turns it off
     found = refusal.finding("control_plane_failure", reason, fix, command, None, configuration)
-    return replace(found, app=server or app, victims=(app.service,), shared=f"webhook {named[1]}")
+    is_down = server is not None and any(each.app is server for each in cluster.troubles)
+    return replace(found, app=server or app, victims=(app.service,), shared=f"webhook {named[1]}", is_symptom=is_down)
 
 
 def _other(refusal: _Refusal, cluster: Cluster) -> Finding | None:

@@ -4,10 +4,11 @@ import re
 from dataclasses import replace
 from datetime import timedelta
 
-from ....domain.cluster import Event
+from ....domain.cluster import Event, Node
 from ....domain.texts.wording import duration
 from ..finding import LATENT, PROBABLE, Finding, of_pods
 from ..kubectl import kubectl, on
+from ..node_agents import reported_on
 from ..output import quote_fully
 from ..troubles import Trouble
 from ..view import Cluster
@@ -21,6 +22,8 @@ _AT_LIMIT = re.compile(
 )
 _NOT_THE_POD = re.compile(r"backoff after failed|no (dynamic )?nodepools found|quota|capacity\b(?!-)", re.IGNORECASE)
 _POOL = re.compile(r"limits for nodepool\W{1,3}(?:NodePool=)?([\w.-]+)")
+_NODE = re.compile(r"\bnode/([\w.-]+)")
+_LAUNCH_FAILED = ("ScaleUpFailed", "FailedToScaleUpGroup", "ScaleUpTimedOut")
 _OVERHEAD = re.compile(r"daemonset overhead=\{[^}]*\}, ")
 
 
@@ -37,6 +40,16 @@ def on_fargate(trouble: Trouble, cluster: Cluster) -> Finding:
     return of_pods(trouble, "unschedulable", what, fix, command, certainty=PROBABLE if waited > NEW_NODE else LATENT)
 
 
+def overdue(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding:
+    """Restate a finding about a pod whose new node was announced long ago."""
+    announced = next(each.message for each in cluster.events(trouble.pod) if each.reason in SCALING_UP)
+    node = next(filter(None, (cluster.find(Node, "", name) for name in _NODE.findall(announced))), None)
+    what = f"The pods of {trouble.app.name} have been waiting too long for a new node: {quote_fully(announced)}."
+    what = f"{what} {reported_on(node, cluster) if node else _failed_launch(cluster)}".strip()
+    fix, command = "Find out why the new node does not become usable.", on(node or trouble.pod, "describe")
+    return replace(found, what=what, fix=fix, command=command, aspect=None, needs_node=True)
+
+
 def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding | None:
     """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
     latest = next((each for each in cluster.events(trouble.pod) if each.reason in SCALING_UP or _refuses(each)), None)
@@ -45,7 +58,9 @@ def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding 
     is_karpenter = latest.reason == "FailedScheduling"
     who, pools = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
     said = _OVERHEAD.sub("", latest.message)
-    refusal = f"{who} cannot add a node: {quote_fully(said)}."
+    refusal = (
+        f"{who} cannot add a node: {quote_fully(said)}. {_failed_launch(cluster) if 'backoff' in said else ''}".strip()
+    )
     command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(trouble.pod, "describe")
     if not (_AT_LIMIT.search(said) or _NOT_THE_POD.search(said)):
         fix = f"Make the requirements of {trouble.app.name} match a {pools}, or add a {pools} that meets them."
@@ -67,3 +82,10 @@ def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding 
 def _refuses(event: Event) -> bool:
     is_karpenters = event.reason == "FailedScheduling" and event.message.startswith("Failed to schedule pod")
     return is_karpenters or event.reason in ("NotTriggerScaleUp", "FailedScaleUp")
+
+
+def _failed_launch(cluster: Cluster) -> str:
+    """Return a sentence about Cluster Autoscaler's last failure, which it does not report on the pods."""
+    failures = (each for each in cluster.state.of(Event) if each.reason in _LAUNCH_FAILED)
+    last = max(failures, key=lambda each: each.last, default=None)
+    return f"Its last attempt failed with {quote_fully(last.message)}." if last else ""

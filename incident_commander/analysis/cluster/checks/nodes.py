@@ -12,6 +12,7 @@ from ....domain.texts.wording import listed
 from ..contrast import label_of
 from ..finding import LATENT, POSSIBLE, PROVEN, Finding
 from ..kubectl import kubectl, on
+from ..node_agents import reported_on
 from ..output import quote
 from ..provisioning import ZONE, is_leaving
 from ..troubles import Trouble
@@ -70,6 +71,7 @@ def _by_condition(node: Node, problem: Condition, troubles: list[Trouble], clust
     is_unused = all(isinstance(app.owner, DaemonSet) for app in hit)
     is_expected = is_unused and (node.spec.unschedulable or cluster.now - node.created < _JOINING)
     what, fix = _described(node, problem)
+    what = f"{what} {reported_on(node, cluster)}".strip()
     return Finding(
         None, "node_failure", what, fix,
         on(node, "drain", "--ignore-daemonsets") if is_down else on(node, "describe"),

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.base import ServiceName
-from ....domain.cluster import KINDS, Custom
+from ....domain.cluster import KINDS, Autoscaler, Custom, Service
 from ....domain.cluster.workloads import Managed
 from ..apps import App
 from ..errors import fault_of
@@ -49,6 +49,11 @@ def with_reports(found: Finding, operators: Operators) -> Finding:
         return found
     keys = [*(with_owner(found.about) if found.about else ()), *found.lacks]
     reports = operators.reports(operators.connected(keys))
+    if isinstance(found.about, Autoscaler) and (of_api := operators.of_apis_in(found.what)):
+        reports, api, cluster = [*of_api, *reports], of_api[0].about, operators.cluster
+        services = filter(None, (cluster.find(Service, each.namespace, each.name) for each in api.references))
+        server = next((each for service in services for each in cluster.behind(service)), app)
+        found = replace(found, app=server, victims=(app.service,), shared=f"API {api.name}", is_symptom=True)
     if found.needs_node:
         reports = operators.of_nodes
     if reports:

@@ -201,8 +201,10 @@ def _timing(failure: _Failure, cluster: Cluster) -> Finding | None:
         found = replace(found, what=f"{found.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
         found = with_cause(found, failure.trouble, failure.container, line, cluster)
         if fault := fault_of(line) or ("dependency_failure" if found.unreachable else None):
-            found = replace(found, fault=fault, command=on(failure.trouble.pod, "logs", "-c", failure.container.name))
-    return replace(found, certainty=certainty, is_symptom=bool(errors) or certainty < CERTAIN, aspect=anything)
+            logs = on(failure.trouble.pod, "logs", "-c", failure.container.name)
+            found = replace(found, fault=fault, command=found.command if found.shared else logs)
+    aspect = anything if found.app is failure.trouble.app else None
+    return replace(found, certainty=certainty, is_symptom=bool(errors) or certainty < CERTAIN, aspect=aspect)
 
 
 def _probes(pods: Template) -> object:

@@ -16,7 +16,7 @@ from ..provisioning import FARGATE_TAINT, is_leaving, is_of_platform, is_on_farg
 from ..quotas import amount, requested
 from ..troubles import Trouble
 from ..view import Cluster
-from .new_nodes import NEW_NODE, SCALING_UP, on_fargate, with_refusal
+from .new_nodes import NEW_NODE, SCALING_UP, on_fargate, overdue, with_refusal
 
 _INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
 _NAMED_NODES = 3
@@ -49,9 +49,7 @@ def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
         is_early = cluster.now - trouble.since < (NEW_NODE if is_expected else timedelta(seconds=30))
         is_waiting = is_expected or pod.spec.scheduling_gates or "unbound immediate" in said or is_pooled
         if is_expected and not is_early:
-            what = f"The pods of {trouble.app.name} are waiting for a new node that was requested but has not joined."
-            fix = "Find out why the new node does not launch or join the cluster."
-            found = replace(found, what=f"{what} {found.what}", fix=fix, command=on(pod, "describe"), needs_node=True)
+            found = overdue(found, trouble, cluster)
         # Placeholder pods reserve spare capacity, and are meant to be displaced by all other pods.
         is_placeholder = pod.spec.priority < 0 and (
             "pause" in pod.main.image or trouble.app.service not in cluster.needed

@@ -1,0 +1,256 @@
+"""Operators, sidecars and node autoscalers: their failures are explained, and their normal work is left alone."""
+
+from copy import deepcopy
+
+import pytest
+
+from incident_commander.domain.cluster import Custom
+
+from .shop import Shop, ago, condition, ended
+from .test_checks import nodes
+
+FAULTS, ODDITIES = [], []
+PROXY = {"name": "proxy", "image": "mesh/proxy:1", "resources": {"limits": {"memory": "64Mi"}}}
+PROBE = {"readinessProbe": {"httpGet": {"port": 9901}}}
+REFUSED = 'Readiness probe failed: Get "http://10.0.0.1:9901/": dial tcp 10.0.0.1:9901: connect: connection refused'
+
+
+def fault(kind, says, command):
+    def register(cause):
+        FAULTS.append(pytest.param(cause, kind, says, command, id=cause.__name__))
+        return cause
+
+    return register
+
+
+def oddity(cause):
+    ODDITIES.append(cause)
+    return cause
+
+
+def inject(shop, name, status, **container):
+    pod = shop.get("Pod", name)
+    pod["spec"]["containers"].append(PROXY | container)
+    pod["status"]["conditions"] = [condition("Ready", "False", 6)]
+    pod["status"]["containerStatuses"].append({"name": "proxy", **status})
+
+
+def as_rollout(shop, name):
+    """Hand the ReplicaSets of a Deployment to a Rollout, and keep the Deployment at zero."""
+    rollout = shop.add("Rollout", name, spec={"workloadRef": {"kind": "Deployment", "name": name}})
+    for each in shop.items:
+        if each["kind"] == "ReplicaSet" and each["metadata"]["name"].startswith(name):
+            owner = {"kind": "Rollout", "apiVersion": rollout["apiVersion"], "uid": rollout["metadata"]["uid"]}
+            each["metadata"]["ownerReferences"][0] |= owner
+    shop.get("Deployment", name).update(status={})
+    shop.get("Deployment", name)["spec"]["replicas"] = 0
+    return rollout
+
+
+def taint_all(shop, key):
+    for node in nodes(shop):
+        node["spec"]["taints"] = [{"key": key, "effect": "NoSchedule"}]
+    shop.pending("cart")
+
+
+@fault("unschedulable", 'Fargate cannot start the pods of cart: "Pod provisioning timed out', "describe pod")
+def fargate_times_out(shop):
+    pod_waits_for_fargate(shop)
+    shop.event("Pod", "cart", "FailedScheduling", "Pod provisioning timed out (will retry) for pod: shop/cart")
+
+
+@fault("unschedulable", "NodePool gpu has reached its limit", "describe nodepools")
+def node_pool_at_its_limit(shop):
+    shop.configure("cart", nodeSelector={"team": "vision"})
+    shop.pending("cart")
+    said = 'Failed to schedule pod, all available instance types exceed limits for nodepool "gpu"'
+    shop.event("Pod", "cart", "FailedScheduling", said)
+
+
+@fault("unschedulable", "do not tolerate the taint CriticalAddonsOnly", "describe node")
+def only_system_nodes(shop):
+    taint_all(shop, "CriticalAddonsOnly")
+
+
+@fault("unschedulable", "every node that could run them is being removed", "describe node")
+def every_node_is_leaving(shop):
+    taint_all(shop, "karpenter.sh/disrupted")
+
+
+@fault("unschedulable", 'EC2NodeClass default reports "no subnets matched', "describe ec2nodeclass.operator.example/")
+def node_class_is_broken(shop):
+    shop.pending("cart", "0/3 nodes are available: 3 Insufficient cpu.")
+    failing = condition("SubnetsReady", "False", 9, "SubnetsNotFound", "no subnets matched the selector")
+    shop.add("EC2NodeClass", "default", namespace="", status={"conditions": [failing]})
+
+
+@fault("bad_config", "the admission webhook gate.example denies them", "edit deployment/cart")
+def replica_set_is_refused(shop):
+    said = 'Failed to create new replica set "cart-b": admission webhook "gate.example" denied the request: no owner'
+    workload = shop.get("Deployment", "cart")
+    workload["metadata"] |= {"generation": 4, "managedFields": [{"time": ago(2)}]}
+    workload["status"]["conditions"] = [condition("Progressing", "False", 2, "ReplicaSetCreateError", said)]
+
+
+@fault("out_of_memory", "their shared memory limit of 300Mi", '{"resources":{"limits":{"memory":"600Mi"}}}')
+def pod_level_limit(shop):
+    shop.configure("cart", {"resources": {}}, resources={"limits": {"memory": "300Mi"}})
+    shop.crash("cart", code=137, reason="OOMKilled")
+
+
+@fault("out_of_memory", "limit of 128Mi. A resize to 256Mi has not been applied", "describe pod")
+def pending_resize(shop):
+    shop.crash("cart", code=137, reason="OOMKilled")
+    shop.get("Pod", "cart")["status"]["containerStatuses"][0]["resources"] = {"limits": {"memory": "128Mi"}}
+
+
+@fault("out_of_memory", "The container proxy of cart was OOM-killed", "describe pod")
+def injected_sidecar_is_killed(shop):
+    inject(shop, "cart", {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": ended(137, "OOMKilled")})
+
+
+@fault("dependency_failure", "cannot reach control.mesh.svc:15012, the address in its variable CA_ADDR", "logs")
+def sidecars_lose_their_control_plane(shop):
+    shop.app("control", namespace="mesh")
+    shop.get("Service", "control")["spec"]["ports"][0]["port"] = 15012
+    for name in ("cart", "store"):
+        variables = [{"name": "CA_ADDR", "value": "control.mesh.svc:15012"}]
+        inject(shop, name, {"state": {"running": {"startedAt": ago(6)}}}, env=variables, **PROBE)
+        shop.event("Pod", name, "Unhealthy", REFUSED)
+        shop.log(name, "dial tcp 172.20.0.9:15012: i/o timeout")
+
+
+@fault("probe_failure", "Only the pods of revision 2 fail, and those of revision 1 are healthy", "rollout undo")
+def probe_passes_in_other_pods(shop):
+    shop.configure("cart", PROBE)
+    shop.roll_out("cart", {"image": "registry.example/cart:2"}, minutes=8)
+    shop.unready("cart", minutes=8)
+    shop.event("Pod", "cart", "Unhealthy", REFUSED)
+
+
+@fault("service_down", "its sidecar container proxy is not ready", "logs")
+def native_sidecar_is_not_ready(shop):
+    shop.configure("cart", initContainers=[PROXY | {"restartPolicy": "Always"}])
+    shop.waiting("cart", "PodInitializing", minutes=6)
+    shop.get("Pod", "cart")["status"]["initContainerStatuses"] = [{"name": "proxy", "state": {"running": {}}}]
+
+
+@fault("bad_config", 'Vault main reports "sealed"', "describe vault.operator.example/main")
+def unknown_operator_cannot_write_a_secret(shop):
+    shop.waiting("cart", "CreateContainerConfigError", 'secret "login" not found')
+    spec = {"destination": {"secretName": "login"}, "vaultRef": {"name": "main"}}
+    shop.add("Lease2", "cart-login", spec=spec, status={"conditions": [condition("Ready", "False", 9, "", "waiting")]})
+    shop.add("Vault", "main", status={"phase": "Error", "message": "sealed"})
+
+
+@fault("bad_deploy", "Only the pods of revision 2 fail", "describe rollout.operator.example/cart")
+def canary_crashes(shop):
+    shop.roll_out("cart", {"image": "registry.example/cart:2"})
+    shop.crash("cart", "panic: index out of range")
+    as_rollout(shop, "cart")
+
+
+@fault("out_of_memory", "was OOM-killed", "describe database.operator.example/main")
+def operator_owns_the_workload(shop):
+    owner = {"kind": "Database", "apiVersion": "operator.example/v1", "name": "main", "controller": True}
+    shop.get("Deployment", "cart")["metadata"]["ownerReferences"] = [owner]
+    shop.crash("cart", code=137, reason="OOMKilled")
+
+
+@fault("bad_config", "does not run on the architecture arm64", '{"kubernetes.io/arch":"amd64"}')
+def wrong_architecture(shop):
+    for node, architecture in zip(nodes(shop), ("amd64", "arm64", "amd64"), strict=True):
+        node["metadata"]["labels"]["kubernetes.io/arch"] = architecture
+    healthy = deepcopy(shop.get("Pod", "cart"))
+    healthy["metadata"] |= {"name": "cart-healthy", "uid": "healthy"}
+    healthy["spec"]["nodeName"] = "node-1"
+    shop.items.insert(0, healthy)
+    shop.crash("cart", "exec /app: exec format error")
+
+
+@fault("authentication_failure", "service account cart, whose IAM role is arn:aws:iam::1:role/cart", "serviceaccount")
+def role_is_denied(shop):
+    account = shop.add("ServiceAccount", "cart")
+    account["metadata"]["annotations"] = {"eks.amazonaws.com/role-arn": "arn:aws:iam::1:role/cart"}
+    shop.configure("cart", {"env": [{"name": "AWS_ROLE_ARN", "value": "hidden"}]}, serviceAccountName="cart")
+    shop.crash("cart", "AccessDenied: the user is not authorized to perform: s3:GetObject")
+
+
+@fault("service_down", f'"{"a long reason " * 25}and its end"', "logs")
+def last_cause_is_quoted_in_full(shop):
+    shop.crash(
+        "cart", f"Startup failed\nCaused by: wrapper\n\tat a.B(B:1)\nCaused by: {'a long reason ' * 25}and its end"
+    )
+
+
+@fault("bad_config", "PodDisruptionBudget cart allows no eviction of cart", "describe poddisruptionbudget/cart")
+def budget_blocks_a_drain(shop):
+    shop.get("Node", "node-2")["metadata"]["deletionTimestamp"] = ago(40)
+    status = {"currentHealthy": 1, "desiredHealthy": 1}
+    shop.add("PodDisruptionBudget", "cart", spec={"selector": {"matchLabels": {"app": "cart"}}}, status=status)
+
+
+@fault("bad_config", "has been terminating for 40 min, because it still has the finalizer a.example/b", "describe")
+def finalizer_blocks_a_deletion(shop):
+    shop.add("Bucket", "old", spec={})["metadata"] |= {"deletionTimestamp": ago(40), "finalizers": ["a.example/b"]}
+
+
+@oddity
+def pod_waits_for_fargate(shop):
+    shop.configure("cart", schedulerName="fargate-scheduler")
+    shop.pending("cart", "", minutes=1)
+
+
+@oddity
+def empty_node_is_removed(shop):
+    node = shop.add("Node", "node-4", namespace="", status={"conditions": [condition("Ready", "Unknown", 1)]})
+    node["metadata"]["deletionTimestamp"] = ago(3)
+
+
+@oddity
+def placeholder_is_pending(shop):
+    shop.app("spare")
+    shop.configure("spare", priority=-1)
+    shop.pending("spare", "0/3 nodes are available: 3 Insufficient cpu.", minutes=30)
+
+
+@oddity
+def canary_is_paused(shop):
+    shop.roll_out("cart", {"image": "registry.example/cart:2"}, minutes=90)
+    conditions = [condition("Healthy", "False", 90, "RolloutHealthy"), condition("Paused", "True", 90, "RolloutPaused")]
+    as_rollout(shop, "cart")["status"] = {"phase": "Paused", "conditions": conditions}
+
+
+@oddity
+def endpoints_come_from_elsewhere(shop):
+    for kind in ("Deployment", "ReplicaSet", "Pod"):
+        shop.remove(kind, "store")
+    labels = {"kubernetes.io/service-name": "store"}
+    shop.add("EndpointSlice", "store-1", labels=labels, endpoints=[{"conditions": {"ready": True}}])
+
+
+@pytest.mark.parametrize(("cause", "kind", "says", "command"), FAULTS)
+def test_a_failure_is_one_defect_with_a_safe_command(cause, kind, says, command):
+    shop = Shop()
+    cause(shop)
+    [defect] = shop.defects()
+    assert says in defect.what
+    assert command in defect.command
+    assert defect.fault == kind
+
+
+@pytest.mark.parametrize("cause", ODDITIES)
+def test_a_normal_transition_is_no_defect(cause):
+    shop = Shop()
+    cause(shop)
+    assert shop.defects() == ()
+
+
+def test_a_custom_resource_keeps_no_value_of_its_spec_and_survives_an_export():
+    spec = {"password": "hunter2", "auth": {"secretRef": {"name": "login", "key": "hunter2"}}}
+    status = {"token": "hunter2", "parents": [{"conditions": [{"type": "Accepted", "status": False}, "odd"]}]}
+    found = Custom.model_validate({"kind": "Route", "metadata": {"name": "a"}, "spec": spec, "status": status})
+    assert "hunter2" not in repr(found)
+    assert [(each.kind, each.name) for each in found.references] == [("Secret", "login")]
+    assert found.status.condition("Accepted", "False")
+    assert Custom.model_validate(found.model_dump(mode="json", by_alias=True, exclude_defaults=True)) == found
