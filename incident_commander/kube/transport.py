@@ -38,11 +38,13 @@ class Transport:
             KubeError: No complete response was received.
         """
         encoding = "gzip" if self.connection.compresses else "identity"
+        # API discovery refuses the type of a patch, even in a request without a body.
+        content = "application/json" if patch is None else "application/json-patch+json"
         method, url, headers, _, _ = self._client.param_serialize(
             "GET" if patch is None else "PATCH",
             path,
             query_params=list(query.items()),
-            header_params={"Content-Type": "application/json-patch+json", "Accept-Encoding": encoding},
+            header_params={"Content-Type": content, "Accept-Encoding": encoding},
             auth_settings=["BearerToken"],
         )
         # A token file usually ends with a newline.

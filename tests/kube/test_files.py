@@ -18,7 +18,7 @@ from incident_commander.kube.errors import KubeError
 
 from ..setup.test_docs import shown
 
-(EXAMPLE,) = shown("integrations/kubernetes.md", "toml")
+EXAMPLE, _ = shown("integrations/kubernetes.md", "toml")
 KUBECONFIG = """current-context: a
 contexts: [{name: a, context: {cluster: a, user: a}}]
 clusters: [{name: a, cluster: {server: "https://127.0.0.1:1"}}]

@@ -25,7 +25,7 @@ SECRET = "tr0ub4dor-and-3"
 ADDED_RIGHTS = (
     "jobs", "networkpolicies", "persistentvolumeclaims", "persistentvolumes", "storageclasses", "namespaces",
     "serviceaccounts", "resourcequotas", "limitranges", "validatingwebhookconfigurations",
-    "mutatingwebhookconfigurations", "poddisruptionbudgets", "endpointslices",
+    "mutatingwebhookconfigurations", "poddisruptionbudgets", "endpointslices", "apiservices",
 )  # fmt: skip
 """What the role of the release 0bb3075 lacks."""
 _RBAC = "/apis/rbac.authorization.k8s.io/v1"

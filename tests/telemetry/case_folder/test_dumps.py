@@ -138,7 +138,7 @@ def test_the_logs_of_cluster_info_dump_say_why_a_container_crashed(tmp_path, for
     assert "cannot log in with [hidden]" in diagnose_folder(tmp_path).report().hypotheses[0].defect.what
 
 
-def test_other_versions_are_converted_and_other_kinds_are_dropped(tmp_path):
+def test_other_versions_are_converted_and_custom_kinds_are_kept_apart(tmp_path):
     metadata = {"name": "cart", "namespace": "shop"}
     limited = json.dumps([{"type": "ScalingLimited", "status": "True"}])
     items = [
@@ -153,7 +153,7 @@ def test_other_versions_are_converted_and_other_kinds_are_dropped(tmp_path):
 
     (state,) = read(tmp_path, as_json(as_list(items))).clusters
 
-    assert list(state.objects) == ["Event", "HorizontalPodAutoscaler"]
+    assert list(state.objects) == ["Event", "HorizontalPodAutoscaler", "Service.serving.knative.dev"]
     assert (state.of(Event)[0].message, state.at.isoformat()) == ("Pulling", ago(-5))
     assert state.of(Autoscaler)[0].status.condition("ScalingLimited", "True")
 

@@ -58,9 +58,8 @@ def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding 
     is_karpenter = latest.reason == "FailedScheduling"
     who, pools = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
     said = _OVERHEAD.sub("", latest.message)
-    refusal = (
-        f"{who} cannot add a node: {quote_fully(said)}. {_failed_launch(cluster) if 'backoff' in said else ''}".strip()
-    )
+    launch = _failed_launch(cluster) if "backoff" in said else ""
+    refusal = f"{who} cannot add a node: {quote_fully(said)}. {launch}".strip()
     command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(trouble.pod, "describe")
     if not (_AT_LIMIT.search(said) or _NOT_THE_POD.search(said)):
         fix = f"Make the requirements of {trouble.app.name} match a {pools}, or add a {pools} that meets them."
