@@ -27,7 +27,7 @@ class Group(Part):
 
 
 class Groups(Part):
-    groups: list[Group]
+    groups: tuple[Group, ...] = ()
 
 
 class Resource(Part):

@@ -1,5 +1,6 @@
 """Loads the clusters file, which defines how to connect to each cluster, what to read and what may be changed."""
 
+import re
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Literal, Self
@@ -14,7 +15,6 @@ from .rights import OPERATORS
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
 ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
-CustomResource = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+(\.[a-z0-9-]+){2,}$")]
 ClusterAction = Literal["rollback", "restart", "scale_out", "cordon", "raise_memory"]
 
 
@@ -32,7 +32,7 @@ class Cluster(Value):
     account: Account | None = None
     namespaces: tuple[Namespace, ...] = ()
     names: dict[str, str] = {}
-    custom_resources: dict[CustomResource, Literal["Namespaced", "Cluster"]] = {}
+    custom_resources: dict[str, Literal["Namespaced", "Cluster"]] = {}
     timeout_seconds: float = Field(default=20, gt=0)
     act_in: tuple[Namespace, ...] = ()
     actions: tuple[ClusterAction, ...] = ("rollback", "restart", "scale_out")
@@ -45,6 +45,14 @@ class Cluster(Value):
     @classmethod
     def _from_the_files_folder(cls, path: Path | None, info: ValidationInfo) -> Path | None:
         return path and Path(info.context or ".") / path.expanduser()
+
+    @field_validator("custom_resources", mode="before")
+    @classmethod
+    def _with_api_groups(cls, resources: object) -> object:
+        for name in resources if isinstance(resources, dict) else ():
+            if not re.fullmatch(r"[a-z0-9-]+(\.[a-z0-9-]+){2,}", name):
+                raise ValueError(f"{name!r} is not a custom resource; copy the name from `kubectl get crd`, in quotes")
+        return resources
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:

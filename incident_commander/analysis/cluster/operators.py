@@ -28,9 +28,14 @@ _GOOD = re.compile(
 _BAD = re.compile(
     r"(?<!No)(Degraded|Fail(ed|ure|ing)|Errors?|Stalled|Terminal|Recoverable|Fallback)$|^Invalid|NotReady"
 )
-_ERROR = re.compile(r"fail|error|exceeded|abort|denied|invalid|not ?found|timeout|degraded|unrecover|expired", re.I)
+_ERROR = re.compile(
+    r"fail|error|exception|unsupported|exceeded|abort|denied|invalid|not ?found|timeout|degraded|unrecover|expired",
+    re.I,
+)
 _INTENDED = re.compile(r"pause|suspend|hibernat|NoTraffic|ScaledToZero|stopped|disabled", re.IGNORECASE)
-_WORKING = re.compile(r"progress|pending|creating|issuing|updating|upgrading|reconciling|provisioning|awaiting", re.I)
+_WORKING = re.compile(
+    r"progress|pending|creating|issuing|updating|upgrading|reconciling|provisioning|awaiting|backing.up|modifying", re.I
+)
 _PROVISIONS_NODES = re.compile(r"Node(Pool|Claim|Class)$")
 
 
@@ -47,6 +52,12 @@ class Report:
     said: tuple[str, ...]
     since: datetime
     is_firm: bool
+
+    @property
+    def is_error(self) -> bool:
+        """Whether the operator states an error, rather than only that the object is not ready."""
+        reasons = (each.reason for each in self.about.status.conditions)
+        return not self.is_firm or any(_ERROR.search(each) for each in (*self.said, *reasons))
 
     def __str__(self) -> str:
         return f"{self.about.kind} {self.about.name} reports {' and '.join(map(quote_fully, self.said))}."
@@ -85,6 +96,10 @@ class Operators:
         """Return the failures of the aggregated APIs, such as `metrics.k8s.io`, that a message mentions."""
         named = (each for each in self._apis if each.name.partition(".")[2] in text)
         return self.reports(sorted(named, key=lambda each: len(each.name))[-1:])
+
+    def named(self, namespace: str, name: str) -> list[Custom]:
+        """Return the custom resources with this name. Operators usually give it to the objects that they create."""
+        return self._named.get((namespace, name), [])
 
     def connected(self, keys: Iterable[Key]) -> list[Custom]:
         """Return the custom resources that are, refer to or belong to one of the given objects."""
@@ -185,7 +200,9 @@ def _report(found: Custom, events: list[Event], now: datetime) -> Report | None:
         is_repeated = max(warning.count, warning.series.count) > 1 or warning.first < warning.last
         is_over = any(at > warning.last for at in recovered) or "object has been modified" in warning.message
         warning = warning if is_repeated and not is_over else None
-    said = [*([condition.message or f"{condition.type}: {condition.reason}"] if condition else ())]
+    said = [
+        *([condition.message or f"{condition.type}={condition.status} {condition.reason}".strip()] if condition else ())
+    ]
     if warning and not any(warning.message in each for each in said):
         said = [*(each for each in said if each not in warning.message), warning.message]
     times = (*(each.last_transition_time for each in failing), warning and warning.first)
@@ -200,11 +217,13 @@ def _has_failed(condition: Condition, states: str, lasted: timedelta) -> bool:
         return bool(is_stuck or _ERROR.search(condition.reason))
     if _BAD.search(condition.type):
         return condition.status == "True"
-    if condition.status == "True" or not (_GOOD.search(condition.type) or condition.type == "Progressing"):
+    if condition.status == "True":
         return False
-    if _ERROR.search(condition.reason):
+    if _ERROR.search(condition.reason) and not re.match("No[A-Z]", condition.reason):
         return True
     about = f"{condition.reason} {states}"
-    if condition.type == "Progressing" or _INTENDED.search(about):
+    if not _GOOD.search(condition.type) or _INTENDED.search(about):
         return False
-    return lasted > (_IN_PROGRESS if condition.status != "False" or _WORKING.search(about) else _SETTLING)
+    return lasted > (
+        _IN_PROGRESS if condition.status != "False" or _WORKING.search(f"{about} {condition.message}") else _SETTLING
+    )

@@ -5,10 +5,13 @@ Only its conditions and the names of the objects that it refers to are kept, bec
 
 import re
 from collections.abc import Iterator
+from functools import reduce
+from itertools import islice
 
 from pydantic import Field, JsonValue, model_validator
 
 from ..base import JsonObject
+from ..texts.secret_patterns import HIDDEN
 from .parts import Conditions, Object, Reference
 
 _DEEPEST, _MOST = 8, 100
@@ -17,6 +20,8 @@ _REFERS = re.compile(r"Refs?$|^(target|services?|secret)$")
 """Matches the fields that hold an object with a `name`, such as `scaleTargetRef`."""
 _NAMES = re.compile(r"(secret|service|cluster|class|issuer|template|claim)Name$|(Service|Ingress)$|^host$", re.I)
 """Matches the fields that hold only a name, such as `secretName` or `stableService`."""
+_HOLDS_SECRET = re.compile(r"(password|token|secret|credentials?|(api|access|private)Key)$", re.IGNORECASE)
+_SHORTEST_SECRET = 4
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)")
 PHASE = "Phase"
 """The type of the condition that represents a status field such as `phase` or `state`. Its reason is the value."""
@@ -46,7 +51,11 @@ class Custom(Object):
         if not isinstance(fields, dict):
             return fields
         references = fields.get("references") or [*_references("", fields.get("spec"), 0)][:_MOST]
-        conditions: list[JsonValue] = [*_conditions(fields.get("status"), 0)][:_MOST]
+        secrets = sorted(_secrets("", fields.get("spec"), 0), key=len, reverse=True)
+        conditions: list[JsonValue] = []
+        for each in islice(_conditions(fields.get("status"), 0), _MOST):
+            message = reduce(lambda text, secret: text.replace(secret, HIDDEN), secrets, _text(each, "message"))
+            conditions.append(each | {"message": message})
         return fields | {"references": references, "status": {"conditions": conditions}}
 
 
@@ -65,6 +74,15 @@ def _references(key: str, value: JsonValue, depth: int) -> Iterator[JsonValue]:
         yield {"kind": _kind_in(key), "name": value.partition(".")[0] if key == "host" else value}
 
 
+def _secrets(key: str, value: JsonValue, depth: int) -> Iterator[str]:
+    """Yield the values of fields such as `password`, which a condition's message might repeat."""
+    if isinstance(value, str) and len(value) >= _SHORTEST_SECRET and _HOLDS_SECRET.search(key):
+        yield value
+    elif isinstance(value, dict | list) and depth < _DEEPEST:
+        for inner, each in value.items() if isinstance(value, dict) else ((key, each) for each in value):
+            yield from _secrets(inner, each, depth + 1)
+
+
 def _kind_in(key: str) -> str:
     """Return the kind that the name of a field implies, or an empty string."""
     if re.search(r"secret(Name|Ref|KeyRef)?$", key, re.IGNORECASE):
@@ -72,7 +90,7 @@ def _kind_in(key: str) -> str:
     return "Service" if re.search(r"(service|backend)(s|Name|Refs?)?$|^host$", key, re.IGNORECASE) else ""
 
 
-def _conditions(status: JsonValue, depth: int) -> Iterator[JsonValue]:
+def _conditions(status: JsonValue, depth: int) -> Iterator[JsonObject]:
     """Yield the conditions at any depth, because the Gateway API reports them for each parent and listener."""
     if not isinstance(status, dict) or depth > 2:
         return

@@ -50,6 +50,7 @@ class KubernetesSource:
         self._redacted: tuple[_Objects, _Objects] | None = None
         self._topology: TtlCache[None, Topology] = TtlCache(_TOPOLOGY_SECONDS)
         self._errors: dict[_List, KubeError] = {}
+        self._custom_errors: list[KubeError] = []
         self._seen = LastSeen(f"kubernetes {kube.name}")
 
     async def cluster(self) -> tuple[ClusterState, ...]:
@@ -58,8 +59,9 @@ class KubernetesSource:
         async def read() -> tuple[ClusterState, ...]:
             state, errors = await self._state(KINDS)
             if state.complete:
-                custom, more = await self._custom.read()
-                state, errors = replace(state, objects={**state.objects, **custom}), [*errors, *more]
+                custom, self._custom_errors = await self._custom.read()
+                state, errors = replace(state, objects={**state.objects, **custom}), [*errors, *self._custom_errors]
+                self._note(self._mirrors)
             gaps = _gaps("cluster", self._with_one_denial(errors))
             if not state.complete:
                 raise SourceUnavailable(*gaps)
@@ -118,6 +120,8 @@ class KubernetesSource:
                     self._errors[kind, namespace] = error
 
         await asyncio.gather(*(ask(*key) for key in self._mirrors))
+        if len(self._errors) < len(self._mirrors):
+            _, self._custom_errors = await self._custom.read()
         return self._note(self._mirrors)
 
     async def close(self) -> None:
@@ -168,10 +172,11 @@ class KubernetesSource:
 
     def _note(self, asked: Iterable[_List]) -> SourceState:
         ignored = "".join(f"; {each}" for each in self._kube.ignored)
-        if not self._errors:
+        errors = [*(self._errors[key] for key in sorted(self._errors)), *self._custom_errors]
+        if not errors:
             reads = f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}"
             return self._seen.note("degraded" if ignored else "ok", reads + ignored)
-        first, *more = _gaps("cluster", self._with_one_denial([self._errors[key] for key in sorted(self._errors)]))
+        first, *more = _gaps("cluster", self._with_one_denial(errors))
         detail = f"{first.reason}; {first.remedy}" + (f"; {counted(len(more), 'more problem')}" if more else "")
         return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail + ignored)
 

@@ -143,6 +143,12 @@ def unknown_operator_cannot_write_a_secret(shop):
     shop.add("Vault", "main", status={"phase": "Error", "message": "sealed"})
 
 
+@fault("bad_config", 'User login reports "no such cluster"', "describe user.operator.example/login")
+def namesake_of_a_secret_fails(shop):
+    shop.waiting("cart", "CreateContainerConfigError", 'secret "login" not found')
+    shop.add("User", "login", status={"conditions": [condition("NotReady", "True", 9, "", "no such cluster")]})
+
+
 @fault("bad_deploy", "Only the pods of revision 2 fail", "describe rollout.operator.example/cart")
 def canary_crashes(shop):
     shop.roll_out("cart", {"image": "registry.example/cart:2"})
@@ -222,6 +228,11 @@ def canary_is_paused(shop):
 
 
 @oddity
+def database_is_backed_up(shop):
+    shop.add("Instance", "cart", status={"conditions": [condition("Ready", "False", 8, "", "in backing-up state")]})
+
+
+@oddity
 def endpoints_come_from_elsewhere(shop):
     for kind in ("Deployment", "ReplicaSet", "Pod"):
         shop.remove(kind, "store")
@@ -248,7 +259,10 @@ def test_a_normal_transition_is_no_defect(cause):
 
 def test_a_custom_resource_keeps_no_value_of_its_spec_and_survives_an_export():
     spec = {"password": "hunter2", "auth": {"secretRef": {"name": "login", "key": "hunter2"}}}
-    status = {"token": "hunter2", "parents": [{"conditions": [{"type": "Accepted", "status": False}, "odd"]}]}
+    status = {
+        "token": "hunter2",
+        "parents": [{"conditions": [{"type": "Accepted", "status": False, "message": "hunter2"}, "odd"]}],
+    }
     found = Custom.model_validate({"kind": "Route", "metadata": {"name": "a"}, "spec": spec, "status": status})
     assert "hunter2" not in repr(found)
     assert [(each.kind, each.name) for each in found.references] == [("Secret", "login")]

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.base import ServiceName
-from ....domain.cluster import KINDS, Autoscaler, Custom, Service
+from ....domain.cluster import KINDS, Autoscaler, Custom, Namespace, Service
 from ....domain.cluster.workloads import Managed
 from ..apps import App
 from ..errors import fault_of
@@ -31,7 +31,9 @@ def failing_operator(cluster: Cluster) -> Iterator[Finding]:
         reports = operators.reports([about])
         app = min(apps, key=lambda each: each.service not in cluster.alerting, default=None)
         has_alert = (app.service if app else ServiceName(about.name)) in cluster.alerting
-        certainty = PROBABLE if has_alert else POSSIBLE if app and report.is_firm else LATENT
+        certainty = (
+            PROBABLE if has_alert and (app or report.is_error) else POSSIBLE if app and report.is_firm else LATENT
+        )
         is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
         fault = fault_of(" ".join(reports[0].said)) or ("bad_deploy" if is_release else "bad_config")
         yield Finding(
@@ -45,10 +47,14 @@ def failing_operator(cluster: Cluster) -> Iterator[Finding]:
 def with_reports(found: Finding, operators: Operators) -> Finding:
     """Add what operators report about the object that a finding is about, or about a workload that fails."""
     app = found.app
+    if isinstance(found.about, Namespace) and (reports := operators.of_apis_in(found.what)):
+        quotes = tuple(key_of(each.about) for each in reports)
+        return replace(found, what=f"{found.what} {_text(reports)}", fix=_fix(reports[0].about), quotes=quotes)
     if app is None or found.quotes or not operators.objects:
         return found
     keys = [*(with_owner(found.about) if found.about else ()), *found.lacks]
-    reports = operators.reports(operators.connected(keys))
+    namesakes = (each for _, namespace, name in found.lacks for each in operators.named(namespace, name))
+    reports = operators.reports((*operators.connected(keys), *namesakes))
     if isinstance(found.about, Autoscaler) and (of_api := operators.of_apis_in(found.what)):
         reports, api, cluster = [*of_api, *reports], of_api[0].about, operators.cluster
         services = filter(None, (cluster.find(Service, each.namespace, each.name) for each in api.references))

@@ -72,8 +72,8 @@ def _selector(service: Service, names: Names, callers: list[App], cluster: Clust
             f"Service {service.name} selects {wanted}, so it sends requests to {behind[0].name} instead of {app.name}."
         )
         return _reselect(service, app, what, PROBABLE)
-    if cluster.has_endpoints(service):
-        return None
+    if cluster.has_endpoints(service) or (service.owner and not callers):
+        return None  # an operator may stop the pods behind its own Service on purpose
     if app := _meant_for(service, names, cluster):
         labels = app.template.metadata.labels
         differing = {key: labels[key] for key, value in selector.items() if labels.get(key, value) != value}
