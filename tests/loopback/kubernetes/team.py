@@ -83,12 +83,13 @@ class Team:
             inside = f"/namespaces/{self.namespace}" if "namespace" in each["metadata"] else ""
             self.post(f"{_RBAC}{inside}/{each['kind'].lower()}s", each)
         for rule in (each["rules"][0] for each in roles if each["rules"]):
-            until(lambda rule=rule: self.may(rule["verbs"][0], rule["resources"][0]), "the role to take effect")
+            asked = rule["verbs"][0], rule["resources"][0], rule["apiGroups"][0]
+            until(lambda asked=asked: self.may(*asked), "the role to take effect")
 
-    def may(self, verb: str, resource: str) -> bool:
+    def may(self, verb: str, resource: str, group: str = "") -> bool:
         resource, _, sub = resource.partition("/")
         asked = {"verb": verb, "resource": resource, "subresource": sub, "namespace": self.namespace}
-        asked["group"] = READ.get(resource, "").rpartition("/")[0]
+        asked["group"] = group or READ.get(resource, "").rpartition("/")[0]
         spec = {"user": f"system:serviceaccount:{self.account}", "resourceAttributes": asked}
         return self.post("/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": spec})["status"]["allowed"]
 
