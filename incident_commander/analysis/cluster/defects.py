@@ -86,7 +86,7 @@ def causes_in(cluster: Cluster) -> list[Cause]:
 def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
     """Yield the findings of all checks, skipping those about pods that an earlier check has already explained."""
     explained: set[Trouble] = set()
-    operators, quoted = Operators(cluster), set[Key]()
+    operators, quoted = cluster.index(Operators), set[Key]()
     for check in CHECKS:
         for finding in check(cluster):
             if finding.explains and explained.issuperset(finding.explains):

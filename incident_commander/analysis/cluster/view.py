@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
@@ -18,6 +18,7 @@ from .provisioning import is_leaving
 from .troubles import Trouble, troubles_of
 
 T = TypeVar("T", bound=Object)
+Index = TypeVar("Index")
 
 _HOST = re.compile(r"(?://|lookup )([a-z][a-z0-9-]*)|(?<![\w./-])([a-z][a-z0-9-]*)(?:\.[a-z0-9.-]+)?:\d{2,5}\b")
 _LINES = 200
@@ -47,6 +48,13 @@ class Cluster:
     callees: Mapping[ServiceName, frozenset[ServiceName]] = field(default_factory=dict)
     alerting: frozenset[ServiceName] = frozenset()
     _names: dict[str, Names] = field(default_factory=dict, init=False)
+    _indexes: dict[object, object] = field(default_factory=dict, init=False)
+
+    def index(self, build: Callable[["Cluster"], Index]) -> Index:
+        """Return an index that another module defines, and build it only once."""
+        if build not in self._indexes:
+            self._indexes[build] = build(self)
+        return cast(Index, self._indexes[build])
 
     @property
     def now(self) -> datetime:

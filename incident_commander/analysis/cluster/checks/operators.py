@@ -18,7 +18,7 @@ _QUOTED = 3
 
 def failing_operator(cluster: Cluster) -> Iterator[Finding]:
     """Find custom resources that have a failing condition or a repeated warning."""
-    operators = Operators(cluster)
+    operators = cluster.index(Operators)
     own = filter(operators.is_current, operators.objects)
     failed = [report for each in own if not each.metadata.deletion_timestamp and (report := operators.report(each))]
     users: dict[Key, list[App]] = {}
