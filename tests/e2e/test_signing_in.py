@@ -2,9 +2,11 @@
 
 from uuid import uuid4
 
+import httpx
 import pytest
 from playwright.sync_api import expect
 
+from tests.access.provider import provider_for
 from tests.access.team import PASSWORD
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_on_call import opened
@@ -24,6 +26,45 @@ def test_the_chosen_action_continues_after_a_sign_in_but_not_after_cancelling(se
     press(page, "Acknowledge")
     sign_in(page)
     expect(page.locator("#incident .status")).to_have_text("Acknowledged by Ada Lovelace")
+    assert viewer.errors == []
+
+
+@pytest.fixture
+def single_sign_on(server, viewer, tmp_path):
+    with provider_for(server.url, tmp_path) as issuer:
+        httpx.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
+        server.stop()
+        server.start(
+            IC_DATA_DIR=str(tmp_path / "data"),
+            IC_OIDC_ISSUER=issuer,
+            IC_OIDC_CLIENT_ID="commander",
+            IC_OIDC_CLIENT_SECRET="of-the-client",
+            IC_GROUP_ROLES='{"sre": "responder"}',
+        )
+        yield
+    viewer.close()
+    server.stop()
+    server.start()
+
+
+def test_the_chosen_action_continues_after_a_single_sign_on(single_sign_on, server, viewer):
+    incident, _ = opened(server)
+    path = f"/ops/incidents/{incident}"
+    page = viewer.open(path, width=390)
+    press(page, "More", "Hand over", "Continue with single sign-on")
+    expect(page.get_by_role("dialog", name="Hand over").get_by_label("To")).to_be_visible()
+
+    page = viewer.open(path)
+    press(page, "Acknowledge", "Continue with single sign-on")
+    expect(page.locator("#incident .status")).to_have_text("Acknowledged by alan@example.com")
+    assert page.url == server.url + path
+
+    incident, name = opened(server)
+    page = viewer.open(f"/ops?q={name}", late_ms=300)
+    press(page, "Acknowledge", "Continue with single sign-on")
+    expect(page.locator("[data-group=taken]")).to_contain_text(name)
+    events = server.get(f"/api/incidents/{incident}/timeline").json()["events"]
+    assert [each["kind"] for each in events].count("incident.taken") == 1
     assert viewer.errors == []
 
 
