@@ -53,7 +53,8 @@ def test_a_new_admin_creates_a_rotation_with_a_backup_and_is_paged_within_20_cli
     press(page, "Sign in")
     for row, name in enumerate(("ana", "ben", "cleo"), 1):
         type_into(setup, {f"Person {row}": name, f"Channel URL {row}": f"{url}/s3cret-{name}"})
-    type_into(setup, {"Backup (if empty, the next in turn)": "dev", "Backup's URL (if not listed above)": f"{url}/dev"})
+    type_into(setup, {"Backup (default: next person in the rotation)": "dev"})
+    type_into(setup, {"Backup's URL (if not listed above)": f"{url}/dev"})
     assert axe(page) == []
     press(page, "Preview")
     expect(setup.locator(".escalation-steps li")).to_have_text(["ana (for primary)At once", "devAfter 10 min"])

@@ -35,7 +35,7 @@ def dialogs() -> rx.Component:
                 ),
                 class_name="wide",
             ),
-            field("From (empty: now)", "starts", type="datetime-local"),
+            field("From (now if left empty)", "starts", type="datetime-local"),
             field("Until", "ends", type="datetime-local", required=True),
             field("Reason (optional)", "reason", max_length=300),
         ),
@@ -51,7 +51,7 @@ def dialogs() -> rx.Component:
             "reset-links",
             "Reset all calendar links",
             OnCallState.reset_subscriptions,
-            rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new address."),
+            rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new link."),
         ),
     )
 

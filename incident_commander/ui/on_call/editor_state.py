@@ -99,7 +99,7 @@ class EditorState(OnCallState):
                 self.invitations = [*self.invitations, *invitations]
                 self.review, self._proposed = Review(), ""
                 await self._read()
-            return "The change was undone." if routes is None else "Saved. The change applies now."
+            return "The change was undone." if routes is None else "The change was saved."
 
         await act(self, SAVE, work)
 

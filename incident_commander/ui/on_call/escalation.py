@@ -12,9 +12,7 @@ def escalation_tab() -> rx.Component:
     """Render the routes, and the form that finds the route of an alert."""
     routes = panel(
         "Routes",
-        rx.el.p(
-            "An alert takes the first route that matches it. Acknowledging it stops the steps.", class_name="muted"
-        ),
+        rx.el.p("The first matching route is used. Escalation stops when somebody acknowledges.", class_name="muted"),
         rows(
             OnCallState.routes,
             lambda route: route_steps(route, edit_button("Edit", "route", route.number)),

@@ -37,6 +37,6 @@ def route_row(route: Escalation) -> RouteRow:
 def _step(step: EscalationStep) -> StepRow:
     names = people_text(step.names)
     if not step.paged:
-        return StepRow(who=names, when="Skipped now, because it adds nobody")
+        return StepRow(who=names, when="Skipped: nobody new to page right now")
     when = f"After {text.duration(step.after_minutes * 60)}" if step.after_minutes else "At once"
     return StepRow(who=names if step.paged == step.names else f"{people_text(step.paged)} (for {names})", when=when)

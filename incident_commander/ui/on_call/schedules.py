@@ -75,12 +75,12 @@ def calendar(url: str) -> rx.Component:
     return expandable(
         "Calendar subscription",
         rx.el.p(
-            "Subscribe to this address in your calendar app. Anyone who has the address can see these shifts.",
+            "Subscribe to this link in your calendar app. Anyone who has the link can see these shifts.",
             class_name="muted",
         ),
         rx.el.code(url),
         rx.el.div(
-            rx.el.button("Copy the address", type="button", class_name="secondary", data_copy=url),
+            rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=url),
             rx.el.a("Download", href=url, reload_document=True, class_name="quiet-button"),
             class_name="buttons",
         ),

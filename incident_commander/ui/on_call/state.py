@@ -107,7 +107,7 @@ class OnCallState(OperatorState):
             self.found_note = f"Write the labels as name=value, with commas between them. {sentence(str(error))}."
             return
         self.found = [route_row(route)] if route else []
-        self.found_note = "This applies unless the alert is silenced." if route else "Low-severity alerts page nobody."
+        self.found_note = "Silenced alerts page nobody." if route else "Low-severity alerts page nobody."
 
     @rx.event()
     def hide_invitations(self) -> None:
@@ -137,7 +137,7 @@ class OnCallState(OperatorState):
         """Remove an override."""
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            return f"The override for {(await operations.overrides.remove(by, form['id'])).person} is removed."
+            return f"The override for {(await operations.overrides.remove(by, form['id'])).person} was removed."
 
         await _apply(self, CONTROL, form, change)
 
@@ -147,7 +147,7 @@ class OnCallState(OperatorState):
 
         async def change(operations: Operations, by: str, _: Form) -> str:
             await reset_subscriptions(operations.database, by)
-            return "The calendars have new addresses. The earlier ones no longer work."
+            return "The calendar links were reset. The old links no longer work."
 
         await _apply(self, CONTROL, form, change)
 

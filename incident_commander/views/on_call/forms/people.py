@@ -22,7 +22,7 @@ def person_form(draft: Draft, name: str) -> Form:
         FormField(name="names", label="Other names in calendars", value=", ".join(person.get("names", ())), wide=True),
     ]
     if person["notify"]:
-        label = "Minutes to wait after the other channels (if empty, the new channel is notified at once)"
+        label = "Delay before the new channel is paged, in minutes (optional)"
         fields.insert(-2, FormField(name="after", label=label, kind="number", wide=True))
 
     def apply(answers: Answers) -> None:

@@ -69,11 +69,11 @@ def _conditions(route: Document, position: str, positions: int) -> list[FormFiel
 
     places = ((str(place), f"Route {place}") for place in range(1, positions + 1))
     return [
-        heading("Which alerts? An empty field matches all."),
+        heading("Which alerts? Leave a field empty to match all alerts."),
         condition("matchers", "Label matchers", 'team="data", tier!="3"'),
         condition("services", "Services", "checkout, pay-*"),
         condition("environments", "Environments", "production"),
         condition("severities", "Severities", "critical, high"),
         condition("hours", "Hours", HOURS_EXAMPLE, "; "),
-        select("position", "Position (an alert takes the first route that matches)", position, places, wide=True),
+        select("position", "Position (the first matching route is used)", position, places, wide=True),
     ]

@@ -7,7 +7,7 @@ from ....paging.routes.routing_file import RoutingError
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select
 
 HOURS_EXAMPLE = "Mon-Fri 09:00-17:00 Europe/Berlin"
-_GAPS = (("", "Warn when nobody is on call"), ("planned", "Gaps are planned"))
+_GAPS = (("", "Warn when nobody is on call"), ("planned", "Do not warn about gaps"))
 
 
 def schedule_form(draft: Draft, name: str) -> Form:
@@ -20,7 +20,7 @@ def schedule_form(draft: Draft, name: str) -> Form:
         select("gaps", "Gaps", "" if schedule.get("warn_of_gaps", True) else "planned", _GAPS),
     ]
     if not name:
-        fields += (heading("Rotate people"), *_layer_fields(draft, {}), heading("Or read the shifts from elsewhere"))
+        fields += (heading("Rotate people"), *_layer_fields(draft, {}), heading("Or use a calendar or PagerDuty"))
     if not name or "ical" in schedule:
         fields.append(FormField(name="ical", label="New calendar URL" if name else "Calendar URL", example="https://"))
     if not name or "pagerduty" in schedule:
@@ -71,7 +71,7 @@ def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
     turns = ", ".join(turn if isinstance(turn, str) else " + ".join(turn) for turn in layer.get("people", ()))
     start = layer.get("start", f"{draft.now - timedelta(days=1):%F}")  # yesterday, so that somebody is on call now
     everybody, hours = ", ".join(draft.section("people")), "; ".join(layer.get("hours", ()))
-    label = "People in order, separated by commas (use + to share a turn)"
+    label = "People in order, separated by commas (ana + ben means both are on call)"
     return [
         FormField(name="people", label=label, value=turns, example=everybody, wide=True),
         select("rotation", "Rotation", layer.get("rotation", "weekly"), (("weekly", "Weekly"), ("daily", "Daily"))),

@@ -28,7 +28,7 @@ START_FIELDS = [
     select("rotation", "Handover", "weekly", _ROTATIONS),
     FormField(name="zone", label="Time zone", kind="zone", required=True),
     heading("Who is the backup?"),
-    FormField(name="name-backup", label="Backup (if empty, the next in turn)", example="Name"),
+    FormField(name="name-backup", label="Backup (default: next person in the rotation)", example="Name"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
 ]
 
