@@ -4,7 +4,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Literal, TypeVar
 
-from cryptography.fernet import InvalidToken
 from pydantic import TypeAdapter
 
 from ..domain.health import SETUP_PATH, HealthRow
@@ -13,6 +12,7 @@ from ..paging.channels import Channel
 from ..paging.routes.routing_file import RoutingError, RoutingFile
 from ..paging.routes.stored import UNREADABLE, read_routes
 from ..store import Database, Unit
+from ..store.encrypted import EncryptedValues, Unreadable
 from ..telemetry.prometheus import PrometheusAt, PrometheusSource
 from ..telemetry.topology_file import Statements
 
@@ -109,8 +109,7 @@ class SavedValues:
     """Reads and writes the saved settings in one transaction. A URL and its credentials are encrypted as one value."""
 
     def __init__(self, database: Database, unit: Unit) -> None:
-        self._cipher = database.cipher
-        self._values = unit.values
+        self._values = EncryptedValues(database, unit)
 
     async def read(self, settings: Settings) -> Saved:
         """Return the saved settings, except those that environment variables override."""
@@ -118,9 +117,8 @@ class SavedValues:
 
         async def part(name: Part, parse: Callable[[bytes], T]) -> T | None:
             try:
-                stored = await self._values.get(f"saved/{name}")
-                return None if stored is None else parse(self._cipher.decrypt(str(stored["encrypted"])))
-            except (InvalidToken, KeyError, ValueError):
+                return await self._values.get(f"saved/{name}", parse)
+            except Unreadable:
                 unreadable.append(name)
                 return None
 
@@ -131,18 +129,13 @@ class SavedValues:
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
         """Replace or remove the Prometheus connection."""
-        await self._put("metrics", _PROMETHEUS.dump_json(prometheus) if prometheus else None)
+        await self._values.put("saved/metrics", _PROMETHEUS.dump_json(prometheus) if prometheus else None)
 
     async def put_channels(self, channels: tuple[SavedChannel, ...]) -> None:
         """Replace all notification channels."""
-        await self._put("notifications", _CHANNELS.dump_json(channels) if channels else None)
+        await self._values.put("saved/notifications", _CHANNELS.dump_json(channels) if channels else None)
 
     async def put_services(self, services: Statements) -> None:
         """Replace what admins have stated about the services. Raises ValueError if it could not be read back."""
-        await self._put("services", Statements.model_validate(services.model_dump()).model_dump_json().encode())
-
-    async def _put(self, name: Part, document: bytes | None) -> None:
-        if document is None:
-            await self._values.delete(f"saved/{name}")
-        else:
-            await self._values.put(f"saved/{name}", {"encrypted": self._cipher.encrypt(document).decode("ascii")})
+        checked = Statements.model_validate(services.model_dump())
+        await self._values.put("saved/services", checked.model_dump_json().encode())

@@ -1,8 +1,10 @@
 """Sends a test notification, and reports which channels accepted it."""
 
 import asyncio
+from collections.abc import Iterable, MutableMapping
 from datetime import datetime, timedelta
 from math import ceil
+from typing import TypeVar
 from weakref import WeakKeyDictionary
 
 from ..domain.base import Value
@@ -10,6 +12,7 @@ from ..domain.texts.toml_text import nearest
 from .channels import Channel, Message
 from .routes.routing import Routing
 
+T = TypeVar("T")
 SUBJECT = "TEST: This is a test page"
 MOST_TESTS = 3
 """The maximum number of test pages that one worker sends to a channel within `TEST_WINDOW`."""
@@ -48,18 +51,19 @@ async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tupl
         TooManyTests: One of the channels has had too many test pages.
     """
     names = _channels(routing, name, now)
-    _count_test([routing.channels[each] for each in names], name, now)
+    count_test(_tested_at, [routing.channels[each] for each in names], name, now)
     body = f"{by} sent this page to test that Incident Commander can reach {name}. You do not need to do anything."
     message = Message(SUBJECT, body, "critical")
     failures = await asyncio.gather(*(routing.channels[each].send(message) for each in names))
     return tuple(Tested(channel=each, failure=failure) for each, failure in zip(names, failures, strict=True))
 
 
-def _count_test(channels: list[Channel], name: str, now: datetime) -> None:
-    recent = {each: [at for at in _tested_at.get(each, ()) if now - TEST_WINDOW < at <= now] for each in channels}
+def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[T], name: str, now: datetime) -> None:
+    """Add a test page on each channel to `tested_at`. Raises TooManyTests if one of them has reached the limit."""
+    recent = {each: [at for at in tested_at.get(each, ()) if now - TEST_WINDOW < at <= now] for each in channels}
     if full := [times[0] for times in recent.values() if len(times) >= MOST_TESTS]:
         raise TooManyTests(name, max(full) + TEST_WINDOW - now)
-    _tested_at.update({each: [*times, now] for each, times in recent.items()})
+    tested_at.update({each: [*times, now] for each, times in recent.items()})
 
 
 def _channels(routing: Routing, name: str, now: datetime) -> list[str]:

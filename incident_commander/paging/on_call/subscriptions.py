@@ -6,10 +6,9 @@ import logging
 import secrets
 from dataclasses import dataclass, field
 
-from cryptography.fernet import InvalidToken
-
 from ...domain.event import INSTALLATION
 from ...store import Database, Unit
+from ...store.encrypted import EncryptedValues, Unreadable
 from ...store.manual_changes import append
 
 _NAME = "on-call subscriptions"
@@ -71,15 +70,15 @@ async def _existing(database: Database) -> SubscriptionKeys | None:
 
 
 async def _stored(database: Database, unit: Unit) -> SubscriptionKeys | None:
-    if not (stored := await unit.values.get(_NAME)):
-        return None
     try:
-        return SubscriptionKeys(str(stored.get("secret") or database.cipher.decrypt(str(stored["encrypted"])).decode()))
-    except InvalidToken:
+        plain = (await unit.values.get(_NAME) or {}).get("secret")
+        secret = plain or await EncryptedValues(database, unit).get(_NAME, bytes.decode)
+        return SubscriptionKeys(str(secret)) if secret else None
+    except Unreadable:
         log.warning("the secret of the calendar links cannot be decrypted, so everybody must subscribe again")
         return None
 
 
 async def _store(database: Database, unit: Unit, secret: str) -> SubscriptionKeys:
-    await unit.values.put(_NAME, {"encrypted": database.cipher.encrypt(secret.encode()).decode()})
+    await EncryptedValues(database, unit).put(_NAME, secret.encode())
     return SubscriptionKeys(secret)

@@ -15,7 +15,7 @@ from ...store import Database, Unit
 from ..channels import BadChannel, Channel, Message
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription
 from ..routes.routing import Routing
-from ..trial import MOST_TESTS, SUBJECT, TEST_WINDOW, TooManyTests
+from ..trial import SUBJECT, count_test
 from .stored import Address, Device, Entry, Stored
 from .templates import Template
 
@@ -109,11 +109,8 @@ class PersonalChannels:
     async def send_test(self, account: str, entry_id: str) -> str:
         """Send a test page to one of an account's channels, and return the reason if it fails. Raises TooManyTests."""
         await self.load()
-        entry, now = _entry(self.entries(account), entry_id), self._database.now()
-        recent = [at for at in self._tested_at.get((account, entry.id), ()) if now - TEST_WINDOW < at <= now]
-        if len(recent) >= MOST_TESTS:
-            raise TooManyTests(entry.name, recent[0] + TEST_WINDOW - now)
-        self._tested_at[account, entry.id] = [*recent, now]
+        entry = _entry(self.entries(account), entry_id)
+        count_test(self._tested_at, [(account, entry.id)], entry.name, self._database.now())
         body = "You sent this page to test that Incident Commander can reach you. You do not need to do anything."
         failure = await self._channel(account, entry).send(Message(SUBJECT, body, "critical"))
         async with self._database.write() as unit:

@@ -1,19 +1,19 @@
 """Reads and writes personal channels, channel templates and the push key, encrypted with the installation's key."""
 
 import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from hashlib import sha256
-from typing import TypeVar
 
-from cryptography.fernet import InvalidToken
 from pydantic import TypeAdapter
 
 from ...store import Database, Unit
+from ...store.encrypted import EncryptedValues, Unreadable
 from ...store.personal_channels import encrypted_channels, put_encrypted_channels
 from ..channels.web_push import PushKey, Subscription
 from .templates import Template
 
-T = TypeVar("T")
 log = logging.getLogger(__name__)
 
 
@@ -56,7 +56,7 @@ class Stored:
     """
 
     def __init__(self, database: Database, unit: Unit) -> None:
-        self._cipher, self._unit = database.cipher, unit
+        self._values, self._unit = EncryptedValues(database, unit), unit
         self.unreadable = False
 
     async def version(self) -> object:
@@ -66,48 +66,51 @@ class Stored:
     async def entries(self, account: str) -> tuple[Entry, ...]:
         """Return an account's devices and addresses."""
         encrypted = (await encrypted_channels(self._unit.values)).get(account.lower())
-        return self._decrypted(_ENTRIES, encrypted, f"channels of {account}") or ()
+        return self._decrypted(account, encrypted) if encrypted else ()
 
     async def all_entries(self) -> dict[str, tuple[Entry, ...]]:
         """Return the devices and addresses of each account that may sign in, by its name in lower case."""
         active = {each.name.lower() for each in await self._unit.accounts.all() if not each.revoked}
         return {
-            account: self._decrypted(_ENTRIES, encrypted, f"channels of {account}") or ()
+            account: self._decrypted(account, encrypted)
             for account, encrypted in (await encrypted_channels(self._unit.values)).items()
             if account in active
         }
 
     async def put_entries(self, account: str, entries: tuple[Entry, ...]) -> None:
         """Replace an account's devices and addresses."""
-        encrypted = self._cipher.encrypt(_ENTRIES.dump_json(entries)).decode() if entries else None
+        encrypted = self._values.encrypt(_ENTRIES.dump_json(entries)) if entries else None
         await put_encrypted_channels(self._unit.values, account, encrypted)
 
     async def templates(self) -> dict[str, Template]:
         """Return the channel templates by name."""
-        return {each.name: each for each in await self._get(_TEMPLATES, _TEMPLATES_NAME) or ()}
+        with self._reading(_TEMPLATES_NAME):
+            return {each.name: each for each in await self._values.get(_TEMPLATES_NAME, _TEMPLATES.validate_json) or ()}
+        return {}
 
     async def put_templates(self, templates: dict[str, Template]) -> None:
         """Replace the channel templates."""
-        await self._put(_TEMPLATES_NAME, _TEMPLATES.dump_json(tuple(templates.values())))
+        await self._values.put(_TEMPLATES_NAME, _TEMPLATES.dump_json(tuple(templates.values())))
 
     async def key(self) -> PushKey | None:
         """Return the push key, or None if there is none yet."""
-        return await self._get(_KEY, _KEY_NAME)
+        with self._reading(_KEY_NAME):
+            return await self._values.get(_KEY_NAME, _KEY.validate_json)
+        return None
 
     async def put_key(self, key: PushKey) -> None:
         """Store the push key."""
-        await self._put(_KEY_NAME, _KEY.dump_json(key))
+        await self._values.put(_KEY_NAME, _KEY.dump_json(key))
 
-    async def _get(self, kind: TypeAdapter[T], name: str) -> T | None:
-        return self._decrypted(kind, (await self._unit.values.get(name) or {}).get("encrypted"), name)
+    def _decrypted(self, account: str, encrypted: str) -> tuple[Entry, ...]:
+        with self._reading(f"channels of {account}"):
+            return self._values.decrypt(encrypted, _ENTRIES.validate_json)
+        return ()
 
-    async def _put(self, name: str, document: bytes) -> None:
-        await self._unit.values.put(name, {"encrypted": self._cipher.encrypt(document).decode()})
-
-    def _decrypted(self, kind: TypeAdapter[T], encrypted: object, name: str) -> T | None:
+    @contextmanager
+    def _reading(self, name: str) -> Iterator[None]:
         try:
-            return None if encrypted is None else kind.validate_json(self._cipher.decrypt(str(encrypted)))
-        except (InvalidToken, ValueError):
+            yield
+        except Unreadable:
             log.error("value=<%s> | it cannot be decrypted, so it is not used; enter it again", name)
             self.unreadable = True
-            return None

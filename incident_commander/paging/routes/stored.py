@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from cryptography.fernet import InvalidToken
 from pydantic import TypeAdapter
 
 from ...store import Database, Unit
+from ...store.encrypted import EncryptedValues, Unreadable
 from .documents import Document, routes_of
 from .routing_file import RoutingError, RoutingFile
 
@@ -57,17 +57,15 @@ async def stored_revision(unit: Unit) -> int:
 
 async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
     """Read the saved routes."""
-    revision, stored = await stored_revision(unit), await unit.values.get(_NAME)
-    if stored is None:
-        return StoredRoutes(revision)
+    revision = await stored_revision(unit)
     try:
-        return StoredRoutes(revision, _VERSIONS.validate_json(database.cipher.decrypt(str(stored["encrypted"]))))
-    except (InvalidToken, KeyError, ValueError):
+        versions = await EncryptedValues(database, unit).get(_NAME, _VERSIONS.validate_json)
+    except Unreadable:
         return StoredRoutes(revision, is_unreadable=True)
+    return StoredRoutes(revision, versions or (Version(),))
 
 
 async def write_routes(database: Database, unit: Unit, revision: int, versions: Sequence[Version]) -> None:
     """Replace the saved routes, and drop the oldest versions."""
-    encrypted = database.cipher.encrypt(_VERSIONS.dump_json(tuple(versions[-MOST_VERSIONS:])))
-    await unit.values.put(_NAME, {"encrypted": encrypted.decode("ascii")})
+    await EncryptedValues(database, unit).put(_NAME, _VERSIONS.dump_json(tuple(versions[-MOST_VERSIONS:])))
     await unit.values.put(f"{_NAME} revision", {"revision": revision})
