@@ -92,7 +92,11 @@ export function Arrival({ children }) {
 
   useEffect(() => {
     const linked = new URLSearchParams(location.hash.slice(1));
-    setInvitation(linked.get("invitation"));
+    const secret = linked.get("invitation");
+    if (secret) {
+      setInvitation({ secret });
+      attempt(async () => setInvitation({ secret, ...(await send("/invitation/check", { invitation: secret })) }))();
+    }
     if (linked.has("phone")) setPhone({ code: linked.get("phone"), name: linked.get("name") ?? "" });
     const { code, state, error } = Object.fromEntries(new URLSearchParams(location.search));
     if (!code && !error) return;
@@ -117,13 +121,18 @@ export function Arrival({ children }) {
     );
   }
   if (!invitation) return h("div", { className: "console" }, problem, children);
+  if (!invitation.name) {
+    const leave = h("a", { href: incidents }, "Go to the incidents");
+    return h("div", { className: "panel control-form sign-in welcome" }, h("h1", null, "Invitation"), problem, leave);
+  }
   const accept = attempt(({ password }) =>
-    send("/invitation", { invitation, password }).then(() => startAnew(incidents)),
+    send("/invitation", { invitation: invitation.secret, password }).then(() => startAnew(incidents)),
   );
   return h(
     "form",
     { className: "panel control-form sign-in welcome", onSubmit: accept },
     h("h1", null, "You are invited"),
+    field("Account name", { value: invitation.name, readOnly: true, autoComplete: "username" }),
     h("p", { className: "muted" }, "Choose a password of at least 12 characters."),
     field("New password", { name: "password", type: "password", minLength: 12, autoComplete: "new-password" }),
     button("Create my account", "primary"),

@@ -57,10 +57,14 @@ class Accounts:
             await record(unit, by, account.name, "invited", ", ".join(account.roles))
             return await issue(unit, "invitation", account.name, INVITATION_LIFE)
 
+    async def invited(self, invitation: str) -> Account:
+        """Return the account that an invitation is for. Raises Unauthenticated if the invitation is not valid."""
+        async with self.database.read() as unit:
+            return await _invited(unit, invitation)
+
     async def accept(self, invitation: str, password: str) -> Account:
         """Set the password of an invited person. Raises Unauthenticated if the invitation is not valid."""
-        async with self.database.read() as unit:
-            await _invited(unit, invitation)
+        await self.invited(invitation)
         hashed = await hash_password(password)
         async with self.database.write() as unit:
             account = (await _invited(unit, invitation)).updated({"password_hash": hashed})

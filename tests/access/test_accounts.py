@@ -46,6 +46,15 @@ async def test_an_invitation_works_once_until_it_expires_and_is_no_session(team,
     assert await accept(await team.invitation("Alan", "viewer")) == 401
 
 
+async def test_checking_an_invitation_names_its_account_until_it_is_used(team):
+    visitor, body = team.visitor(), {"invitation": await team.invitation("Grace", "viewer")}
+    assert (await visitor.post("/api/session/invitation/check", json=body)).json() == {"name": "Grace"}
+    assert (await visitor.post("/api/session/invitation", json=body | {"password": PASSWORD})).status_code == 204
+    used = await team.visitor().post("/api/session/invitation/check", json=body)
+    assert used.status_code == 401
+    assert "already been used" in used.json()["error"]["problem"]
+
+
 async def test_a_session_is_a_secure_cookie_that_signing_out_ends(team):
     await team.member("viewer")
     client = team.visitor(url="https://127.0.0.1")

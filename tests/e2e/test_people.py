@@ -52,6 +52,7 @@ def test_from_an_invitation_to_a_revocation(issuer, server, viewer, axe):
     assert axe(admin) == []
 
     page = viewer.open(link.removeprefix(server.url), width=390, hydrated=False)
+    expect(page.get_by_label("Account name")).to_have_value("<b>Grace")
     page.get_by_label("New password").fill(PASSWORD)
     press(page, "Create my account")
     expect(page.locator("[data-incident]")).to_contain_text("checkout")

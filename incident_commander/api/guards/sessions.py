@@ -34,10 +34,21 @@ class SignIn(Value):
     remember: bool = False
 
 
-class Acceptance(Value):
-    """The secret in an invitation's link, and the password that the person has chosen."""
+class InvitationSecret(Value):
+    """The secret in an invitation's link."""
 
     invitation: str = Field(repr=False)
+
+
+class Invited(Value):
+    """The name of the account that an invitation is for."""
+
+    name: str
+
+
+class Acceptance(InvitationSecret):
+    """The secret in an invitation's link, and the password that the person has chosen."""
+
     password: str = Field(repr=False)
 
 
@@ -109,6 +120,11 @@ def sessions_router(identity: Identity) -> APIRouter:
     async def sign_out(request: Request, response: Response) -> None:
         await identity.end_session(request)
         _set_cookie(request, response, cookie_name(request), "", timedelta())
+
+    @router.post("/api/session/invitation/check", summary="Check an invitation", openapi_extra=body_of(InvitationSecret))
+    async def check_invitation(request: Request) -> Invited:
+        asked = await read_as(InvitationSecret, request)
+        return Invited(name=(await identity.accounts.invited(asked.invitation)).name)
 
     @router.post(
         "/api/session/invitation", status_code=204, summary="Accept an invitation", openapi_extra=body_of(Acceptance)
