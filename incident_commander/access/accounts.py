@@ -8,7 +8,8 @@ from datetime import UTC, datetime, timedelta
 from ..domain.event import INSTALLATION, NewEvent
 from ..store import Database, Unit
 from ..store.accounts import Account, Credential
-from ..store.personal_channels import put_encrypted_channels
+from ..store.encrypted import EncryptedValues
+from ..store.personal_channels import expire_devices, put_encrypted_channels
 from .authenticator import LONGEST_NAME, Operator, Unauthenticated
 from .passwords import hash_password
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
@@ -49,11 +50,11 @@ class Accounts:
     async def invite(self, name: str, roles: str, by: str) -> str:
         """Create an account and return the invitation secret.
 
-        If the account already exists, the account's password, sessions and tokens are deleted.
+        If the account already exists, its password, sessions and tokens are deleted, and its push devices expire.
         """
         account = Account(name=_line("name", name), roles=parse_roles(roles, self.teams))
         async with self.database.write() as unit:
-            await _replace(unit, account)
+            await self._replace(unit, account)
             await record(unit, by, account.name, "invited", ", ".join(account.roles))
             return await issue(unit, "invitation", account.name, INVITATION_LIFE)
 
@@ -68,7 +69,7 @@ class Accounts:
         hashed = await hash_password(password)
         async with self.database.write() as unit:
             account = (await _invited(unit, invitation)).updated({"password_hash": hashed})
-            await _replace(unit, account)
+            await self._replace(unit, account)
             await record(unit, account.name, account.name, "accepted the invitation")
         return account
 
@@ -97,7 +98,7 @@ class Accounts:
         async with self.database.write() as unit:
             stored = await unit.accounts.get(known.name)
             account = self._admitted(known, stored, verified)
-            await (unit.accounts.put(account) if stored and stored.subject else _replace(unit, account))
+            await (unit.accounts.put(account) if stored and stored.subject else self._replace(unit, account))
             await record(unit, account.name, account.name, "groups reported", ", ".join(groups))
         return account
 
@@ -124,7 +125,7 @@ class Accounts:
         """Revoke a person's access and delete their sessions and tokens. Only a new invitation restores access."""
         async with self.database.write() as unit:
             account = Account(name=(await _existing(unit, name)).name, revoked=True)
-            await _replace(unit, account)
+            await self._replace(unit, account)
             await record(unit, by, account.name, "revoked")
         return account
 
@@ -160,6 +161,20 @@ class Accounts:
             await unit.accounts.remove(ended.digest)
             await record(unit, name, name, f"{ended.kind} revoked", ended.label)
 
+    async def _replace(self, unit: Unit, account: Account) -> None:
+        """Store an account, and end its sessions, tokens, invitations and push subscriptions.
+
+        A lost phone must get no more acknowledgement links. Numbers and addresses are kept unless access is revoked.
+        """
+        await unit.accounts.put(account)
+        if account.revoked:
+            await put_encrypted_channels(unit.values, account.name, None)
+        else:
+            reason = "your account was reset by a new invitation"
+            await expire_devices(unit.values, EncryptedValues(self.database, unit), account.name, reason)
+        ever = await unit.accounts.credentials(account.name, datetime.fromtimestamp(0, UTC))
+        await unit.accounts.remove(*(each.digest for each in ever))
+
 
 async def issue(unit: Unit, kind: str, name: str, life: timedelta, **fields: object) -> str:
     """Store a new credential and return its secret. The secret cannot be retrieved again later."""
@@ -187,14 +202,6 @@ async def record(unit: Unit, by: str, name: str, change: str, detail: str = "") 
             payload={"name": name, "change": change, "detail": detail},
         )
     )
-
-
-async def _replace(unit: Unit, account: Account) -> None:
-    """Store an account and delete all of its existing sessions, tokens, invitations and personal channels."""
-    await unit.accounts.put(account)
-    await put_encrypted_channels(unit.values, account.name, None)
-    ever = await unit.accounts.credentials(account.name, datetime.fromtimestamp(0, UTC))
-    await unit.accounts.remove(*(each.digest for each in ever))
 
 
 async def _invited(unit: Unit, invitation: str) -> Account:

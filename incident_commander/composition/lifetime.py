@@ -105,6 +105,10 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
+        every(
+            notices.LOOK_SECONDS,
+            partial(commander.operations.personal_channels.announce_expired, commander.notifications),
+        ),
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         every(RELOAD_SECONDS, commander.sources.investigate_again),
     ]

@@ -1,5 +1,8 @@
 """Stores the personal channels of all accounts in one value, so that a worker sees any change with a single read."""
 
+import json
+
+from .encrypted import EncryptedValues, Unreadable
 from .values import Values
 
 _NAME = "saved/personal channels"
@@ -8,6 +11,19 @@ _NAME = "saved/personal channels"
 async def encrypted_channels(values: Values) -> dict[str, str]:
     """Return the encrypted channels of each account that has any, by the account's name in lower case."""
     return {account: str(encrypted) for account, encrypted in (await values.get(_NAME) or {}).items()}
+
+
+async def expire_devices(values: Values, secrets: EncryptedValues, account: str, reason: str) -> None:
+    """Replace an account's push devices with a note that they have expired, and keep its numbers and addresses."""
+    if (encrypted := (await encrypted_channels(values)).get(account.lower())) is None:
+        return
+    try:
+        entries = secrets.decrypt(encrypted, json.loads)
+    except Unreadable:  # the devices must not come back when the installation's key is restored
+        await put_encrypted_channels(values, account, None)
+        return
+    kept = [{"name": each["name"], "reason": reason} if "subscription" in each else each for each in entries]
+    await put_encrypted_channels(values, account, secrets.encrypt(json.dumps(kept).encode()))
 
 
 async def put_encrypted_channels(values: Values, account: str, encrypted: str | None) -> None:

@@ -15,6 +15,7 @@ from incident_commander.paging.channels.web_push import Subscription
 from incident_commander.paging.personal.service import LastChannel, PersonalChannels
 from incident_commander.paging.personal.templates import Template
 from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.paging.trial import TooManyTests
 
 from .push_service import PushService, push_service
@@ -87,6 +88,69 @@ async def test_an_expired_device_is_removed_and_the_escalation_moves_on(shop, st
     await shop.wait(20)
     assert (len(shop.push.requests), shop.personal.entries(ANA)) == (1, ())
     assert (await changes(shop))[-1] == "Ana Lima push device expired Phone"
+
+
+async def with_push_only(shop, routes):
+    shop.file.write_text(
+        'people.ana = { notify = [], account = "ana lima" }\npeople.ben.notify = "json://ben.example"\n'
+        f'channels.chat = "json://chat.example"\nroutes = [{routes}]'
+    )
+    await shop.routing.replace(load_routing(shop.file))
+    shop.push.status = 410
+
+
+async def test_the_owner_of_an_expired_device_is_notified_once_and_can_add_it_again(shop):
+    shop.push.status = 410
+    await shop.personal.send_test(ANA, shop.device)
+    for _ in range(2):
+        await shop.personal.announce_expired(shop.notifications)
+    assert await shop.settle() == ["ana: Your push device Phone has expired"]
+    assert [each.name for each in shop.personal.expired(ANA)] == ["Phone"]
+    await shop.personal.add_device(ANA, "Phone", Subscription(**shop.push.subscription("/send/another")))
+    assert (shop.personal.expired(ANA), PHONE in shop.routing.channels) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("routes", "paged"),
+    [
+        ('{ notify = "ana", then = "ben" }', "ben"),
+        ('{ services = "checkout", notify = "ana" }, { notify = "chat" }', "chat"),
+        ('{ notify = "ana" }', "ben"),
+    ],
+)
+async def test_a_person_who_loses_their_last_channel_is_reported_and_somebody_else_is_paged(shop, routes, paged):
+    await with_push_only(shop, routes)
+    assert [each.split(":")[0] for each in await shop.fire("Errors")] == [paged]
+    (row,) = (each for each in await shop.notifications.state() if each.name == "on call")
+    assert row.state == "degraded"
+    assert "ana has no channel" in row.detail
+
+
+async def test_an_update_that_waits_only_for_an_expired_device_is_dropped(shop):
+    await with_push_only(shop, '{ notify = "chat" }')
+    async with shop.database.write() as unit:
+        assert await shop.notifications.tell(unit, ["ana"], "You are now on call", "Your shift has begun.")
+    assert (await shop.settle(), len(shop.push.requests)) == ([], 1)
+    async with shop.database.read() as unit:
+        assert not await unit.outbox.waiting()
+
+
+async def test_a_new_invitation_expires_devices_and_keeps_addresses(shop):
+    await shop.personal.put_template("SMS", SMS, "admin")
+    await shop.personal.add_address(ANA, "SMS", "+14155550123")
+    await shop.accounts.accept(await shop.accounts.invite(ANA, "responder", "admin"), "a long enough password")
+    await shop.personal.load()
+    assert shop.routing.channels_of("ana") == ("ana: json://ana.example", "ana: SMS (personal)")
+    (expired,) = shop.personal.expired(ANA)
+    assert "new invitation" in expired.advice
+    with pytest.raises(LastChannel):
+        await shop.personal.remove(ANA, "address/SMS")
+    await shop.personal.remove(ANA, expired.id)
+    assert shop.personal.expired(ANA) == []
+    await shop.accounts.revoke(ANA, "admin")
+    await shop.accounts.invite(ANA, "responder", "admin")
+    await shop.personal.load()
+    assert shop.personal.entries(ANA) == ()
 
 
 async def test_a_revoked_account_gets_no_pushes_even_after_a_new_invitation(shop):

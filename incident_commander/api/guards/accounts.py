@@ -21,7 +21,7 @@ class RolesAsked(Value):
 class InvitationAsked(RolesAsked):
     """A request to invite a person.
 
-    If they already have an account, their password, sessions and tokens are revoked.
+    If they already have an account, their password, sessions, tokens and push devices are revoked.
     """
 
     name: str

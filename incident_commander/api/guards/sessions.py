@@ -121,7 +121,9 @@ def sessions_router(identity: Identity) -> APIRouter:
         await identity.end_session(request)
         _set_cookie(request, response, cookie_name(request), "", timedelta())
 
-    @router.post("/api/session/invitation/check", summary="Check an invitation", openapi_extra=body_of(InvitationSecret))
+    @router.post(
+        "/api/session/invitation/check", summary="Check an invitation", openapi_extra=body_of(InvitationSecret)
+    )
     async def check_invitation(request: Request) -> Invited:
         asked = await read_as(InvitationSecret, request)
         return Invited(name=(await identity.accounts.invited(asked.invitation)).name)

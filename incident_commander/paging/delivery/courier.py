@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import logging
+import re
 import time
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -34,6 +35,8 @@ PAGER_REQUESTS = 8
 """The maximum number of incidents that are sent concurrently to one paging service."""
 FINISH_SECONDS = 3.0
 """How long messages in flight may take to finish at shutdown. The next leader resends any that do not finish."""
+_PERSONAL = re.compile(r": (push \(.+\)|.+ \(personal\))$")
+"""Matches the name of a personal channel. The name is all that is left of a channel after it is removed."""
 
 log = logging.getLogger(__name__)
 
@@ -242,7 +245,8 @@ class Courier:
         """Readdress the messages for channels that have been removed from the configuration.
 
         A page to a removed channel counts as failed, so that the escalation moves on to its next recipient. Any other
-        message is sent to the current recipients, unless it still has another channel.
+        message is sent to the current recipients, unless it still has another channel. A message that is not urgent is
+        dropped if it waited only for personal channels, because it was meant for their owners.
         """
         channels, paged = self._routing.channels, set[IncidentId]()
         async with self._database.write(urgent=True) as unit:
@@ -254,7 +258,8 @@ class Courier:
                 for delivery in (each for each in gone if each.pages):
                     await note_pages(unit, notification.incident_id, delivery, now, delivered=False)
                     paged.add(notification.incident_id)
-                if not left and not notification.acknowledging and not any(each.pages for each in gone):
+                is_dropped = not notification.urgent and all(_PERSONAL.search(each.channel) for each in gone)
+                if not (left or is_dropped or notification.acknowledging or any(each.pages for each in gone)):
                     names = self._routing.recipients(RouteCriteria(notification.severity), now).first
                     left = [Delivery(channel=name, next_at=now) for name in names]
                 if not left and (notification.taken or not notification.recorded):

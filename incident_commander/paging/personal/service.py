@@ -4,8 +4,10 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
+from typing import TypeVar
 from urllib.parse import urlsplit
 
 from ...access.accounts import record
@@ -15,14 +17,16 @@ from ...store import Database, Unit
 from ..channels import BadChannel, Channel, Message
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription
 from ..routes.routing import Routing
+from ..service import Notifications
 from ..trial import SUBJECT, count_test
-from .stored import Address, Device, Entry, Stored
+from .stored import Address, Device, Entry, ExpiredDevice, Stored
 from .templates import Template
 
 MOST_CHANNELS = 10
 """The limit on the personal channels of one account."""
 LONGEST_NAME = 40
 
+E = TypeVar("E", bound=Entry)
 log = logging.getLogger(__name__)
 
 
@@ -61,9 +65,26 @@ class PersonalChannels:
             self._routing.replace_personal(self._channels)
             self._version, self.unreadable = version, stored.unreadable
 
-    def entries(self, account: str) -> tuple[Entry, ...]:
-        """Return an account's devices and addresses."""
-        return self._entries.get(account.lower(), ())
+    def entries(self, account: str) -> tuple[Device | Address, ...]:
+        """Return an account's working devices and its addresses."""
+        return _working(self._entries.get(account.lower(), ()))
+
+    def expired(self, account: str) -> list[ExpiredDevice]:
+        """Return an account's expired devices."""
+        return [each for each in self._entries.get(account.lower(), ()) if isinstance(each, ExpiredDevice)]
+
+    async def announce_expired(self, notifications: Notifications) -> None:
+        """Notify people once, on their other channels, of each device that has expired. The leader calls this."""
+        for account in [each for each in self._entries if not all(one.is_announced for one in self.expired(each))]:
+            async with self._change() as (unit, stored):
+                entries = list(await stored.entries(account))
+                for number, each in enumerate(entries):
+                    if isinstance(each, ExpiredDevice) and not each.is_announced:
+                        subject = f"Your push device {each.name} has expired"
+                        body = f"{each.advice}\n{notifications.page}/account"
+                        await notifications.tell(unit, self.people(account), subject, body)
+                        entries[number] = replace(each, is_announced=True)
+                await stored.put_entries(account, tuple(entries))
 
     def people(self, account: str) -> list[str]:
         """Return the people in the routes who are linked to an account."""
@@ -81,11 +102,11 @@ class PersonalChannels:
         return self._key.for_browsers
 
     async def add_device(self, account: str, name: str, subscription: Subscription) -> None:
-        """Add a push device. If the account already has this subscription, the device is replaced."""
+        """Add a push device. It replaces a device with the same subscription, and an expired one with the same name."""
         subscription.check(self._settings.push_services)
         device = Device(_name(name), subscription)
         async with self._change() as (unit, stored):
-            taken = {each.name for each in await stored.entries(account) if each.id != device.id}
+            taken = {each.name for each in _working(await stored.entries(account)) if each.id != device.id}
             names = (device.name, *(f"{device.name} {number}" for number in range(2, MOST_CHANNELS + 2)))
             await _add(unit, stored, account, Device(next(each for each in names if each not in taken), subscription))
 
@@ -102,7 +123,7 @@ class PersonalChannels:
         async with self._change() as (unit, stored):
             entries = await stored.entries(account)
             entry = _entry(entries, entry_id)
-            if len(entries) == 1 and not confirmed:
+            if _working(entries) == (entry,) and not confirmed:
                 raise LastChannel(f"{entry.name} is your last personal channel; confirm that you want to remove it")
             await _remove(unit, stored, account, entry, account, "removed")
 
@@ -139,7 +160,7 @@ class PersonalChannels:
             del templates[_template(templates, name).name]
             for account, entries in (await stored.all_entries()).items():
                 for entry in (each for each in entries if isinstance(each, Address) and each.name == name):
-                    if len(entries) == 1 and not confirmed:
+                    if _working(entries) == (entry,) and not confirmed:
                         raise LastChannel(f"{name} is the last personal channel of {account}; confirm to remove it")
                     await _remove(unit, stored, account, entry, by, "removed")
             await stored.put_templates(templates)
@@ -160,7 +181,7 @@ class PersonalChannels:
                 log.error("account=<%s>, reason=<%s> | a personal channel cannot be used", account, error)
         return channels
 
-    def _channel(self, account: str, entry: Entry) -> Channel:
+    def _channel(self, account: str, entry: Device | Address) -> Channel:
         if isinstance(entry, Address):
             return _template(self.templates, entry.name).channel(entry.recipient)
         if self._key is None:
@@ -175,13 +196,16 @@ class PersonalChannels:
         async with self._change() as (unit, stored):
             if device in await stored.entries(account):
                 await _remove(unit, stored, account, device, PAGER, "expired")
+                expired = ExpiredDevice(device.name, "its push subscription has expired")
+                await stored.put_entries(account, (*await stored.entries(account), expired))
 
 
 async def _add(unit: Unit, stored: Stored, account: str, entry: Entry) -> None:
     if (owner := await unit.accounts.get(account)) is None or owner.revoked:
         raise BadChannel(f"{account} has no account, or their access was revoked")
-    others = [each for each in await stored.entries(account) if each.id != entry.id]
-    if len(others) >= MOST_CHANNELS:
+    replaced = (entry.id, f"expired/{entry.name}")
+    others = [each for each in await stored.entries(account) if each.id not in replaced]
+    if len(_working(others)) >= MOST_CHANNELS:
         raise BadChannel(f"you have {MOST_CHANNELS} personal channels, which is the limit; remove one first")
     await stored.put_entries(account, (*others, entry))
     await record(unit, account, account, f"{_kind(entry)} added", entry.name)
@@ -194,10 +218,14 @@ async def _remove(unit: Unit, stored: Stored, account: str, entry: Entry, by: st
 
 
 def _kind(entry: Entry) -> str:
-    return "push device" if isinstance(entry, Device) else "personal channel"
+    return "personal channel" if isinstance(entry, Address) else "push device"
 
 
-def _entry(entries: Iterable[Entry], entry_id: str) -> Entry:
+def _working(entries: Iterable[Entry]) -> tuple[Device | Address, ...]:
+    return tuple(each for each in entries if not isinstance(each, ExpiredDevice))
+
+
+def _entry(entries: Iterable[E], entry_id: str) -> E:
     if (found := next((each for each in entries if each.id == entry_id), None)) is None:
         raise BadChannel("you no longer have this channel; reload the page")
     return found

@@ -43,7 +43,26 @@ class Address:
         return f"address/{self.name}"
 
 
-Entry = Device | Address
+@dataclass(frozen=True, slots=True)
+class ExpiredDevice:
+    """A push device that gets no more pages. It is listed until its owner removes it or adds it again."""
+
+    name: str
+    reason: str
+    is_announced: bool = False
+
+    @property
+    def id(self) -> str:
+        """An identifier within the account."""
+        return f"expired/{self.name}"
+
+    @property
+    def advice(self) -> str:
+        """What happened, and what the owner should do."""
+        return f"{self.name} no longer gets pages, because {self.reason}. Add the device again."
+
+
+Entry = Device | Address | ExpiredDevice
 _ENTRIES, _TEMPLATES, _KEY = TypeAdapter(tuple[Entry, ...]), TypeAdapter(tuple[Template, ...]), TypeAdapter(PushKey)
 _TEMPLATES_NAME, _KEY_NAME = "saved/channel templates", "saved/push key"
 

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from ...domain.alert import URGENT, Severity
 from ..channels.channel import Channel, channels_of
 from ..matching import RouteCriteria as RouteCriteria
-from ..on_call.roster import OnCall
+from ..on_call.roster import WEEK, OnCall
 from .routing_file import Route, RoutingFile
 
 NOBODY = Route(notify=())
@@ -163,13 +163,16 @@ class Routing:
 
         If nobody is on call for a schedule in the first step, the next step is notified instead. If there is no such
         step, everybody is notified. However, if the gap is planned and the alert is not urgent, it waits for the next
-        shift.
+        shift. A person without a channel is replaced by the next step, else by the default route, else by everybody.
         """
         later = [self.recipients_of(name, now) for name in route.then]
         shifts = {} if severity in URGENT else {name: at for name in route.notify if (at := self._gap_end(name, now))}
         first: list[Recipient] = []
         for name in (each for each in route.notify if each not in shifts):
             found = self.recipients_of(name, now) or next((step for step in later if set(step) - set(first)), ())
+            if not found and self.file and self._names_of(name, now):
+                default = self.file.routes[-1]
+                found = tuple(each for step in default.notify for each in self.recipients_of(step, now))
             first += found or (each for each in self.named.values() if each.is_person and each.is_reachable)
         waits_until = None if any(each.is_person for each in first) else min(shifts.values(), default=None)
         steps = (
@@ -239,8 +242,23 @@ class Routing:
 
         A person without a channel is left out, so that somebody else is paged at once.
         """
-        names = (name,) if name in self.named else self.on_call.people_of(name, now) if self.on_call else ()
-        return tuple(self.named[each] for each in names if self.named[each].is_reachable)
+        return tuple(self.named[each] for each in self._names_of(name, now) if self.named[each].is_reachable)
+
+    def unreachable(self, now: datetime) -> tuple[str, ...]:
+        """Return a warning for each person without a channel who is in a route, or is on call within a week."""
+        names = [name for name, each in self.named.items() if not each.is_reachable]
+        if not names or self.file is None:
+            return ()
+        needed = {name for route in self.file.routes for name in (*route.notify, *route.then)}
+        if on_call := self.on_call:
+            turns = (turn for name in on_call.schedules for turn in on_call.turns(name, now, now + WEEK))
+            needed.update(person for turn in turns for person in turn.people)
+        return tuple(
+            f"{name} has no channel and cannot be paged. Add one for them." for name in names if name in needed
+        )
+
+    def _names_of(self, name: str, now: datetime) -> Sequence[str]:
+        return (name,) if name in self.named else self.on_call.people_of(name, now) if self.on_call else ()
 
     def _use(self, file: RoutingFile) -> None:
         channels, named = dict(self._always), {}

@@ -34,6 +34,7 @@ def personal_channels() -> rx.Component:
                 class_name="caution",
             ),
         ),
+        rx.cond(ChannelsState.expired, rows(ChannelsState.expired, _expired)),
         rows(ChannelsState.channels, _channel, empty("You have no personal channels yet.")),
         rx.el.p(
             "Push notifications cannot override Do Not Disturb. "
@@ -106,20 +107,25 @@ def channel_templates() -> rx.Component:
 
 
 def _channel(row: PersonalRow) -> rx.Component:
-    def button(label: str, handler: EventHandler) -> rx.Component:
-        send = rx.el.button(label, type="submit", class_name="secondary")
-        return rx.el.form(hidden("id", row.id), send, on_submit=handler)
-
     return _row(
         row.name,
         row.detail,
-        button("Send a test", ChannelsState.send_test),
+        _button(row, "Send a test", ChannelsState.send_test),
         rx.cond(
             rx.Var.create(ChannelsState.channels).length() > 1,
-            button("Remove", ChannelsState.remove),
+            _button(row, "Remove", ChannelsState.remove),
             opener("Remove", "last-channel", id=row.id),
         ),
     )
+
+
+def _expired(row: PersonalRow) -> rx.Component:
+    return _row(row.name, row.detail, _button(row, "Remove", ChannelsState.remove), style="problem")
+
+
+def _button(row: PersonalRow, label: str, handler: EventHandler) -> rx.Component:
+    send = rx.el.button(label, type="submit", class_name="secondary")
+    return rx.el.form(hidden("id", row.id), send, on_submit=handler)
 
 
 def _address_opener(row: PersonalRow) -> rx.Component:
@@ -135,9 +141,9 @@ def _template(row: PersonalRow) -> rx.Component:
     )
 
 
-def _row(title: str, detail: str, *buttons: rx.Component) -> rx.Component:
+def _row(title: str, detail: str, *buttons: rx.Component, style: str = "muted") -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.strong(title), rx.el.p(detail, class_name="muted")), rx.el.div(*buttons, class_name="buttons")
+        rx.el.div(rx.el.strong(title), rx.el.p(detail, class_name=style)), rx.el.div(*buttons, class_name="buttons")
     )
 
 

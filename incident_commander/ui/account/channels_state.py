@@ -36,6 +36,7 @@ class ChannelsState(OperatorState):
     """
 
     channels: list[PersonalRow] = []
+    expired: list[PersonalRow] = []
     templates: list[PersonalRow] = []
     push_key: str = ""
     person: str = ""
@@ -121,6 +122,8 @@ class ChannelsState(OperatorState):
             PersonalRow(id=each.id, name=each.name, detail=each.recipient if isinstance(each, Address) else "Push")
             for each in entries
         ]
+        expired = channels.expired(who.name) if who.has_account else ()
+        self.expired = [PersonalRow(id=each.id, name=each.name, detail=each.advice) for each in expired]
         self.templates = [
             PersonalRow(id=each.name, name=each.name, detail=each.asks_for)
             for each in (channels.templates.values() if may_see else ())

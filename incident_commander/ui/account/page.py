@@ -118,7 +118,7 @@ def _people() -> rx.Component:
             field("Name or email address", "name", required=True, max_length=64),
             _roles(),
             rx.el.p(
-                "Inviting someone again resets their password, sessions, tokens and personal channels.",
+                "Inviting someone again resets their password, sessions, tokens and push devices.",
                 class_name="muted",
             ),
         ),

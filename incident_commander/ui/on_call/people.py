@@ -51,7 +51,11 @@ def _recipient(row: RecipientRow, kind: str) -> rx.Component:
         ),
     )
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.name), rx.el.p(row.services, class_name="muted")),
+        rx.el.div(
+            rx.el.strong(row.name),
+            rx.el.p(row.services, class_name="muted"),
+            rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem")),
+        ),
         edit_button("Edit", kind, row.name),
         rx.cond(may("respond"), rx.el.form(hidden("name", row.name), send, on_submit=OnCallState.send_test)),
         rx.el.div(rx.el.div(results, role="status"), outcome(control), class_name="test-results"),

@@ -80,6 +80,7 @@ class RecipientRow(Value):
 
     name: str
     services: str
+    problem: str
     calendar_url: str
 
 
@@ -113,10 +114,11 @@ def card_of(schedule: ScheduleOverview, layers: Sequence[Layer], people: Sequenc
     )
 
 
-def recipient_row(recipient: RecipientOverview, account: str = "") -> RecipientRow:
+def recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequence[str] = ()) -> RecipientRow:
     """Convert a person or a shared channel to the row that the page shows."""
     services = (", ".join(recipient.services) or "No channel") + (f" · account: {account}" if account else "")
-    return RecipientRow(name=recipient.name, services=services, calendar_url=recipient.calendar_url)
+    problem = " ".join(f"The push device {name} has expired." for name in expired)
+    return RecipientRow(name=recipient.name, services=services, problem=problem, calendar_url=recipient.calendar_url)
 
 
 def _bar(turn: OnCallTurn, zone: ZoneInfo, now: datetime, midnight: datetime, people: Sequence[str]) -> ShiftBar:

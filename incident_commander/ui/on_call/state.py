@@ -186,6 +186,10 @@ class OnCallState(OperatorState):
         people, schedules = (routing.file.people, routing.file.schedules) if routing.file else ({}, {})
         accounts = {name: each.account for name, each in people.items()} if rights.has("administer") else {}
         routes = [route_row(each) for each in escalations(routing, utc_now())] if rights.has("read") else []
+        expired = {
+            name: [one.name for one in operations.personal_channels.expired(each.account)]
+            for name, each in people.items()
+        }
         shown = {
             "tab": tab if tab in TABS else "schedules",
             "has_routes": found.has_routes,
@@ -201,9 +205,13 @@ class OnCallState(OperatorState):
             "trouble": "",
             "has_routes_file": found.has_routes_file,
             "routes_problem": found.routes_problem,
-            "routes_warnings": [each for each in (found.routes_difference, *found.routes_warnings) if each],
+            "routes_warnings": [
+                each for each in (*found.unreachable, found.routes_difference, *found.routes_warnings) if each
+            ],
             "schedules": [card_of(each, schedules[each.name].layers, list(people)) for each in found.schedules],
-            "people": [recipient_row(each, accounts.get(each.name, "")) for each in found.people],
+            "people": [
+                recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())) for each in found.people
+            ],
             "channels": [recipient_row(each) for each in found.channels],
             "changes": [
                 ChangeRow(at=f"{each.at:%FT%TZ}", title=each.title, detail=each.detail) for each in found.changes

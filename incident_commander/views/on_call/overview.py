@@ -88,6 +88,7 @@ class OnCallOverview(Value):
         routes_problem: Why the last change to the routes file was rejected. It is empty if the change was accepted.
         routes_difference: How this worker's routes differ from the leader's. It is empty if they are the same.
         routes_warnings: The patterns in the routes that probably cannot match, with what to write instead.
+        unreachable: A warning for each person who has no channel, but is in a route or is on call within a week.
         changes: The changes to the overrides and to the saved routes, newest first.
     """
 
@@ -96,6 +97,7 @@ class OnCallOverview(Value):
     routes_problem: str = ""
     routes_difference: str = ""
     routes_warnings: tuple[str, ...] = ()
+    unreachable: tuple[str, ...] = ()
     schedules: tuple[ScheduleOverview, ...] = ()
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
@@ -125,6 +127,7 @@ async def overview(database: Database, notifications: Notifications, server: str
         routes_problem=notifications.routes_problem,
         routes_difference=difference,
         routes_warnings=routing.file.warnings,
+        unreachable=routing.unreachable(now),
         schedules=tuple(_schedule(on_call, name, url(schedule=name), now) for name in on_call.schedules),
         people=tuple(_recipient(routing, name, url(person=name) if file.schedules else "") for name in file.people),
         channels=tuple(_recipient(routing, name, "") for name in file.channels),
