@@ -149,3 +149,30 @@ def test_a_person_adds_tests_and_removes_a_number_on_a_channel_template(paging, 
     press(page, "Remove", "Remove your last channel")
     expect(panel).to_contain_text("You have no personal channels")
     assert viewer.errors == []
+
+
+@pytest.mark.full
+def test_a_new_invitation_works_once_and_the_pages_show_the_expired_device(paging, viewer, push, axe):
+    page = account_page(paging, viewer, push, "Ana", 390)
+    press(page, "Add this device")
+    expect(page.locator("#notice")).to_contain_text("This device was added")
+    link = paging.act("POST", "/api/people", {"name": "Ana", "roles": ["admin"]}).json()["url"].removeprefix(paging.url)
+    page = viewer.open(link, width=390, hydrated=False)
+    expect(page.get_by_label("Account name")).to_have_value("Ana")
+    assert axe(page) == []
+    page.get_by_label("New password").fill("a long enough password")
+    press(page, "Create my account")
+    page.wait_for_url("**/ops")
+    page.goto(f"{paging.url}/ops/on-call?tab=people")
+    expect(page.locator("[data-recipient=ana]")).to_contain_text("The push device Chrome on Linux has expired")
+    page.goto(f"{paging.url}/ops/account")
+    panel = page.locator("#personal-channels")
+    expect(panel).to_contain_text("Chrome on Linux no longer gets pages")
+    assert axe(page) == []
+    press(page, "Remove")
+    expect(panel).not_to_contain_text("Chrome on Linux")
+
+    used = viewer.open(link, width=390, hydrated=False)
+    expect(used.locator("#arrival-refusal")).to_contain_text("This invitation has already been used")
+    expect(used.get_by_label("New password")).to_have_count(0)
+    assert axe(used) == []
