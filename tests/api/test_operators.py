@@ -34,6 +34,7 @@ OPEN = {
     *((method, "/v2/heartbeats/{name}/ping") for method in ("POST", "PUT", "PATCH")),
     ("POST", "/api/incidents/demo"),
     *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer", "/phone")),
+    ("POST", "/api/session/invitation/check"),
     ("DELETE", "/api/session"),
 }
 """What changes something and needs no token: alerts and changes from machines, practice runs, signing in and out."""
