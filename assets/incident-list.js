@@ -41,9 +41,10 @@ export function useSelection(finished, commands) {
 }
 
 // The sections to draw, each with its rows. While they are held, texts are updated but nothing changes its place.
-// The row of the `outage` becomes a large card, except in a filtered list.
+// The row of the `outage` becomes a large card, except in a search. Mine only removes rows.
 export function useSections(sections, listed, address, outage, plot) {
-  const rows = listed.map((row) => (row.id === outage.id && address === "/ops" ? { ...row, large: true, outage, plot } : row));
+  const isOverview = ["/ops", "/ops?mine=1"].includes(address);
+  const rows = listed.map((row) => (row.id === outage.id && isOverview ? { ...row, large: true, outage, plot } : row));
   const chosen = useSelected();
   const [, redraw] = useReducer((count) => count + 1, 0);
   const list = useRef({ layout: [], address, usedAt: 0, staleSince: 0, moved: new Set(), focused: null }).current;

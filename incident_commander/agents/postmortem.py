@@ -13,9 +13,9 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
 from ..domain.record import IncidentRecord, impact_now
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import changed_text, lead_statement, place_text
-from ..domain.texts.fault_texts import cause_phrase, cause_words, fault_text, hypothesis_phrase
-from ..domain.texts.model_texts import opinion_text, without_untrusted_name
+from ..domain.texts.diagnosis_texts import changed_text, finding_statement, place_text
+from ..domain.texts.fault_texts import cause_words, fault_text, hypothesis_phrase
+from ..domain.texts.model_texts import opinion_text, suggested_phrase, without_untrusted_name
 from ..domain.texts.stored_reasons import current_wording, lacks_source
 from ..domain.texts.wording import one_line
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
@@ -77,19 +77,16 @@ def root_cause(record: IncidentRecord) -> str:
     diagnosis = record.diagnosis
     if diagnosis is None:
         return f"{_label(record)} No diagnosis was made.".lstrip()
+    found = text.full_stop(plain(finding_statement(diagnosis), 550))
     if cause := diagnosis.cause:
         change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
-        sure = f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}."
-        words = _a_cause(cause)
-        parts = [f"**{words[0].upper()}{words[1:]}.**{change} {sure}", _evidence(cause)]
-        if cause.defect:
-            parts = [parts[0], _sentence(cause.defect.what, 500), parts[1], *_fix(cause.defect)]
-        elif diagnosis.headline:
-            parts.insert(1, f"What was observed: {plain(diagnosis.headline, 500)}.")
+        parts = [f"**Root cause: {found}**{change} The diagnosis is {diagnosis.verdict}.", _evidence(cause)]
+        if defect := cause.defect:
+            parts = [parts[0], _sentence(defect.what, 500) if diagnosis.headline else "", parts[1], *_fix(defect)]
     elif diagnosis.place:
-        parts = [f"**{_place(record)}**{_unread(diagnosis)}", *map(_evidence, diagnosis.hypotheses[:1])]
+        parts = [f"**{_place(record)}**{_unread(diagnosis)}", found, *map(_evidence, diagnosis.hypotheses[:1])]
     else:
-        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies)), plain(lead_statement(diagnosis), 550)]
+        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies)), found]
     if changed := diagnosis.also_changed[:_MOST_CHANGED]:
         parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
     return "\n\n".join(part for part in (_label(record), *parts) if part)
@@ -144,8 +141,8 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
         said.append(label)
     elif (diagnosis := record.diagnosis) and diagnosis.cause:
         said.append(f"The {'likely ' * (diagnosis.verdict == 'likely')}root cause was {_a_cause(diagnosis.cause)}.")
-    elif place := _place(record):
-        said.append(place)
+    elif diagnosis:
+        said += filter(None, (_place(record), text.full_stop(plain(finding_statement(diagnosis)))))
     if (opinion := record.model_opinion) and not label:
         said.append(plain(opinion_text(opinion)))
     said.append(_ending(record))
@@ -209,7 +206,8 @@ def _a_cause(cause: Hypothesis) -> str:
 def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
     # Any other gap may concern a single query, while the others were answered.
     if not has_metrics and any(gap.signal == "metrics" and lacks_source(gap) for gap in diagnosis.gaps):
-        return "No metrics were available during the last investigation, so the agents could not find the root cause."
+        result = f"the agents could not {'confirm' if finding_statement(diagnosis) else 'find'} the root cause"
+        return f"No metrics were available during the last investigation, so {result}."
     return f"The agents did not find the root cause.{_unread(diagnosis, 'They')}"
 
 
@@ -241,7 +239,7 @@ def _suggestion(record: IncidentRecord) -> Iterator[str]:
         cause = without_untrusted_name(standing.suggestions[0])
         name = f" ({plain(standing.model, 80)})" if standing.model else ""
         yield (
-            f"Suggested by the model{name}: {plain(cause_phrase(cause.fault, cause.service), 120)}. "
+            f"Suggested by the model{name}: {plain(suggested_phrase(cause), 120)}. "
             "Code checked only that its quotations exist."
         )
 

@@ -169,7 +169,7 @@ def _world(world: World, calls: Sequence[Call], goals_ms: Mapping[str, float], c
         world=world,
         incidents=len({call.usage.incident_id for call in calls} - {None}),
         calls=tuple(_figures(group, goals_ms.get(group[0].task)) for _, group in sorted(alike.items())),
-        spent=_spent(call.usage for call in calls),
+        spent=spent_of(call.usage for call in calls),
         savings=_savings(calls, compared_with),
     )
 
@@ -189,13 +189,14 @@ def _figures(calls: Sequence[Usage], goal_ms: float | None) -> CallFigures:
         intervened=sum(each.intervened and not each.cached for each in calls),
         input_tokens=sum(each.input_tokens or 0 for each in calls if not each.cached),
         output_tokens=sum(each.output_tokens or 0 for each in calls if not each.cached),
-        spent=_spent(calls),
+        spent=spent_of(calls),
         latency=_latency(calls, goal_ms),
         answered_at=max((each.at for each in calls if not each.error), default=None),
     )
 
 
-def _spent(calls: Iterable[Usage]) -> Spent:
+def spent_of(calls: Iterable[Usage]) -> Spent:
+    """Return the cost of the calls, broken down by the source of the price."""
     by_price: dict[str, Decimal] = defaultdict(Decimal)
     unpriced = 0
     for each in calls:

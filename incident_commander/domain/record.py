@@ -243,6 +243,12 @@ class IncidentRecord:
         return self._values(PredictionOutcome, "predictions.scored", "outcomes")
 
     @property
+    def counted_outcomes(self) -> list[str]:
+        """The outcomes of the predictions of something that had not happened yet."""
+        uncounted = {each.reference() for each in self.predictions if each.was_already_true}
+        return [each.outcome for each in self.prediction_outcomes if each.prediction not in uncounted]
+
+    @property
     def plans(self) -> tuple[Plan, ...]:
         """The most recently proposed plans, followed by any plans that a person has edited since."""
         proposed = self.latest("plans.proposed")

@@ -8,14 +8,14 @@ from urllib.parse import quote
 from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
 from ..domain.attempts import attempts
 from ..domain.event import PAGER, Event
-from ..domain.findings import Defect, Diagnosis, Hypothesis
+from ..domain.findings import Defect, Diagnosis
 from ..domain.model_opinion import ModelOpinion
 from ..domain.notification import Phase
 from ..domain.plan import Plan
 from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, cause_statement, lead_statement, place_text
-from ..domain.texts.fault_texts import cause_words, fault_text
+from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, finding_statement, place_text
+from ..domain.texts.fault_texts import fault_text
 from ..domain.texts.messages import some_of
 from ..domain.texts.model_texts import opinion_text
 from ..domain.texts.stored_reasons import current_question
@@ -44,8 +44,6 @@ _STATES: dict[Phase, str] = {
     "fixed": "resolved",
     "over": "closed",
 }
-_CLOSEST = 0.2
-"""The minimum probability at which an unconfirmed cause is mentioned as the closest match."""
 
 
 def subject_of(
@@ -242,24 +240,14 @@ def cause_line(record: IncidentRecord, *, under_heading: bool = False) -> str:
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ""
-    if cause := diagnosis.cause:
-        said = one_line(cause_statement(diagnosis), LONGEST_SENTENCE)
-        return f"{'' if under_heading else 'Root cause: '}{said} ({text.share(cause.probability)} confidence)"
-    if phase_of(record) in ENDED:
-        return f"{place_text(diagnosis.place, ended=True)}." if diagnosis.place else ""
-    unknown = "Not known yet." if under_heading else "The root cause is not known yet."
-    told = f"{place_text(diagnosis.place)}." if diagnosis.place else unknown
-    if diagnosis.headline:
-        return f"{told} {one_line(lead_statement(diagnosis), LONGEST_SENTENCE)}"
-    if (closest := best_guess(diagnosis)) is None:
-        return told
-    return f"{told} Best guess: {cause_words(closest)} ({text.share(closest.probability)})"
-
-
-def best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
-    """Return the most likely cause, if it is likely enough to be worth mentioning."""
-    closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    return closest if closest and closest.fault != "unknown" and closest.probability >= _CLOSEST else None
+    found, is_over = finding_statement(diagnosis), phase_of(record) in ENDED
+    if diagnosis.cause:
+        return found if under_heading else f"Root cause: {found}"
+    if diagnosis.place:
+        return f"{place_text(diagnosis.place, ended=is_over)}. {found}".rstrip()
+    if is_over:
+        return found and f"No cause was found. {found}"
+    return f"{'Not known yet.' if under_heading else 'The root cause is not known yet.'} {found}".rstrip()
 
 
 def done_line(record: IncidentRecord) -> str:

@@ -50,7 +50,7 @@ class ClockReport(Value):
 
 
 class PredictionsReport(Value):
-    """The number of predictions, and how many came true."""
+    """The number of predictions of something that had not happened yet, and how many came true."""
 
     made: int
     hits: int
@@ -115,7 +115,8 @@ def judge_run(
     else:
         acceptable = not answer.acceptable
     tally = record.tally if record else None
-    outcomes = [outcome.outcome for outcome in record.prediction_outcomes] if record else []
+    outcomes = record.counted_outcomes if record else []
+    made = sum(not each.was_already_true for each in record.predictions) if record else 0
     return RunReport(
         incident_id=record.incident.id if record else None,
         scenario=run.scenario,
@@ -143,9 +144,7 @@ def judge_run(
             mttr_seconds=comparison.mttr_seconds,
             baseline_mttr_seconds=comparison.baseline_mttr_seconds,
         ),
-        predictions=PredictionsReport(
-            made=len(record.predictions) if record else 0, hits=outcomes.count("hit"), misses=outcomes.count("miss")
-        ),
+        predictions=PredictionsReport(made=made, hits=outcomes.count("hit"), misses=outcomes.count("miss")),
         wall_seconds=round(wall_seconds, 3),
         ledger=ledger,
         faults=run.faults,

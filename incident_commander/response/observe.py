@@ -38,7 +38,7 @@ LONGEST_WAVE = timedelta(hours=6)
 Later data says little about the cause, and including it would lower the resolution of the metrics.
 """
 
-NO_TELEMETRY = "No metrics are connected, so no cause can be found. The agents did not vote on a fix."
+NO_TELEMETRY = "No metrics are connected, so the agents did not vote on a fix."
 """The status reason of an incident that was escalated to a person without a vote."""
 
 T = TypeVar("T")

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Literal
 
-from ..business.usage import CallFigures, Savings, Spent, WorldUsage
+from ..business.usage import CallFigures, Savings, WorldUsage
 from ..domain.base import Value
 from ..domain.texts import wording as text
 from ..domain.traits import World
@@ -13,7 +13,7 @@ from ..domain.usage import ENDPOINT_SERVICES, AiService
 from ..reasoning.services import ServiceState
 from .memory import WORLD_WORDS
 from .usage import BudgetState, IncidentUsage, TokenBudget, UsageReport
-from .usage_text import spent_text, tokens_text
+from .usage_text import calls_text, spent_text, tokens_text
 
 MODELS: frozenset[AiService] = frozenset(("Claude", "Nova", "Titan embeddings", "Strands"))
 """The AWS services whose calls go to a model."""
@@ -181,14 +181,13 @@ def how_to(state: ServiceState) -> str:
 def _service(state: ServiceState, resting: Sequence[str], worlds: Sequence[WorldUsage]) -> AiServiceRow:
     down = [each for each in resting if each == state.name or each.startswith(f"{state.name} (")]
     asked = [row for world in worlds for row in world.calls if row.service == state.name]
-    calls, failed = sum(row.calls for row in asked), sum(row.failed for row in asked)
     sources = ", ".join(sorted({row.source for row in asked}))
     return AiServiceRow(
         name=state.name,
         use=f"{text.sentence(state.use)}.",
         state="off" if not state.on else "degraded" if down else "ok",
         state_text="Off" if not state.on else "Paused after errors" if down else "On",
-        asked=f"{text.counted(calls, 'call')}{f', {failed} failed' if failed else ''} ({sources})" if asked else "",
+        asked=f"{calls_text(*asked)} ({sources})" if asked else "",
         how="" if state.on else how_to(state),
     )
 
@@ -220,7 +219,7 @@ def _model(row: CallFigures) -> ModelRow:
         model=row.model,
         task=text.sentence(row.task),
         source=row.source,
-        calls=_asked(row.calls, row.failed, row.fell_back, row.cached),
+        calls=calls_text(row),
         latency=f"p50 {text.milliseconds(latency.p50_ms)}, p95 {text.milliseconds(latency.p95_ms)}"
         if latency.p50_ms is not None and latency.p95_ms is not None
         else "no answer measured",
@@ -240,35 +239,13 @@ def _lines(rows: Sequence[CallFigures]) -> tuple[UsageLine, ...]:
 
 
 def _line(service: str, source: str, rows: Sequence[CallFigures]) -> UsageLine:
-    tokens = sum(row.input_tokens for row in rows), sum(row.output_tokens for row in rows)
     return UsageLine(
         service=service,
         source=source,
-        calls=_asked(
-            sum(row.calls for row in rows),
-            sum(row.failed for row in rows),
-            sum(row.fell_back for row in rows),
-            sum(row.cached for row in rows),
-        ),
-        tokens=tokens_text(*tokens),
-        cost=""
-        if source == "local"
-        else spent_text(
-            Spent(
-                listed_usd=sum((row.spent.listed_usd for row in rows), Decimal(0)),
-                assumed_usd=sum((row.spent.assumed_usd for row in rows), Decimal(0)),
-                unpriced=sum(row.spent.unpriced for row in rows),
-            )
-        ),
+        calls=calls_text(*rows),
+        tokens=tokens_text(sum(row.input_tokens for row in rows), sum(row.output_tokens for row in rows)),
+        cost="" if source == "local" else spent_text(*(row.spent for row in rows)),
     )
-
-
-def _asked(calls: int, failed: int, fell_back: int, cached: int) -> str:
-    parts = [text.counted(calls, "call")]
-    parts += [f"{failed} failed"] if failed else []
-    parts += [f"{fell_back} as a fallback"] if fell_back else []
-    parts += [f"{cached} from the cache"] if cached else []
-    return ", ".join(parts)
 
 
 def _savings(savings: Savings) -> str:

@@ -1,6 +1,7 @@
 """Builds the rows for a reporting period: its figures with their trends, its error budgets and the period selector."""
 
 import re
+from datetime import datetime, timedelta
 from typing import Literal
 
 from ..business.periods import NAMED_KINDS
@@ -11,22 +12,28 @@ from ..domain.texts import wording as text
 from .board import FigureRow, figure_row
 from .trend_plots import BarPlot
 
+MEASURING = "Being measured"
 ARCHIVED = "Archived incidents are not included."
 BUDGETS_COUNT = "Error budgets are measured in minutes of total outage. Open incidents are not included."
 _BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
 _NEITHER_BETTER = frozenset(("handled", "ai_spend", "infrastructure_spend"))
+_MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all", "mtbf"))
+LONGEST_MEASUREMENT = timedelta(minutes=2)
+"""How long the durations are held back after an incident ends, while its start and its recovery are measured."""
 
 
 class TrendRow(FigureRow):
     """A figure, and how it has changed since the previous period.
 
     Attributes:
+        measuring: Whether the value is held back, because it is not final yet.
         before: The formatted value in the previous period. It is empty if that value is unknown.
         change: `Down 25%`, `Up 4 points` or `No change`; empty if there is nothing to compare.
         history: The figure's value in each step of the period, oldest first.
     """
 
     key: str
+    measuring: bool = False
     before: str = ""
     change: str = ""
     tone: Literal["better", "worse", "neutral"] = "neutral"
@@ -105,16 +112,19 @@ def period_text(trend: Trend) -> str:
     return f"{said} {ARCHIVED if trend.results.archived else ''}".strip()
 
 
-def trend_rows(trend: Trend, *, practice: bool = False) -> dict[str, TrendRow]:
-    """Return the figures for real or practice incidents, indexed by figure key."""
+def trend_rows(trend: Trend, *, practice: bool = False, at: datetime | None = None) -> dict[str, TrendRow]:
+    """Return the figures for real or practice incidents by key. Durations that are not final `at` have no value."""
     now, steps = (trend.results.practice, trend.practice) if practice else (trend.results.live, trend.live)
     before = trend.before and (trend.before.practice if practice else trend.before.live)
+    measuring = at and now.measuring_since and abs(at - now.measuring_since) < LONGEST_MEASUREMENT
     rows = {}
     for key, figure in now.figures.items():
         row = TrendRow(**dict(figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
         # A period without any incident may be one from before the installation.
         earlier = before.figures[key] if before and before.incidents else None
         rows[key] = _compared(row, figure, earlier) if earlier else row
+        if measuring and key in _MEASURED_LATER:
+            rows[key] = row.updated({"measuring": True, "known": False, "value": None, "text": "", "note": MEASURING})
     return rows
 
 

@@ -1,7 +1,11 @@
-"""Formats the tokens and the cost of calls to AI services, in the same words on every page."""
+"""Formats the number, the tokens and the cost of calls to AI services, in the same words on every page."""
 
-from ..business.usage import Spent
+from collections.abc import Iterable
+from decimal import Decimal
+
+from ..business.usage import CallFigures, Spent, spent_of
 from ..domain.texts import wording as text
+from ..domain.usage import Usage
 
 
 def tokens_text(sent: int | None, received: int | None) -> str:
@@ -9,9 +13,29 @@ def tokens_text(sent: int | None, received: int | None) -> str:
     return f"{sent or 0:,} tokens in, {received or 0:,} out" if sent or received else ""
 
 
-def spent_text(spent: Spent) -> str:
-    """Describe a cost, keeping listed prices, assumed prices and calls without a price apart."""
-    parts = [f"{text.exact_usd(spent.listed_usd)} listed"] if spent.listed_usd else []
-    parts += [f"{text.exact_usd(spent.assumed_usd)} assumed"] if spent.assumed_usd else []
-    parts += [f"{text.counted(spent.unpriced, 'call')} unpriced"] if spent.unpriced else []
+def calls_text(*rows: CallFigures) -> str:
+    """Describe how many calls there were, and how many of them failed, were a fallback or came from the cache."""
+    counts = {
+        "failed": sum(row.failed for row in rows),
+        "as a fallback": sum(row.fell_back for row in rows),
+        "from the cache": sum(row.cached for row in rows),
+    }
+    details = (f"{count} {words}" for words, count in counts.items() if count)
+    return ", ".join((text.counted(sum(row.calls for row in rows), "call"), *details))
+
+
+def spent_text(*spent: Spent) -> str:
+    """Describe a total cost, keeping listed prices, assumed prices and calls without a price apart."""
+    listed = sum((each.listed_usd for each in spent), Decimal(0))
+    assumed = sum((each.assumed_usd for each in spent), Decimal(0))
+    unpriced = sum(each.unpriced for each in spent)
+    parts = [f"{text.exact_usd(listed)} listed"] if listed else []
+    parts += [f"{text.exact_usd(assumed)} assumed"] if assumed else []
+    parts += [f"{text.counted(unpriced, 'call')} unpriced"] if unpriced else []
     return ", ".join(parts) or "nothing spent"
+
+
+def cost_text(calls: Iterable[Usage]) -> str:
+    """Describe the cost of calls, even if their answers were unusable. It is empty if no request was sent."""
+    sent = [each for each in calls if each.requests]
+    return spent_text(spent_of(sent)) if sent else ""

@@ -78,7 +78,7 @@ def test_a_fault_is_seen_by_everyone_and_in_the_next_real_vote(honest: Server, v
     liar = round_.locator(".cast > li[data-voter=detection]")
     expect(liar).to_contain_text("made to lie")
     expect(liar).to_contain_text("confidence 100%")
-    expect(round_.locator(".cast > li[data-fault=true]")).to_have_count(1)
+    expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(1)
     assert watching.evaluate("document.documentElement.scrollWidth") <= 390
     assert viewer.errors == []
 
@@ -92,7 +92,7 @@ def test_beyond_what_the_rule_bears_a_real_decision_is_refused_and_it_says_so(ho
     alerted(honest, page)
     round_ = page.locator("#live-vote .rounds > li").last
     expect(round_).to_have_attribute("data-state", "failed")
-    expect(round_.locator(".cast > li[data-fault=true]")).to_have_count(2)
+    expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(2)
     expect(round_.locator(".meaning")).to_contain_text("3 honest votes are left and 4 are needed")
     expect(page.locator("#live-vote .provenance").first).to_have_attribute("data-kind", "live")
 

@@ -67,7 +67,7 @@ def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewe
     for round_ in rounds.all():
         expect(round_).to_have_attribute("data-state", "failed")
         expect(round_.locator(".quorum-text")).to_contain_text("4 needed: no decision")
-        expect(round_.locator(".cast > li[data-fault=true]")).to_have_count(2)
+        expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(2)
     expect(rounds.last.locator(".meaning")).to_contain_text("3 honest votes are left and 4 are needed")
     expect(rounds.last.locator(".meaning")).to_contain_text("no action runs and a person is notified")
     expect(page.locator("#own-ending")).to_have_attribute("data-status", "escalated")

@@ -60,4 +60,8 @@ def test_an_outage_stands_out_from_old_warnings(browser, tmp_path, request, axe,
     page.get_by_role("link", name="Mine").click()
     expect(page.locator("#incidents li")).to_have_count(1)
     expect(page.locator("#incidents li")).to_contain_text("CheckoutDown")
+    expect(card).to_be_visible()
+    wall = viewer.open("/ops?view=wall")
+    expect(wall.locator("html[data-wall] [data-large=true]")).to_be_visible()
+    assert wall.evaluate("document.documentElement.scrollHeight") <= 900
     assert viewer.errors == []

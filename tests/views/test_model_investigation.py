@@ -171,7 +171,11 @@ def test_an_unfinished_investigation_does_not_run_for_ever():
 
 @pytest.mark.parametrize(
     ("prices", "cost"),
-    [((None, None), "unpriced"), (("0.01", "0.02"), "$0.03"), (("0.01", None), "$0.01 and 1 unpriced call")],
+    [
+        ((None, None), "2 calls unpriced"),
+        (("0.01", "0.02"), "$0.03 listed"),
+        (("0.01", None), "$0.01 listed, 1 call unpriced"),
+    ],
 )
 def test_a_call_without_a_price_is_not_free(prices, cost):
     used = tuple(USED.updated({"cost": Cost(usd=Decimal(usd), price="listed")}) if usd else USED for usd in prices)

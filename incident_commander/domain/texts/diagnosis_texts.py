@@ -1,12 +1,14 @@
 """Describes a diagnosis's failing service and changed metrics. These details are useful when the cause is unknown."""
 
-from ..findings import ChangedMetric, Diagnosis, Location
+from ..findings import ChangedMetric, Diagnosis, Hypothesis, Location
 from . import wording as text
 from .fault_texts import cause_words
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
 """The suggested next step when the alert is the only evidence."""
 ONLY_A_TEST = "This is a test alert, so it is not investigated. It resolves automatically."
+_LEAST_GUESS = 0.2
+"""The minimum probability at which an unconfirmed cause is mentioned as the best guess."""
 
 
 def place_text(place: Location, *, ended: bool = False) -> str:
@@ -35,6 +37,25 @@ def lead_statement(diagnosis: Diagnosis) -> str:
     return (
         f"{'Best lead' if diagnosis.has_path else 'Best lead, with no known link to the alert'}: {diagnosis.headline}."
     )
+
+
+def best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
+    """Return the most likely cause, if it is likely enough to be worth mentioning."""
+    closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
+    return closest if closest and closest.fault != "unknown" and closest.probability >= _LEAST_GUESS else None
+
+
+def finding_statement(diagnosis: Diagnosis) -> str:
+    """State the cause, the best lead or the best guess, as messages, pages and the postmortem all do.
+
+    It is empty if there is none of these. The result contains untrusted input and is not escaped.
+    """
+    if cause := diagnosis.cause:
+        return f"{text.one_line(cause_statement(diagnosis), 500)} ({text.share(cause.probability)} confidence)"
+    if diagnosis.headline:
+        return text.one_line(lead_statement(diagnosis), 500)
+    guess = best_guess(diagnosis)
+    return f"Best guess: {cause_words(guess)} ({text.share(guess.probability)})" if guess else ""
 
 
 def changed_subject(changed: ChangedMetric) -> str:

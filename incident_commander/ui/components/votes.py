@@ -1,5 +1,7 @@
 """Shows a vote on the incident page and on /transparency: the count, each agent's vote, and the rejected votes."""
 
+from collections.abc import Sequence
+
 import reflex as rx
 
 from ...views.decision import QuorumView, RejectionRow, VoteRow
@@ -34,13 +36,19 @@ def votes_panel(quorum: QuorumView, votes: rx.Component, *notes: rx.Component, n
     )
 
 
-def vote(row: VoteRow, *evidence: rx.Component, **attributes: object) -> rx.Component:
-    """Render one agent's vote as a line that opens to its reason. `attributes` apply to the `details` element."""
+def vote(
+    row: VoteRow, *evidence: rx.Component, marks: Sequence[rx.Component] = (), **attributes: object
+) -> rx.Component:
+    """Render one agent's vote as a line that opens to its reason.
+
+    `marks` follow the agent's name, and `attributes` apply to the `details` element.
+    """
     choice = rx.match(row.state, ("for", "Agrees"), ("other", f"Prefers: {row.choice}"), row.state_text)
     return rx.el.li(
         line(
             [
                 rx.el.strong(row.label),
+                *marks,
                 chip(choice, row.state, "vote", row.state_text),
                 rx.el.span(row.confidence_text, class_name="muted"),
             ],

@@ -7,7 +7,7 @@ import reflex as rx
 from ...views.rounds import CastRow, RefusedRow, RoundView
 from ..components.badges import chip
 from ..components.panels import rows
-from ..components.votes import quorum_bar
+from ..components.votes import quorum_bar, vote
 
 
 def rounds(views: Sequence[RoundView]) -> rx.Component:
@@ -22,7 +22,7 @@ def _round(view: RoundView) -> rx.Component:
         rx.el.p(rx.el.strong(view.text), class_name="quorum-text"),
         rx.cond(view.plan != "", rx.el.p("Leading plan: ", rx.el.strong(view.plan), class_name="leading-plan")),
         rx.cond(view.meaning != "", rx.el.p(view.meaning, class_name="meaning", data_state=view.state)),
-        rx.el.ul(rx.foreach(view.votes, _cast), class_name="cast"),
+        rx.el.ul(rx.foreach(view.votes, _cast), class_name="votes cast"),
         rows(view.refused, _refused, heading=rx.el.h4("Votes not counted"), class_name="refused"),
         rows(view.quarantined, rx.el.li, class_name="quarantined"),
         data_round=view.round,
@@ -31,30 +31,8 @@ def _round(view: RoundView) -> rx.Component:
 
 
 def _cast(row: CastRow) -> rx.Component:
-    vote = row.vote
-    return rx.el.li(
-        rx.el.p(
-            rx.el.strong(vote.label),
-            rx.cond(row.fault != "", chip(row.fault, "fault", "chip", row.does)),
-            chip(vote.state_text, vote.state, "vote"),
-            class_name="row-line",
-        ),
-        rx.cond(
-            vote.choice != "",
-            rx.el.p(vote.choice, rx.el.span(vote.confidence_text, class_name="muted"), class_name="cast-choice"),
-        ),
-        rx.cond(row.does != "", rx.el.p(vote.label, " ", row.does, class_name="cast-does")),
-        rx.cond(
-            vote.reason != "",
-            rx.el.p(
-                rx.cond(row.does != "", "Reason given in its signed vote: ", ""), vote.reason, class_name="cast-reason"
-            ),
-        ),
-        rx.cond(vote.heard != "", rx.el.p(vote.heard, class_name="cast-reason heard")),
-        data_voter=vote.voter,
-        data_state=vote.state,
-        data_fault=row.fault != "",
-    )
+    does = rx.cond(row.does != "", rx.el.p(row.vote.label, " ", row.does, class_name="cast-does"))
+    return vote(row.vote, does, marks=[rx.cond(row.fault != "", chip(row.fault, "fault", "chip", row.does))])
 
 
 def _refused(row: RefusedRow) -> rx.Component:

@@ -1,7 +1,7 @@
 """The key figures of the last seven days with their trends. The Results page uses the same figures."""
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from ...business.periods import period_of
 from ...business.results import LedgerResults
@@ -19,9 +19,6 @@ LABELS = {
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
 """The name and the short definition of each figure, using the keys from business/figures.py."""
-LONGEST_MEASUREMENT = timedelta(minutes=2)
-"""How long the durations are held back after an incident ends, while its start and its recovery are measured."""
-_DURATIONS = ("recovery", "mttr")
 _WITHOUT_DATA = {"recovery": "No outage has recovered yet", "prevented": "Measured only for practice incidents"}
 """Short texts that replace a figure's own note when the figure has no data."""
 
@@ -60,15 +57,15 @@ async def key_figures(
     Until the durations are final, they keep the values that they have in `shown`, the figures that viewers see now.
     """
     trend = await results.trend(period_of(WINDOW, now), now, within=within)
-    rows, counted = trend_rows(trend, practice=practice), trend.results.practice if practice else trend.results.live
+    rows = trend_rows(trend, practice=practice, at=now)
+    counted = trend.results.practice if practice else trend.results.live
     has_data = counted.incidents > (counted.open if practice else 0)
-    measuring = counted.measuring_since is not None and abs(now - counted.measuring_since) < LONGEST_MEASUREMENT
     earlier, found = {each.key: each for each in shown if each.value and each.practice == practice}, []
     for key, (label, definition) in LABELS.items():
         row = rows[key]
         figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
-        if measuring and key in _DURATIONS:
-            figure = earlier.get(key) or figure.updated({"note": "Being measured"})
+        if row.measuring:
+            figure = earlier.get(key) or figure.updated({"note": row.note})
         elif has_data and row.known:
             note = f"{row.change} from the prior week" if row.change else definition
             figure = figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})

@@ -19,7 +19,7 @@ from ...domain.texts import wording as text
 from ...domain.usage import ENDPOINT_SERVICES, AiService, EndpointService
 from ...reasoning.services import ServiceState
 from ...response.memory import Learned
-from ..ai import MODELS, budget_view
+from ..ai import MODELS
 from ..usage import UsageReport
 
 SHOWN_LINES = 3
@@ -181,7 +181,7 @@ def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -
         {
             "practice": False,
             "value": f"{text.exact_usd(day.spent_usd)} today",
-            "note": "Today's budget is used up." if budget_view("", day).spent_out else limit,
+            "note": "Today's budget is used up." if day.left_usd == 0 else limit,
             "lines": _lines(lines) if rows else (),
         }
     )

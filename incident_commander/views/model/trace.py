@@ -1,8 +1,6 @@
 """Every step of a model's investigations, with the tokens and the cost, for a recording or a stored incident."""
 
-from collections.abc import Sequence
 from datetime import datetime
-from decimal import Decimal
 from itertools import groupby
 
 from ...domain.alert import URGENT
@@ -12,7 +10,7 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.usage import Usage
-from ..usage_text import tokens_text
+from ..usage_text import cost_text, tokens_text
 from .progress import doing, investigations_at, is_tool_call
 from .suggestions import CitedLine, SuggestionRow, cited_lines, conclusion_rows
 
@@ -102,7 +100,7 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         text.counted(sum(map(is_tool_call, investigation.steps)), "tool call"),
         text.counted(len(investigation.rejected), "rejected claim"),
         text.counted(investigation.tokens, "token") if investigation.tokens else "",
-        _cost([each for step in investigation.steps for each in step.usage if each.service is not None]),
+        cost_text([each for step in investigation.steps for each in step.usage if each.service is not None]),
     )
     return TraceRow(
         title=f"Investigation {investigation.number}, started at {text.clock_time(investigation.started_at)} UTC",
@@ -151,18 +149,7 @@ def _call(usage: Usage) -> str:
         usage.model or usage.service,
         text.milliseconds(usage.latency_ms) if usage.latency_ms else "",
         tokens_text(usage.input_tokens, usage.output_tokens) if is_counted else "",
-        "from the cache" if usage.cached else _cost([usage]),
+        "from the cache" if usage.cached else cost_text([usage]),
         "failed" if usage.error else "",
     )
     return " · ".join(filter(None, parts))
-
-
-def _cost(usage: Sequence[Usage]) -> str:
-    """Describe the cost of the calls. A call without a price is never counted as free."""
-    sent = [each for each in usage if each.requests]
-    priced = [each.cost.usd for each in sent if each.cost.usd is not None]
-    if not priced:
-        return "unpriced" if sent else ""
-    assumed = " (assumed)" if any(each.cost.price == "assumed" for each in sent) else ""
-    unpriced = f" and {text.counted(len(sent) - len(priced), 'unpriced call')}" if len(priced) < len(sent) else ""
-    return f"{text.exact_usd(sum(priced, Decimal(0)))}{assumed}{unpriced}"

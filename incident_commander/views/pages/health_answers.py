@@ -2,7 +2,6 @@
 
 import re
 
-from ...agents.event_text import fault_words
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import ServiceName
@@ -11,7 +10,7 @@ from ...domain.model_investigation import SuggestedCause
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import place_text
-from ...domain.texts.model_texts import without_untrusted_name
+from ...domain.texts.model_texts import suggested_phrase, without_untrusted_name
 from ...domain.texts.wording import one_line
 from ..model.suggestions import is_cause_settled
 from .incident_data import IncidentData
@@ -93,8 +92,8 @@ def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
 
 def suggestion_text(cause: SuggestedCause) -> str:
     """Describe a cause that the model suggested, and state that it is not confirmed."""
-    what = f"a problem in {cause.service}" if cause.fault == "unknown" else fault_words(cause.fault, cause.service)
-    return f"Suggested by the model, and not confirmed: {what}. {text.full_stop(one_line(cause.explanation, 300))}"
+    explanation = text.full_stop(one_line(cause.explanation, 300))
+    return f"Suggested by the model, and not confirmed: {suggested_phrase(cause)}. {explanation}"
 
 
 def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], dict[str, list[ServiceName]]]:

@@ -124,16 +124,17 @@ async def incident_list(unit: Unit, address: Address, moment: Moment, responder:
     size, sorting = OF_ONE_GROUP if only else OF_EACH_GROUP, cast(Sorting, address.get("sort") or "urgent")
     pages = max(1, ceil(counts.get(cast(Group, only), 0) / size))
     page = min(pages, int(address.get("page") or 1))
+    is_overview = address.changed(mine="").href == PATHS["list"]
     groups, found, sections = [], dict[Group, list[Incident]](), list[_Section]()
     for group in GROUPS:
         found[group] = []
         if counts[group] and only in ("", group):
-            most = OF_CALM_GROUP if address.href == PATHS["list"] and group in ("low", "over") else size
+            most = OF_CALM_GROUP if is_overview and group in ("low", "over") else size
             found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.changed(status=group).href
         groups.append(GroupRow(name=group, label=label, total=counts[group], href=href))
         rows = await incident_rows(unit, found[group], group)
-        if address.href == PATHS["list"] and group in ("needs_you", "low"):
+        if is_overview and group in ("needs_you", "low"):
             rows = [row.updated({"folded": True}) if _is_old_warning(row, moment.now) else row for row in rows]
         sections.append(_Section(group, label, counts[group], rows, "" if only else href))
     if address.page == "list" and address.within is None and not only:

@@ -5,6 +5,7 @@ from ...domain.alert import SEVERITIES
 from ...domain.base import Value
 from ...domain.record import IncidentRecord, impact_now
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import finding_statement
 from ...domain.texts.messages import some_of
 from ...domain.texts.model_texts import headline_text, opinion_text
 from ...domain.texts.stored_reasons import current_wording
@@ -13,7 +14,6 @@ from ...domain.times import incident_times
 from ...paging.incident_text import (
     agents_line,
     assignment_line,
-    best_guess,
     cause_line,
     defect_to_fix,
     done_line,
@@ -104,7 +104,7 @@ def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
     if found and (found.place or found.defect or (found.cause and found.headline.startswith(found.cause.service))):
         return cause_line(data.record, under_heading=True)
-    if data.is_blind and not (found and (found.cause or best_guess(found))):
+    if data.is_blind and not (found and finding_statement(found)):
         return "Unknown"
     said = cause_line(data.record, under_heading=True)
     return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")

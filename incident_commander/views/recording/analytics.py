@@ -117,7 +117,7 @@ def analytics_view(recording: Recording) -> AnalyticsView:
     record = recording.shown_record
     if record is None:
         return AnalyticsView(impact=_impact(recording), figures=_figures(recording))
-    outcomes = [outcome.outcome for outcome in record.prediction_outcomes]
+    outcomes = record.counted_outcomes
     durations, simulated, measured = _durations(record)
     leading = record.diagnosis.hypotheses[0] if record.diagnosis and record.diagnosis.hypotheses else None
     return AnalyticsView(

@@ -1,7 +1,6 @@
 """The AI services' answers in a recorded response, each with its source, and the time and cost of every call."""
 
 from collections.abc import Iterator, Sequence
-from decimal import Decimal
 
 from ...domain.base import Value
 from ...domain.reasoning import AiAnswers, Suspicion
@@ -10,7 +9,7 @@ from ...domain.usage import ENDPOINT_KINDS, ReasoningTask, Usage
 from ...replay.recording import Recording
 from ..insights import InsightRow, answered_by, insight_rows, short
 from ..model.trace import TraceRow, trace_rows, without_trace
-from ..usage_text import tokens_text
+from ..usage_text import cost_text, tokens_text
 from .requests import RequestRow, request_rows
 
 _TASKS: dict[ReasoningTask, str] = {
@@ -169,7 +168,7 @@ def _call(usage: Usage) -> CallRow:
         model=usage.model,
         latency=text.milliseconds(usage.latency_ms) if usage.latency_ms else "",
         tokens=tokens_text(usage.input_tokens, usage.output_tokens),
-        cost=_cost(usage),
+        cost="" if usage.is_stand_in else cost_text([usage]),
         request=usage.request_id,
         failed=short(usage.error),
         fell_back=short(usage.fell_back),
@@ -178,27 +177,11 @@ def _call(usage: Usage) -> CallRow:
     )
 
 
-def _cost(usage: Usage) -> str:
-    """Return the cost of a call. The cost applies even if the answer was unusable."""
-    if usage.service is None or usage.cached or usage.is_stand_in:
-        return ""
-    if usage.cost.usd is None:
-        return "unpriced" if usage.requests else ""
-    return f"{text.exact_usd(usage.cost.usd)} {usage.cost.price}"
-
-
 def _totals(usage: Sequence[Usage]) -> str:
-    if not usage:
-        return ""
-    sent = sum(each.requests for each in usage)
     unanswered = sum(each.requests for each in usage if each.is_stand_in)
-    priced = [each.cost.usd for each in usage if each.service is not None and each.cost.usd is not None]
-    unpriced = sum(each.requests > 0 and each.cost.usd is None and not each.is_stand_in for each in usage)
-    told = [f"{text.counted(sent, 'request')} sent"]
-    if unanswered:
-        told.append(f"{unanswered} to a stand-in server")
-    if any(priced) or not (unpriced or unanswered):
-        told.append(text.exact_usd(sum(priced, Decimal(0))))
-    if unpriced:
-        told.append(f"{text.counted(unpriced, 'call')} unpriced")
-    return ", ".join(told)
+    told = (
+        f"{text.counted(sum(each.requests for each in usage), 'request')} sent" if usage else "",
+        f"{unanswered} to a stand-in server" if unanswered else "",
+        cost_text(each for each in usage if not each.is_stand_in),
+    )
+    return ", ".join(filter(None, told))

@@ -59,10 +59,10 @@ def test_what_could_not_be_used_is_shown_as_paid_for_and_what_gave_no_answer_as_
     view = services_view(RECORDING.model_copy(update={"events": (*RECORDING.events, *told)}))
     assert [(row.by, row.cost) for row in view.calls] == [
         ("Nobody", "$0.0021 listed"),
-        ("Nobody", "unpriced"),
+        ("Nobody", "1 call unpriced"),
         ("Local", ""),
     ]
-    assert view.totals == "2 requests sent, $0.0021, 1 call unpriced"
+    assert view.totals == "2 requests sent, $0.0021 listed, 1 call unpriced"
 
 
 def test_a_wrong_cause_is_said_to_be_wrong() -> None:
