@@ -80,7 +80,8 @@ def root_cause(record: IncidentRecord) -> str:
     found = text.full_stop(plain(finding_statement(diagnosis), 550))
     if cause := diagnosis.cause:
         change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
-        parts = [f"**Root cause: {found}**{change} The diagnosis is {diagnosis.verdict}.", _evidence(cause)]
+        kind = f": {_a_cause(cause)}" if diagnosis.headline and cause.fault != "unknown" else ""
+        parts = [f"**Root cause: {found}**{change} The diagnosis is {diagnosis.verdict}{kind}.", _evidence(cause)]
         if defect := cause.defect:
             parts = [parts[0], _sentence(defect.what, 500) if diagnosis.headline else "", parts[1], *_fix(defect)]
     elif diagnosis.place:

@@ -59,7 +59,7 @@ def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
     expect(page.locator("#mttd-ours")).to_have_text(duration(report.clock.mttd_seconds))
     expect(page.locator("#mttr-ours")).to_have_text(duration(report.clock.mttr_seconds))
     expect(page.locator("#mttr-human")).to_have_text(duration(report.clock.baseline_mttr_seconds))
-    outcomes = page.locator("#demo-predictions li")
+    outcomes = page.locator("#demo-predictions li").filter(has_not_text="already crossed")
     expect(outcomes).to_have_count(report.predictions.made)
     expect(page.locator("#demo-predictions li[data-state=unscored]").first).to_contain_text("already crossed")
     expect(page.locator("#ending")).to_contain_text("The actual root cause")

@@ -69,6 +69,14 @@ def test_the_costs_are_the_sums_of_what_its_curves_show(recording: Recording) ->
     assert recording.baseline.customer_cost_usd == {"human": compared.human_usd, "nobody": compared.nobody_usd}
 
 
+def test_the_report_does_not_count_predictions_of_what_was_already_true(recording: Recording) -> None:
+    record = recording.record
+    counted = {each.reference() for each in record.predictions if not each.was_already_true}
+    hits = {each.prediction for each in record.prediction_outcomes if each.outcome == "hit"}
+    assert hits - counted
+    assert (recording.report.predictions.made, recording.report.predictions.hits) == (len(counted), len(hits & counted))
+
+
 def test_every_assumed_figure_is_there_with_its_source(recording: Recording) -> None:
     shipped = {name: (figure.value, figure.source, None) for name, figure in load_assumptions()}
     assert {each.name: (each.value, each.source, each.shipped) for each in recording.assumptions} == shipped

@@ -8,7 +8,7 @@ from ...domain.ballot import AgentName
 from ...domain.event import AgentRun, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import cause_statement
+from ...domain.texts.diagnosis_texts import best_guess, cause_statement, finding_statement
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import one_line
 
@@ -58,6 +58,8 @@ def _diagnosis(record: IncidentRecord) -> Finding | None:
         return Finding(said, cause.probability)
     if place := diagnosis.place:
         return Finding(f"{place.service} is failing; the reason is not known.", place.probability)
+    if guess := best_guess(diagnosis):
+        return Finding(text.full_stop(finding_statement(diagnosis)), guess.probability, shortfall="Not sure")
     return Finding("The evidence does not identify a root cause.", shortfall="Not sure")
 
 

@@ -21,6 +21,7 @@ from incident_commander.ui.dashboard.reset import ResetState
 from incident_commander.ui.operator import CALLER, OperatorState
 from incident_commander.views.dashboard import reading
 from incident_commander.views.dashboard.key_figures import key_figures
+from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 from incident_commander.views.real_actions import real_actions
 from tests.access.team import team_in
@@ -119,6 +120,8 @@ async def test_durations_are_shown_only_when_they_are_final(team):
 
     ended = await after(*ledgers.incident("drill", 0, 7))
     assert [(each.key, each.value) for each in ended[:3]] == [("recovery", ""), ("mttr", ""), ("handled", "1")]
+    tab = await Pages(team.commander.operations, None).page(Address.of("/ops/automation", {"tab": "results"}))
+    assert [(row.known, row.note) for row in tab.practice_figures if row.key == "mttr"] == [(False, "Being measured")]
     compared = ledgers.compared("drill", 1, 2)
     measured = {"mttd_seconds": 600, "recovered_at": ledgers.at(2.5).isoformat()}
     final = await after(

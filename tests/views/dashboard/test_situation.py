@@ -115,6 +115,16 @@ async def test_only_old_unacknowledged_warnings_are_folded_and_only_without_a_fi
         assert [row.id for row in (await pages.page(Address.of("/ops", query))).incidents if row.folded] == folded
 
 
+async def test_mine_keeps_an_old_warning_folded(team):
+    warning = await team.incident("cart")
+    await page_for(team, warning)
+    await edit(
+        team, warning, severity="medium", began_at=(old := datetime.now(UTC) - timedelta(hours=17)), opened_at=old
+    )
+    view = await Pages(team.commander.operations, None).page(replace(Address.of("/ops", {"mine": "1"}), viewer="Ana"))
+    assert [(row.id, row.folded) for row in view.incidents] == [(warning, True)]
+
+
 async def test_mine_lists_what_the_viewer_holds_or_was_paged_for(team):
     paged, held, _ = [await team.incident(name) for name in ("cart", "billing", "search")]
     await page_for(team, paged)

@@ -74,7 +74,13 @@ def test_a_silence_is_named(fixed):
     assert found.href == "/ops/automation?tab=silences"
 
 
-@pytest.mark.parametrize("stored", [NO_TELEMETRY, "no telemetry is connected, so the agents did not vote on a fix"])
+@pytest.mark.parametrize(
+    "stored",
+    [
+        "No metrics are connected, so no cause can be found. The agents did not vote on a fix.",
+        "no telemetry is connected, so the agents did not vote on a fix",
+    ],
+)
 def test_metrics_are_asked_for_only_while_none_are_connected(fixed, stored):
     bare = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()}))
     unconnected = escalated(bare, "diagnosis.made", stored, live_environment(DenyAll()))
