@@ -41,7 +41,7 @@ async def period_tab(operations: Operations, address: Address) -> OpsView:
         return OpsView(period=shown, executive=report)
     return OpsView(
         period=shown.updated({"note": period_text(trend)}),
-        figures=tuple(trend_rows(trend, at=now).values()) if results.live.incidents else (),
+        figures=tuple(trend_rows(trend).values()) if results.live.incidents else (),
         practice_figures=tuple(trend_rows(trend, practice=True, at=now).values()) if results.practice.incidents else (),
         trend_plots=trend_plots(trend.live),
         budgets=tuple(map(budget_row, results.error_budgets)),

@@ -121,7 +121,9 @@ async def test_mine_keeps_an_old_warning_folded(team):
     await edit(
         team, warning, severity="medium", began_at=(old := datetime.now(UTC) - timedelta(hours=17)), opened_at=old
     )
-    view = await Pages(team.commander.operations, None).page(replace(Address.of("/ops", {"mine": "1"}), viewer="Ana"))
+    view = await Pages(team.commander.operations, None).page(
+        replace(Address.of("/ops", {"mine": "1"}), viewer="ana@shop.example")
+    )
     assert [(row.id, row.folded) for row in view.incidents] == [(warning, True)]
 
 
